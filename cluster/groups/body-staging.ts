@@ -8,8 +8,8 @@
  * for (`body-fetching.ts`).
  */
 import { createHash, type Hash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { crc32 } from '../../runtime/codec/checksum.ts';
 import { encodeRow, decodeRow } from '../../runtime/codec/row.ts';
 import type { BodyTracker } from '../../runtime/store/bodies.ts';
 import { bodyKey, chunkBytesMax } from '../../runtime/store/body-rows.ts';

@@ -88,6 +88,8 @@ export class Compaction {
     const ops: StoreOp[] = [];
     const upTo = new Map<HostedGroup, LogIndex>();
     if (next % compactedEvery !== 0 || this.#batches.length <= this.#batchesKept) return { ops, upTo };
+    // Before the look at all groups: most of the time the oldest waits for a checkpoint.
+    if (this.#batches[0]!.batch > this.#o.checkpoints.appliedBatch) return { ops, upTo };
     const isAnyAway = this.#awayBatchesKept > this.#batchesKept && this.#o.groups.some(hasAway);
     if (this.#waitsForCopies) return { ops, upTo };
     const wanted = new Map<HostedGroup, number>();

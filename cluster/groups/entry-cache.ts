@@ -55,11 +55,8 @@ export class EntryCache {
     if (payload === null) return;
     if (group.isAlone) for (const body of payload.bodies) endBytes(body);
     payload.bodies = [];
-    if (group.isAlone) {
-      entry.payload = null;
-      return;
-    }
-    this.#keep(entry);
+    if (isToBeSent(group, entry)) this.#keep(entry);
+    else this.#letGo(entry);
   }
 
   /** It is durable, and can be read back. */
@@ -77,13 +74,17 @@ export class EntryCache {
     this.#bytes += entry.bytes;
     while (this.#bytes > this.#bytesMax) {
       const oldest = this.#kept[this.#first++]!;
-      if (this.#saidAgain.has(oldest)) this.#saidAgain.set(oldest, true);
-      else oldest.payload = null;
+      this.#letGo(oldest);
       this.#bytes -= oldest.bytes;
     }
     if (this.#first < 1_000 || this.#first < this.#kept.length / 2) return;
     this.#kept = this.#kept.slice(this.#first);
     this.#first = 0;
+  }
+
+  #letGo(entry: KeptEntry): void {
+    if (this.#saidAgain.has(entry)) this.#saidAgain.set(entry, true);
+    else entry.payload = null;
   }
 
   /** The next batch says it again, and has to have what it holds. */
@@ -136,6 +137,11 @@ export class EntryCache {
     }
     return read;
   }
+}
+
+/** As a rule it is on its way to all by now; the few that are lost there, or that a later leader needs, are read back. */
+function isToBeSent({ raft }: HostedGroup, { index }: KeptEntry): boolean {
+  return raft.role === 'leader' && raft.others.some(({ next, isAlive }) => next <= index || !isAlive);
 }
 
 function bytesOf(data: BatchData | undefined): number {

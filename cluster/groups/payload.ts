@@ -5,10 +5,10 @@
  * anybody applies it.
  * Leaves to others: bodies (`body-staging.ts`), where entries are kept (`hosted-group.ts`).
  */
-import { crc32 } from 'node:zlib';
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
 import type { BodyHold, WriteSet } from '../../runtime/actor/log.ts';
-import { pack, unpack } from '../../runtime/codec/codec.ts';
+import { crc32 } from '../../runtime/codec/checksum.ts';
+import { pack, unpackShared } from '../../runtime/codec/codec.ts';
 import { RottenRowError } from '../../runtime/codec/row.ts';
 import { keyBytesMax } from '../../runtime/store/sound-ops.ts';
 import { keyspace } from '../../runtime/store/keys.ts';
@@ -139,7 +139,7 @@ export function readPayload(
   if (crc32(packed) !== of.sum) throw new RottenRowError('the checksum of an entry does not match its bytes');
   let value: unknown;
   try {
-    value = unpack(packed);
+    value = unpackShared(packed);
   } catch (cause) {
     throw new RottenRowError('an entry with a good checksum does not unpack', { cause });
   }

@@ -1,11 +1,12 @@
 /** How values become bytes: the only importer of msgpackr. */
-import { Packr, RESERVE_START_SPACE } from 'msgpackr';
+import { Packr, RESERVE_START_SPACE, Unpackr } from 'msgpackr';
 
 /**
  * `useRecords: false`: every value stands alone, readable without what was packed before it.
  * `copyBuffers: true`: an unpacked byte string never points into a page of the store, which a later transaction may reuse.
  */
 const packr = new Packr({ useRecords: false, copyBuffers: true, variableMapSize: true });
+const viewer = new Unpackr({ useRecords: false, copyBuffers: false });
 
 /**
  * Small values share a buffer of this size, each its own stretch of it. The last 2 KiB are left over, and a new buffer costs some
@@ -74,6 +75,14 @@ export function packAgain(room: number, value: unknown, into: PackBuffer = share
 /** @throws RangeError or Error on bytes that are no packed value */
 export function unpack(bytes: Uint8Array): unknown {
   return packr.unpack(bytes);
+}
+
+/**
+ * As `unpack`, of bytes that never change: byte strings in a small value are views of it, since a buffer for each costs more than all
+ * the rest. Those of a large one are copies, or one of them would keep all of it.
+ */
+export function unpackShared(bytes: Uint8Array): unknown {
+  return bytes.byteLength <= sharedBytes ? viewer.unpack(bytes) : unpack(bytes);
 }
 
 function shareAnew(): void {

@@ -3,7 +3,7 @@
  *
  * LMDB has no checksums, so each row carries one; a version lets an old row be upgraded when it is read (plan §11).
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from './checksum.ts';
 import { type PackBuffer, packAgain, packBehind, unpack } from './codec.ts';
 
 export const rowHeaderBytes = 5;

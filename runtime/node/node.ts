@@ -181,7 +181,7 @@ export class Node {
     });
     this.#target = core.cluster.wholeTarget?.(local) ?? local;
     // Last: its timer keeps the process alive, and a stage that failed is not stopped.
-    this.#restingHeap = new RestingHeap(systemClock, { ...this.#o.heap, decidesGrowth: true });
+    this.#restingHeap = new RestingHeap(systemClock, { ...this.#o.heap, isCore: true });
     this.#health.met(conditions.core);
   }
 

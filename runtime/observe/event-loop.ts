@@ -10,8 +10,11 @@ export interface LoopDelay {
   stop(): void;
 }
 
-/** The monitor is a timer of its own, and late by its resolution even when the loop is idle. */
-const resolutionMs = 10;
+/**
+ * The monitor is a timer of its own, and late by its resolution even when the loop is idle. With 10 ms it was three of four times that a
+ * node at rest woke up.
+ */
+const resolutionMs = 100;
 
 export function watchLoopDelay(): LoopDelay {
   const monitor = monitorEventLoopDelay({ resolution: resolutionMs });

@@ -8,8 +8,8 @@
  * Leaves to others: when a body comes and goes (`bodies.ts`).
  */
 import { hash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
 import { invariant } from '../base/invariant.ts';
+import { crc32 } from '../codec/checksum.ts';
 import { decodeRow, encodeRow, RottenRowError } from '../codec/row.ts';
 import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from './keys.ts';
 import type { ReadableStore } from './layered-store.ts';

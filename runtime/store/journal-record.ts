@@ -11,7 +11,7 @@
  * Promises: what decodes is what was encoded, in this journal.
  * Leaves to others: files (`journal-file.ts`), what a hole means (`journal-recovery.ts`).
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksum.ts';
 import type { RowKey } from './keys.ts';
 import type { StoreOp } from './store.ts';
 

@@ -57,7 +57,7 @@ const checkpointBytesDefault = 8 * 1024 * 1024;
 const transactionRowsDefault = 4_000;
 /** So many times as much may come in while a checkpoint is under way; then writes wait for it. */
 const overrunMax = 4;
-/** A store that nobody writes to brings its tree up to date after this. */
+/** A store that nobody writes to brings its tree up to date after this, and as much later lets go of its buffers. */
 const idleMs = 1_000;
 const idBytes = 8;
 const markKey = rowKey([keyspace.meta, 'journal']);
@@ -291,10 +291,12 @@ export class JournaledStore implements Store {
     // The rows of a record that is on its way are in no layer yet; its end comes here, too.
     if (this.#checkpoint !== undefined || this.#committing.length > 0) return;
     if (this.#waitingBytes >= this.#checkpointBytes) void this.#bringIn();
-    else if (this.#waitingBytes > 0 && this.#state === 'open') {
+    else if (this.#state === 'open') {
       this.#cancelIdle = this.#o.clock.after(idleMs, () => {
         this.#cancelIdle = undefined;
-        if (this.#committing.length === 0 && this.#checkpoint === undefined) void this.#bringIn();
+        if (this.#committing.length > 0 || this.#checkpoint !== undefined) return;
+        if (this.#waitingBytes > 0) void this.#bringIn();
+        else this.#slabs.release();
       });
     }
   }

@@ -36,4 +36,9 @@ export class Slabs {
   giveBack(slabs: readonly Buffer[]): void {
     this.#free = [...this.#free, ...slabs].slice(0, keptMax);
   }
+
+  /** Lets go of those that are free. */
+  release(): void {
+    this.#free = [];
+  }
 }

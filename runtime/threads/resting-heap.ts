@@ -15,6 +15,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Clock } from '../base/clock.ts';
+import { trimMalloc } from './malloc-trim.ts';
 
 /** What is looked at of the thread's heap. Bytes. */
 export interface Heap {
@@ -24,6 +25,8 @@ export interface Heap {
   committed(): number;
   /** Afterwards it may grow to that of a new thread before V8 collects by itself. */
   collect(): void;
+  /** Gives back what the buffers of all threads took, which lie outside their heaps. */
+  trim(): void;
   /** From the next collection on, it and all others of the process may grow by so much before V8 collects again. */
   growBy(percent: number): void;
   /** Share of the time since it was asked last in which the thread was busy: 0 to 1. */
@@ -33,14 +36,16 @@ export interface Heap {
 export interface RestingHeapOptions {
   /** Beyond so much in use it is collected while it works, too: for a thread whose pauses nobody feels. None: never. */
   readonly workingBytesMax?: number;
-  /** It decides by its own size how much all heaps of the process may grow: for the one thread whose heap may become large. */
-  readonly decidesGrowth?: boolean;
+  /** It looks after what is the whole process's: it trims, and decides by its own size how much all heaps may grow. */
+  readonly isCore?: boolean;
   readonly heap?: Heap;
 }
 
 const lookMs = 5_000;
 /** Half a minute: what comes behind a collection costs a fifth more for some seconds, until the young generation has its size. */
 const restLooks = 6;
+/** One look behind the collections of all threads, and then each minute: another thread may come to rest later. */
+const trimLooks = 12;
 const mebibyte = 1024 * 1024;
 /**
  * Pings, timers and scrapes of a node at rest take some 2 %. What is allocated says less: V8 collects young objects in between, and a
@@ -64,18 +69,18 @@ export class RestingHeap {
   readonly #heap: Heap;
   readonly #clock: Clock;
   readonly #workingBytesMax: number;
-  readonly #decidesGrowth: boolean;
+  readonly #isCore: boolean;
   #cancel: () => void;
   #quietLooks = 0;
   /** Committed when it was collected last: what is left then is what it needs. */
   #needed = 0;
 
   constructor(clock: Clock, options: RestingHeapOptions = {}) {
-    const { heap = ownHeap, workingBytesMax = Number.POSITIVE_INFINITY, decidesGrowth = false } = options;
+    const { heap = ownHeap, workingBytesMax = Number.POSITIVE_INFINITY, isCore = false } = options;
     this.#clock = clock;
     this.#heap = heap;
     this.#workingBytesMax = workingBytesMax;
-    this.#decidesGrowth = decidesGrowth;
+    this.#isCore = isCore;
     this.#cancel = clock.after(lookMs, () => this.#look());
   }
 
@@ -86,10 +91,11 @@ export class RestingHeap {
   #look(): void {
     this.#cancel = this.#clock.after(lookMs, () => this.#look());
     const used = this.#heap.used();
-    if (this.#decidesGrowth) this.#heap.growBy(used > largeBytes ? growPercentLarge : growPercentUsual);
+    if (this.#isCore) this.#heap.growBy(used > largeBytes ? growPercentLarge : growPercentUsual);
     this.#quietLooks = this.#heap.busy() < restShare ? this.#quietLooks + 1 : 0;
     const isDue = this.#quietLooks >= restLooks || used > this.#workingBytesMax;
     if (!isDue || used > usedBytesMax) return;
+    if (this.#isCore && this.#quietLooks % trimLooks === restLooks + 1) this.#heap.trim();
     const committed = this.#heap.committed();
     if (committed < Math.max(1.5 * this.#needed, this.#needed + gainBytesMin)) return;
     this.#heap.collect();
@@ -113,6 +119,7 @@ export const ownHeap: Heap = {
     collector({ type: 'major', execution: 'sync', flavor: 'regular' });
     setFlagsFromString(`--heap-growing-percent=${growPercent}`);
   },
+  trim: trimMalloc,
   growBy(percent) {
     if (percent === growPercent) return;
     growPercent = percent;

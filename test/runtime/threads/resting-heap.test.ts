@@ -10,12 +10,12 @@ import { FakeClock } from '../../support/fake-clock.ts';
 const mebibyte = 1024 * 1024;
 const lookMs = 5_000;
 
-function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, decidesGrowth = false } = {}) {
+function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false } = {}) {
   const clock = new FakeClock();
-  const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, growPercent: 0, busy: 0 };
+  const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, trims: 0, growPercent: 0, busy: 0 };
   const heap = new RestingHeap(clock, {
     workingBytesMax: workingMibMax * mebibyte,
-    decidesGrowth,
+    isCore,
     heap: {
       used: () => is.used,
       committed: () => is.committed,
@@ -24,6 +24,7 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, decides
         is.used = liveMib * mebibyte;
         is.committed = (liveMib + 5) * mebibyte;
       },
+      trim: () => void is.trims++,
       growBy(percent) {
         is.growPercent = percent;
       },
@@ -48,6 +49,28 @@ void test('a heap is collected once its thread has rested for half a minute', ()
   assert.equal(is.collections, 0);
   pass(1, 0.5);
   assert.equal(is.collections, 1);
+});
+
+void test('the core trims behind its collection and then once a minute, never at work; other threads do not', () => {
+  const [core, edge] = [world({ isCore: true }), world()];
+  core.pass(8, 6);
+  core.pass(6, 0);
+  assert.deepEqual([core.is.collections, core.is.trims], [1, 0]);
+  core.pass(1, 0);
+  assert.equal(core.is.trims, 1);
+  core.pass(24, 0);
+  edge.pass(31, 0);
+  assert.deepEqual([core.is.trims, edge.is.trims], [3, 0]);
+});
+
+void test('pages of buffers that are gone go back to the system, also between those that stay', () => {
+  ownHeap.trim();
+  const buffers = Array.from({ length: 2_000 }, () => Buffer.allocUnsafeSlow(50_000).fill(1).buffer);
+  for (const [at, buffer] of buffers.entries()) if (at % 20 !== 19) buffer.transfer(0);
+  const before = process.memoryUsage.rss();
+  ownHeap.trim();
+  const givenBack = before - process.memoryUsage.rss();
+  assert.ok(givenBack > 50 * mebibyte, `${givenBack} bytes of ${buffers.length} buffers`);
 });
 
 void test('a thread that may be interrupted is collected at work, too, once it uses a lot', () => {
@@ -97,7 +120,7 @@ void test('a heap so large that its pause would be felt is left alone', () => {
 });
 
 void test('heaps may more than double, and grow by a fifth while the one that decides is large', () => {
-  const { is, pass } = world({ decidesGrowth: true });
+  const { is, pass } = world({ isCore: true });
   pass(1, 0);
   assert.equal(is.growPercent, 150);
   is.used = 170 * mebibyte;
