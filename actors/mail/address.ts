@@ -30,6 +30,8 @@ const textCharactersMax = 1024;
 const atoms = /^[A-Za-z0-9#$&'*+/=?^_`{|}~\u0080-\u{10FFFF}-]+(?:\.[A-Za-z0-9#$&'*+/=?^_`{|}~\u0080-\u{10FFFF}-]+)*$/u;
 const plainLocal = /^[a-z0-9#$&'*+/=?^_`{|}~-]+(?:\.[a-z0-9#$&'*+/=?^_`{|}~-]+)*$/;
 const plainDomain = /^[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*$/;
+/** Nearly all: its own normal form, and within all limits when it is no longer than one label may be. */
+const usualAddress = /^[a-z0-9_+=-]+(?:\.[a-z0-9_+=-]+)*@(?:[a-z0-9]+(?:-[a-z0-9]+)*\.)+[a-z]+$/;
 /** Controls, lone surrogates, line separators, the mark of undecodable bytes, and what turns the direction of text. */
 const unprintable = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\uFFFD\u202A-\u202E\u2066-\u2069]/u;
 
@@ -46,6 +48,12 @@ export function parseAddress(text: string): Address {
 
 /** As `parseAddress`, but takes % and ! in the local part: a reverse path is not relayed through, and VERP has them. */
 export function parseSender(text: string): Address {
+  if (text.length > labelBytesMax || !usualAddress.test(text)) return parseAnySender(text);
+  const at = text.indexOf('@');
+  return { local: text.slice(0, at), domain: text.slice(at + 1), normalised: text };
+}
+
+function parseAnySender(text: string): Address {
   if (text.length > textCharactersMax) throw addressTooLong();
   if (text.startsWith('@')) throw addressRoute();
   const quoted = text.startsWith('"');

@@ -41,7 +41,7 @@ const wanted: ReadonlyMap<number, FieldName> = new Map(names.map((name) => [name
 /** @param bytes the message from its first byte on; the body may be missing or be there */
 export function headerFacts(bytes: Uint8Array): ScannedHeader {
   const header = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.byteLength, headerBytesMax));
-  const found: Partial<Record<FieldName, Buffer>> = {};
+  const found: Partial<Record<FieldName, string>> = {};
   let receivedCount = 0;
   let seenBy: Set<string> | null = null;
   let hasHeaderEnd = false;
@@ -57,13 +57,13 @@ export function headerFacts(bytes: Uint8Array): ScannedHeader {
     if (name === 'received') receivedCount++;
     else if (name === seenByName) addWords((seenBy ??= new Set()), header.subarray(at + name.length, next));
     // RFC 5322 §3.6: each of them at most once. Of several, the first is what most programs show.
-    else if (name !== null) found[name] ??= header.subarray(at + name.length, next);
+    else if (name !== null) found[name] ??= fieldText(header, at + name.length, next);
     at = next;
   }
   const facts = {
-    subject: fieldText(found.subject),
-    from: fieldText(found.from),
-    messageId: found['message-id'] ? bareMessageId(fieldText(found['message-id'])) : null,
+    subject: found.subject ?? '',
+    from: found.from ?? '',
+    messageId: found['message-id'] ? bareMessageId(found['message-id']) : null,
   };
   return { facts, receivedCount, hasHeaderEnd, isInternational: !isAscii(header.subarray(0, at)), seenBy };
 }
@@ -82,14 +82,19 @@ function fieldName(header: Buffer, at: number, lineEnd: number): FieldName | nul
   return header[after] === colon ? name : null;
 }
 
-/** @param field as in `fieldText` */
+/** @param field from behind its name on: the colon, the value, line ends within and behind */
 function addWords(words: Set<string>, field: Buffer): void {
   for (const word of field.toString('latin1').split(/[\s:]+/)) if (word !== '') words.add(word);
 }
 
-/** @param field from behind its name on: the colon, the value, line ends within and behind */
-function fieldText(field: Buffer | undefined): string {
-  if (field === undefined) return '';
+/** One line of printable ASCII, as nearly all are. */
+const plainField = /^:[ -~]*\r\n$/;
+
+/** @param from behind its name */
+function fieldText(header: Buffer, from: number, to: number): string {
+  const text = to - from > factCharactersMax ? '' : header.toString('latin1', from, to);
+  if (plainField.test(text) && !text.includes('=?')) return text.slice(1).trim();
+  const field = header.subarray(from, to);
   const value = whole(field.subarray(field.indexOf(colon) + 1).subarray(0, fieldBytesMax));
   // RFC 6532 has UTF-8 in headers; what is neither is most often Windows-1252, of which Latin-1 is the better half.
   const raw = isAscii(value) || !isUtf8(value) ? value.toString('latin1') : value.toString('utf8');

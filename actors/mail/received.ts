@@ -55,7 +55,7 @@ let lastDate = '';
 
 /** RFC 5321 §4.1.3 */
 function addressLiteralOf(ip: string): string {
-  return isIPv6(ip) ? `[IPv6:${ip}]` : `[${word(ip)}]`;
+  return ip.includes(':') && isIPv6(ip) ? `[IPv6:${ip}]` : `[${word(ip)}]`;
 }
 
 /** One word that a comment or a clause can hold, at most 255 characters. */
