@@ -18,6 +18,7 @@ import { parseAddress } from '../actors/mail/address.ts';
 import { clusterSettings, type SettingsAnswers } from '../actors/settings/protocol.ts';
 import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../actors/settings/seeds.ts';
 import { defaultSettings } from '../actors/settings/table.ts';
+import { leadersFound } from '../cluster/leaders-found.ts';
 import { featuresOfProgram } from '../cluster/metadata/features.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
 import type { CopySettings } from '../cluster/node-cluster-options.ts';
@@ -182,8 +183,8 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
       );
       return opened.cluster;
     },
-    log,
-    edges,
+    ...{ log, edges },
+    beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     topics(core) {
       const topics = topicsOf(core, opened!);
       endSettings = followCopySettings(topics, opened!);

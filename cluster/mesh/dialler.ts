@@ -35,6 +35,8 @@ export interface DiallerOptions {
 export class Dialler {
   readonly #options: DiallerOptions;
   #isOn = false;
+  /** Until then the peer may not know that this node runs. */
+  #hasLooked = false;
   #running: Cancellable | null = null;
   readonly #probes = new Set<Cancellable>();
   #wakes: (() => void)[] = [];
@@ -141,7 +143,10 @@ export class Dialler {
       if (delayMs === 0) this.#probeAll();
       else this.#after(delayMs, () => this.#probeAll());
     }
-    this.#knockLater(settings.knockMsMin);
+    // A peer that has missed this node for a while dials once a second only.
+    if (this.#hasLooked) this.#knockLater(settings.knockMsMin);
+    else this.#after(0, () => this.#knock(settings.knockMsMin));
+    this.#hasLooked = true;
   }
 
   #probeAll(): void {
@@ -158,16 +163,17 @@ export class Dialler {
   }
 
   #knockLater(delayMs: number): void {
-    this.#after(this.#jittered(delayMs), () => {
-      const again = (): void => this.#knockLater(Math.min(this.#options.settings.knockMsMax, delayMs * 2));
-      const places = this.#places();
-      if (places.length === 0) return again();
-      const address = places[this.#next++ % places.length]!;
-      this.#running = this.#options.attempt(address, true, (outcome) => {
-        this.#running = null;
-        if (outcome.kind === 'refused') this.#options.failed(address, outcome);
-        if (this.#isOn) again();
-      });
+    this.#after(this.#jittered(delayMs), () => this.#knock(Math.min(this.#options.settings.knockMsMax, delayMs * 2)));
+  }
+
+  #knock(againMs: number): void {
+    const places = this.#places();
+    if (places.length === 0) return this.#knockLater(againMs);
+    const address = places[this.#next++ % places.length]!;
+    this.#running = this.#options.attempt(address, true, (outcome) => {
+      this.#running = null;
+      if (outcome.kind === 'refused') this.#options.failed(address, outcome);
+      if (this.#isOn) this.#knockLater(againMs);
     });
   }
 

@@ -21,6 +21,8 @@ export class Peer {
   /** False: a guest, which holds a certificate of this cluster and is in no list yet. */
   isListed = false;
   lastFailure: string | null = null;
+  /** The first knock of each of its lives is answered at once. */
+  knockedIncarnation: number | null = null;
   #given: readonly string[] = [];
   #elsewhere: readonly string[] = [];
   #isFixed = false;

@@ -332,10 +332,11 @@ export class WebSocketTransport implements Transport {
   }
 
   /** It waits to be dialled and cannot dial itself. */
-  #knocked({ node, address }: Hello): void {
+  #knocked({ node, address, incarnation }: Hello): void {
     if (!this.#mayCome(node)) return;
     const peer = this.#peer(node);
-    const isNews = peer.saidAddress(address);
+    const isNews = peer.saidAddress(address) || peer.knockedIncarnation !== incarnation;
+    peer.knockedIncarnation = incarnation;
     if (peer.link !== null) return;
     if (isNews) peer.dialler.hurry();
     peer.dialler.start();

@@ -44,6 +44,8 @@ export interface NodeOptions {
   readonly openLog: CoreOptions['openLog'];
   /** Not started yet; they may load already. */
   readonly edges: Edges;
+  /** Settles when what edges ask would find its way. Left out: as soon as the core is up. */
+  readonly beforeEdges?: () => Promise<void>;
   readonly topics: (core: Core) => ReadonlyMap<string, Topic>;
   /** What is asked of the core beside what the node itself answers. Left out: nothing. */
   readonly inspections?: (core: Core) => ReadonlyMap<string, Inspection>;
@@ -234,6 +236,7 @@ export class Node {
 
   async #startEdges(): Promise<void> {
     await requireFreeAddresses(this.#o.config);
+    await this.#o.beforeEdges?.();
     const crashes = this.#counts.counter('ringpost_worker_crashes_total', 'edge');
     await this.#o.edges.start({ target: this.#target!, onCrash: () => crashes.add() });
     this.#health.met(conditions.edges);

@@ -185,6 +185,9 @@ void describe('the node that is dialled', () => {
   void test('looks three times whether the peer refuses, and then tells it where it is, less and less often', () => {
     const world = new World(false);
     world.dialler.start();
+    world.dialler.stop();
+    world.taken();
+    world.dialler.lost(60_000);
     world.passes(9_000, failed);
     assert.deepEqual(world.taken(), [
       '0 probe a:1',

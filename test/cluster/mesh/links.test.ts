@@ -172,6 +172,19 @@ void describe('links', () => {
     await linked(a, b);
   });
 
+  void test('a peer that starts and waits to be dialled is not left waiting for the end of a back-off', async (t) => {
+    const world = new MeshWorld(t);
+    const settings = { retryMsMin: 600_000, retryMsMax: 600_000, knockMsMin: 600_000, knockMsMax: 600_000 };
+    const [a, before] = [await world.node(n1, { settings }), await world.node(n2)];
+    const { address } = before;
+    await before.transport.close();
+    a.transport.peersAre([{ node: n2, addresses: [address] }]);
+    await until(() => a.told.includes('linkRefused n2'), 'nobody listens');
+    const b = await world.node(n2, { settings, port: before.place.port });
+    b.transport.peersAre([{ node: n1, addresses: [a.address] }]);
+    await linked(a, b);
+  });
+
   void test('a fixed place is where a peer is dialled, whatever it says of itself', async (t) => {
     const world = new MeshWorld(t);
     const [a, gone] = [await world.node(n1), await world.node(n3)];
