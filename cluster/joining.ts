@@ -11,13 +11,13 @@ import type { Logger } from '../runtime/observe/logger.ts';
 import { commitPendingTokens } from './cli/pending-tokens.ts';
 import { caHash } from './identity/certificates.ts';
 import type { Identity } from './identity/identity-files.ts';
-import { openJoinDoor } from './identity/join-door.ts';
+import { type JoinDoorOptions, openJoinDoor } from './identity/join-door.ts';
 import { formatToken, newSecret, secretHashOf } from './identity/token.ts';
 import { theCluster } from './metadata/protocol.ts';
 import type { OwnCommands } from './own-commands.ts';
 import type { JoinTokenOrder, MadeToken } from './report.ts';
 
-export interface JoiningOptions {
+export interface JoiningOptions extends Pick<JoinDoorOptions, 'planOf'> {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -39,9 +39,9 @@ export class Joining {
 
   constructor(options: JoiningOptions) {
     this.#o = options;
-    const { commands, clock, log, identity } = options;
+    const { commands, clock, log, identity, planOf } = options;
     this.door = openJoinDoor({
-      ...{ commands, clock, key: () => identity().key },
+      ...{ commands, clock, planOf, key: () => identity().key },
       told: ({ node, refusedWith }) => {
         const peer = node ?? 'a stranger';
         if (refusedWith === null) log.info({ peer }, `${peer} was let into the cluster`);

@@ -108,6 +108,7 @@ export class NodeCluster {
     this.#joining = new Joining({
       ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
       identity: () => this.#identity,
+      planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
     this.#spares = new SpareCopies({
       ...{ clock, log: o.log, status: () => this.cluster.host.status() },

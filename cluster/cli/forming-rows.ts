@@ -4,11 +4,13 @@ import type { Input } from '../../runtime/cli/input.ts';
 import { readSecret } from '../../runtime/cli/io.ts';
 import { configOptions, dataOption, sourcesOf } from '../../runtime/cli/node-rows.ts';
 import { nodeNameMissing, settingAtJoin, tokenMissing } from './codes.ts';
-import type { Formed } from './forming.ts';
+import type { Formed, JoinOrder } from './forming.ts';
+import { dryRun, notePlan } from './member-rows.ts';
 
 export interface FormingCommands {
   /** Of the program. */
   readonly version: string;
+  readonly features: () => Promise<readonly string[]>;
   /** What of `--set` is the node's own, and what is a setting of the cluster. @throws {OperationError} */
   splitSets(sets: readonly string[]): {
     readonly node: readonly string[];
@@ -62,7 +64,8 @@ function joinRow(commands: FormingCommands): CliRow {
     summary: 'Make a new node of a cluster that is there, without starting it',
     details:
       'The token is printed by a node of the cluster: ringpost token create. Keys of the node that are given with --set are ' +
-      'kept in DIR/ringpost.toml. Cut off, or without an answer, it is repeated as it was.',
+      'kept in DIR/ringpost.toml. Cut off, or without an answer, it is repeated as it was. A full disk, a clock that is more than ' +
+      'a minute off and a version that cannot work with the cluster are refused before token and name are used up.',
     args: [{ name: '<host:port>', summary: 'where a node of the cluster listens for others: its mesh.listen' }],
     options: [
       { flags: '--token <token>', summary: 'from ringpost token create; - reads it from standard input' },
@@ -70,6 +73,7 @@ function joinRow(commands: FormingCommands): CliRow {
         flags: '--witness',
         summary: 'the small third beside two nodes: votes, holds no mail, and needs 256 MB of memory',
       },
+      dryRun,
       dataOption,
       nodeOption,
       ...configOptions,
@@ -90,17 +94,25 @@ function joinRow(commands: FormingCommands): CliRow {
       if (name === null && sources.file === undefined) throw nodeNameMissing();
       const isWitness = input.flag('witness');
       const token = await tokenIn(cli, input);
-      const { joinCluster } = await import('./forming.ts');
-      const formed = await joinCluster({
+      const { joinCluster, planJoining } = await import('./forming.ts');
+      const order: JoinOrder = {
         sources: { ...sources, sets: node, alsoKnown: commands.settingNames },
         node: name,
         address: input.argument('host:port'),
         token,
         role: isWitness ? 'witness' : 'full',
         version: commands.version,
+        features: await commands.features(),
         clock: cli.clock,
         random: cli.random,
-      });
+      };
+      if (input.flag('dry-run')) {
+        const planned = await planJoining(order);
+        notePlan(cli, `${planned.node} can join`, planned.plan);
+        return cli.print(planned, () => 'Nothing was changed.');
+      }
+      const formed = await joinCluster(order);
+      if (formed.plan !== null) notePlan(cli, `${formed.node} joins`, formed.plan);
       const nodes = formed.members.map(({ id }) => id).join(', ');
       const what = isWitness ? 'the witness of' : 'a node of';
       await printFormed(cli, input, formed, `${formed.node} is ${what} the cluster ${formed.clusterId} (${nodes}).`);

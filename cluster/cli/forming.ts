@@ -10,6 +10,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import { nodeId, randomText } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { formatSize } from '../../runtime/base/sizes.ts';
 import { parseHostPort } from '../../runtime/config/host-ports.ts';
 import { type ConfigSources, loadConfig } from '../../runtime/config/load.ts';
 import { isLoopback } from '../../runtime/config/loopback.ts';
@@ -20,9 +21,11 @@ import { shardCountOfNewCluster } from '../../runtime/node/core.ts';
 import { holdsNode, openDataDirectory } from '../../runtime/store/data-directory.ts';
 import { prepareFounding } from '../identity/founding.ts';
 import { readIdentity } from '../identity/identity-files.ts';
-import { join, type Joined } from '../identity/join-client.ts';
+import { join, type Joined, type JoinOptions, planJoin } from '../identity/join-client.ts';
+import { requireRoom } from '../identity/join-room.ts';
 import { parseToken } from '../identity/token.ts';
 import type { NodeRole } from '../metadata/protocol.ts';
+import type { MemberPlan } from '../operating/orders.ts';
 import {
   badJoinTarget,
   joinUnfinished,
@@ -48,6 +51,7 @@ export interface JoinOrder extends FormingOrder {
   readonly role: NodeRole;
   /** Of the program. */
   readonly version: string;
+  readonly features: readonly string[];
 }
 
 export interface Formed {
@@ -82,28 +86,40 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
 }
 
 /** Makes the directory of a node of a cluster that is there. @throws {OperationError} what `join` refuses, and more */
-export async function joinCluster(order: JoinOrder): Promise<Formed & Pick<Joined, 'members'>> {
-  const { address, token, role, version, clock } = order;
+export async function joinCluster(order: JoinOrder): Promise<Formed & Pick<Joined, 'members' | 'plan'>> {
   const config = configOf(order);
-  const own = requireReachable(config, address);
+  const { options, roomBytes } = checkJoin(order, config);
+  if (!holdsNode(config.data)) keep(order, config);
+  const { plan, ...joined } = await join(options);
+  return {
+    ...{ ...joined, dataDirectory: config.data, meshAddress: options.meshAddress, nodeFile: keep(order, config) },
+    plan: plan === null ? null : againstRoom(plan, roomBytes),
+  };
+}
+
+/** The same as a dry run. @throws {OperationError} what `joinCluster` would */
+export async function planJoining(order: JoinOrder): Promise<{ readonly node: string; readonly plan: MemberPlan }> {
+  const { options, roomBytes } = checkJoin(order, configOf(order));
+  return { node: options.node, plan: againstRoom(await planJoin(options), roomBytes) };
+}
+
+/** All that can be refused without a member, before anything is written. */
+function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: Config) {
+  const { id: node, zone, host, keepsMail } = config.node;
+  const options: JoinOptions = {
+    ...{ address, token, role, version, features, clock, node, zone, host, keepsMail },
+    ...{ dataDirectory: config.data, meshAddress: requireReachable(config, address) },
+  };
   parseToken(token);
-  const { data: path, node } = config;
-  if (!holdsNode(path)) keep(order, config);
-  const { zone, host, id } = node;
-  const joined = await join({
-    address,
-    token,
-    dataDirectory: path,
-    node: id,
-    meshAddress: own,
-    zone,
-    host,
-    role,
-    version,
-    clock,
-  });
-  const { clusterId, members } = joined;
-  return { clusterId, node: id, dataDirectory: path, meshAddress: own, nodeFile: keep(order, config), members };
+  // A directory that holds a node is refused for that, whatever its disk.
+  return { options, roomBytes: holdsNode(config.data) ? 0 : requireRoom(config.data, config.store.freeBytesMin, role) };
+}
+
+/** No refusal: the bytes are a guess by the member's file, whose free pages count too. */
+function againstRoom(plan: MemberPlan, roomBytes: number): MemberPlan {
+  if (plan.bytes <= roomBytes) return plan;
+  const warning = `this disk has room for ${formatSize(roomBytes)} of copies, and the others would wait: free space before the node starts`;
+  return { ...plan, warnings: [...plan.warnings, warning] };
 }
 
 /** `--node` is the key `node.id` by a shorter name. */

@@ -14,7 +14,7 @@ import { lookMs, pause, watchOrder, whoLeft } from './member-watch.ts';
 import { formatSpan } from './problems.ts';
 
 const { permission } = memberOrder;
-const dryRun: OptionSpec = { flags: '--dry-run', summary: 'say what it would do, and change nothing' };
+export const dryRun: OptionSpec = { flags: '--dry-run', summary: 'say what it would do, and change nothing' };
 const detach: OptionSpec = { flags: '--detach', summary: 'order it, and do not wait until it is done' };
 const force: OptionSpec = { flags: '--force', summary: 'also where something is lost with it; what, is named' };
 const goesOn = 'The nodes do it by themselves: this command can be interrupted and repeated at any time.';
@@ -34,10 +34,7 @@ async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }:
   const isPlan = input.flag('dry-run');
   const answer = await answerTo(cli, order, isPlan);
   const { node, plan } = answer;
-  if (!cli.isJson) {
-    for (const warning of plan.warnings) cli.note(`! ${safeText(warning)}`);
-    cli.note(`${begun}${planWords(plan)}`);
-  }
+  notePlan(cli, begun, plan);
   const isWaiting = !isPlan && !input.flag('detach');
   const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
   await cli.print({ ...answer, isDone: left === 0 }, () => {
@@ -63,6 +60,12 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
 }
 
 const reportOf = async (cli: Cli): Promise<ClusterReport> => (await cli.node.call(clusterReport, {})) as ClusterReport;
+
+export function notePlan(cli: Cli, begun: string, plan: MemberPlan): void {
+  if (cli.isJson) return;
+  for (const warning of plan.warnings) cli.note(`! ${safeText(warning)}`);
+  cli.note(`${begun}${planWords(plan)}`);
+}
 
 function planWords({ copies, bytes, tookMs, leaders }: MemberPlan): string {
   const parts = [

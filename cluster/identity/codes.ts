@@ -1,5 +1,6 @@
 /** Every operating error of this folder. Each text says what is wrong and what cures it. */
 import { OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
+import { formatSize } from '../../runtime/base/sizes.ts';
 
 const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
@@ -99,6 +100,34 @@ export const clockOff = (what: string, nowMs: number): OperationError =>
   refused(
     'clockOff',
     `${what}, and here it is ${new Date(nowMs).toISOString()}. Set the clock of this machine (NTP), then repeat`,
+  );
+
+const thenRepeat = 'then repeat this: the token and the name are still good';
+
+export const clocksApart = (aheadMs: number, memberMs: number): OperationError =>
+  refused(
+    'clockOff',
+    `the clock of the new node is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the member's, ` +
+      `where it is ${new Date(memberMs).toISOString()}. Cure: let NTP set the one that is wrong, ${thenRepeat}`,
+  );
+
+export const versionUnfit = (version: string, what: string, member: string, theirs: string): OperationError =>
+  refused(
+    'versionUnfit',
+    `version ${version} ${what}. Cure: give the new node the version that ${member} runs (${theirs}), ${thenRepeat}`,
+  );
+
+export const diskFull = (path: string, freeBytes: number, neededBytes: number): OperationError =>
+  refused(
+    'diskFull',
+    `the disk of ${path} has ${formatSize(freeBytes)} free, and this node needs ${formatSize(neededBytes)} to work at all ` +
+      `(store.freeBytesMin). Cure: free space there or choose another --data, ${thenRepeat}`,
+  );
+
+export const noDryRun = (address: string): OperationError =>
+  refused(
+    'noDryRun',
+    `${address} runs a version that knows no dry run of a join; nothing was changed. Cure: upgrade it, or join without --dry-run`,
   );
 
 export const badJoinRequest = (what: string): OperationError =>

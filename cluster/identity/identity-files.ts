@@ -127,21 +127,26 @@ export async function writeAuthorities(directory: string, caCertificate: string)
 
 /** The node's own key, PEM; made when it is not there, with the directory. @throws {OperationError} `identityDamaged` */
 export async function readOrMakeKey(directory: string): Promise<string> {
-  const path = join(resolve(directory), keyName);
-  const there = await readIfThere(path);
-  if (there !== undefined) {
-    try {
-      publicKeyOf(there);
-      return there;
-    } catch {
-      // The name of a node is bound to its key: another one in its place would only be refused by all others.
-      throw identityDamaged(path, 'is no private key');
-    }
-  }
+  const there = await readKey(directory);
+  if (there !== null) return there;
   makeDirectory(resolve(directory));
   const { key } = newNodeKey();
   await replaceFile(directory, keyName, key, secretMode);
   return key;
+}
+
+/** Null: none was made yet. @throws {OperationError} `identityDamaged` */
+export async function readKey(directory: string): Promise<string | null> {
+  const path = join(resolve(directory), keyName);
+  const there = await readIfThere(path);
+  if (there === undefined) return null;
+  try {
+    publicKeyOf(there);
+    return there;
+  } catch {
+    // The name of a node is bound to its key: another one in its place would only be refused by all others.
+    throw identityDamaged(path, 'is no private key');
+  }
 }
 
 /** The CA that a founder has made and not committed yet; null when there is none. */

@@ -12,27 +12,38 @@ import { resolve } from 'node:path';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
-import { type DataHeader, holdsNode, makeDirectory, openDataDirectory } from '../../runtime/store/data-directory.ts';
+import {
+  type DataHeader,
+  holdsNode,
+  makeDirectory,
+  openDataDirectory,
+  readDataHeader,
+} from '../../runtime/store/data-directory.ts';
 import { lockDirectory } from '../../runtime/store/directory-lock.ts';
 import { parseAddress } from '../mesh/addresses.ts';
+import { ownProtocol } from '../mesh/hello.ts';
 import { isNodeName } from '../metadata/node-names.ts';
 import type { NodeRole } from '../metadata/protocol.ts';
+import type { MemberPlan } from '../operating/orders.ts';
 import { splitBundle } from './authority-bundle.ts';
-import { caHash, isIssuedBy, keyHashOf, nodeOfCertificate, publicKeyOf } from './certificates.ts';
+import { caHash, isIssuedBy, keyHashOf, newNodeKey, nodeOfCertificate, publicKeyOf } from './certificates.ts';
 import {
   alreadyJoined,
   badAddress,
   badJoinAnswer,
   badNodeName,
   directoryTaken,
+  noDryRun,
   notAMember,
   otherRole,
 } from './codes.ts';
-import { readIdentity, readOrMakeKey, writeIdentity } from './identity-files.ts';
-import { callMember, type MemberReply, requireInTime } from './join-call.ts';
+import { readIdentity, readKey, readOrMakeKey, writeIdentity } from './identity-files.ts';
+import { callMember, requireInTime } from './join-call.ts';
 import {
   decodeJoinAnswer,
+  decodeJoinForecast,
   decodeRefusal,
+  dryRunProtocol,
   type JoinAnswer,
   type JoinRequest,
   joinProtocolVersion,
@@ -52,8 +63,10 @@ export interface JoinOptions {
   readonly host: string;
   /** Left out: `full`. */
   readonly role?: NodeRole;
+  readonly keepsMail: boolean;
   /** Of the program. */
   readonly version: string;
+  readonly features: readonly string[];
   readonly clock: Clock;
 }
 
@@ -62,43 +75,26 @@ export interface Joined {
   readonly node: NodeId;
   /** Its members now, this one included. */
   readonly members: JoinAnswer['nodes'];
+  /** What its first start sets going; null: the member is too old to say. */
+  readonly plan: MemberPlan | null;
 }
 
 /**
- * @throws {OperationError} what the member refused (`tokenUnknown`, `tokenExpired`, `tokenUsed`, `nodeIdTaken` …);
+ * @throws {OperationError} what the member refused (`tokenUnknown`, `tokenExpired`, `tokenUsed`, `nodeIdTaken`, `versionUnfit` …);
  *   `badToken`, `badAddress`, `badNodeName`, `alreadyJoined`, `directoryTaken`, `dataDirectoryInUse`, `memberUnreachable`,
  *   `notAMember`, `otherCluster`, `clockOff`, `badJoinAnswer`
  */
 export async function join(options: JoinOptions): Promise<Joined> {
-  const token = parseToken(options.token);
-  const to = parseAddress(options.address.trim());
-  if (to === null) throw badAddress(options.address);
-  if (!isNodeName(options.node)) throw badNodeName(options.node);
-  const node = nodeId(options.node);
-  const path = resolve(options.dataDirectory);
-  const { clock, address } = options;
-  if (holdsNode(path)) throw await heldBy(path, node, token.caHash, clock);
+  const { token, node, path } = parseOptions(options);
+  const { clock, address, role = 'full' } = options;
+  if (holdsNode(path)) throw await heldBy(path, headerOf(path, clock), node, token.caHash);
   makeDirectory(path);
   const lock = lockDirectory(path);
   let answer: JoinAnswer;
   try {
     const key = await readOrMakeKey(path);
     const publicKeyPem = publicKeyOf(key);
-    const { meshAddress, zone, host, role = 'full', version } = options;
-    const { secret } = token;
-    const body: JoinRequest = {
-      protocol: joinProtocolVersion,
-      secret,
-      node,
-      publicKeyPem,
-      address: meshAddress,
-      zone,
-      host,
-      role,
-      version,
-    };
-    const reply = await callMember({ to, address, caHash: token.caHash, body, clock });
-    answer = answerOf(reply, address);
+    answer = decodeJoinAnswer(await askMember(options, joinProtocolVersion, publicKeyPem), address);
     requireOurs(answer, { node, publicKeyPem, caHash: token.caHash, address, nowMs: clock.nowMs() });
     if ((answer.role ?? 'full') !== role) throw otherRole(address, role);
     const { clusterId, generation, caCertificate, certificate, nodes } = answer;
@@ -107,14 +103,50 @@ export async function join(options: JoinOptions): Promise<Joined> {
   } finally {
     lock.release();
   }
-  const { clusterId, shardCount, nodes } = answer;
+  const { clusterId, shardCount, nodes, plan = null } = answer;
   openDataDirectory({ path, clock, create: () => ({ clusterId, nodeId: node, shardCount }) }).close();
-  return { clusterId, node, members: nodes };
+  return { clusterId, node, members: nodes, plan };
+}
+
+/** A dry run: nothing is written, here or in the cluster. @throws {OperationError} what `join` would; `noDryRun` */
+export async function planJoin(options: JoinOptions): Promise<MemberPlan> {
+  const { token, node, path } = parseOptions(options);
+  if (holdsNode(path)) throw await heldBy(path, readDataHeader(path), node, token.caHash);
+  // A join that was cut off may have bound token and name to its key.
+  const key = (await readKey(path)) ?? newNodeKey().key;
+  return decodeJoinForecast(await askMember(options, dryRunProtocol, publicKeyOf(key)), options.address).plan;
+}
+
+function parseOptions(options: JoinOptions) {
+  const token = parseToken(options.token);
+  const to = parseAddress(options.address.trim());
+  if (to === null) throw badAddress(options.address);
+  if (!isNodeName(options.node)) throw badNodeName(options.node);
+  return { token, to, node: nodeId(options.node), path: resolve(options.dataDirectory) };
+}
+
+/** @returns its answer, not looked at yet @throws {OperationError} what it refused */
+async function askMember(
+  options: JoinOptions,
+  protocol: JoinRequest['protocol'],
+  publicKeyPem: string,
+): Promise<unknown> {
+  const { token, to, node } = parseOptions(options);
+  const { address, meshAddress, zone, host, role = 'full', keepsMail, version, features, clock } = options;
+  const request: JoinRequest = {
+    ...{ protocol, secret: token.secret, node, publicKeyPem, address: meshAddress, zone, host, role, version },
+    facts: { nowMs: clock.nowMs(), meshProtocol: ownProtocol, features, keepsMail },
+  };
+  const { status, body } = await callMember({ to, address, caHash: token.caHash, body: request, clock });
+  if (status === 200) return body;
+  const refusal = decodeRefusal(body);
+  if (refusal === null) throw notAMember(address, `it answered ${status}`);
+  if (protocol === dryRunProtocol && refusal.code === 'badJoinRequest') throw noDryRun(address);
+  throw new OperationError(refusal);
 }
 
 /** Why a directory that holds a node is refused: it may be that everything is done already. */
-async function heldBy(path: string, node: NodeId, pinned: string, clock: Clock): Promise<OperationError> {
-  const header = headerOf(path, clock);
+async function heldBy(path: string, header: DataHeader, node: NodeId, pinned: string): Promise<OperationError> {
   const identity = await readIdentity(path);
   const isSame =
     header.nodeId === node &&
@@ -128,13 +160,6 @@ function headerOf(path: string, clock: Clock): DataHeader {
   const directory = openDataDirectory({ path, clock });
   directory.close();
   return directory.header;
-}
-
-function answerOf({ status, body }: MemberReply, address: string): JoinAnswer {
-  if (status === 200) return decodeJoinAnswer(body, address);
-  const refusal = decodeRefusal(body);
-  if (refusal === null) throw notAMember(address, `it answered ${status}`);
-  throw new OperationError(refusal);
 }
 
 interface Expected {

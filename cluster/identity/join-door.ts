@@ -1,7 +1,8 @@
 /**
  * The member's side of a join: whoever has a token gets a certificate for its key, and a place in the map.
  *
- *     request -> may it? (query) -> certificate, of the CA's key (query) -> admit (command) -> answer
+ *     request -> may it, and is it fit? (queries) -> certificate, of the CA's key -> admit (command) -> answer
+ *                   └─> the plan: a dry run ends here
  *
  * Promises: nothing is answered before it is committed; a request that is repeated, since its answer was lost, gets the same
  * answer from any member; a stranger without a token costs one look at the map's actor.
@@ -10,14 +11,25 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import { authoritiesOf, authorityName } from '../metadata/authority.ts';
-import { theCluster } from '../metadata/protocol.ts';
+import { notFounded } from '../metadata/codes.ts';
+import { feature, requireFeature } from '../metadata/features.ts';
+import { type ClusterMap, theCluster } from '../metadata/protocol.ts';
+import type { Newcomer } from '../operating/forecast.ts';
+import type { MemberPlan } from '../operating/orders.ts';
 import type { OwnCommands } from '../own-commands.ts';
 import { bundleFor } from './authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';
 import { keyHashOf, nodePublicKey } from './certificates.ts';
 import { doorBusy } from './codes.ts';
-import { decodeJoinRequest, type JoinAnswer, type JoinReply } from './join-protocol.ts';
+import { judgeFitness } from './join-fitness.ts';
+import {
+  decodeJoinRequest,
+  dryRunProtocol,
+  type JoinAnswer,
+  type JoinForecast,
+  type JoinReply,
+} from './join-protocol.ts';
 import { secretHashOf } from './token.ts';
 
 export interface JoinDoorOptions {
@@ -26,6 +38,7 @@ export interface JoinDoorOptions {
   readonly clock: Clock;
   /** The member's own, PEM: the CA's is sealed for it. */
   key(): string;
+  readonly planOf: (map: ClusterMap, newcomer: Newcomer) => MemberPlan;
   /** What happened at the door, for the log; no secret is in it. */
   readonly told?: (news: JoinNews) => void;
 }
@@ -50,7 +63,7 @@ export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Pr
     underWay++;
     try {
       const answer = await answerJoin(request, options);
-      options.told?.({ node: nodeOf(request), refusedWith: null });
+      if ('certificate' in answer) options.told?.({ node: nodeOf(request), refusedWith: null });
       return { status: 200, body: answer };
     } catch (error) {
       // Whatever it is, the joiner is told as much of it as is meant for others.
@@ -64,12 +77,22 @@ export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Pr
 }
 
 /** @throws {OperationError} what keeps the joiner out */
-export async function answerJoin(value: unknown, { commands, clock, key }: JoinDoorOptions): Promise<JoinAnswer> {
-  const { secret, node, publicKeyPem, address, zone, host, role = 'full' } = decodeJoinRequest(value);
+export async function answerJoin(value: unknown, options: JoinDoorOptions): Promise<JoinAnswer | JoinForecast> {
+  const { commands, clock, key, planOf } = options;
+  const arrivedMs = clock.nowMs();
+  const request = decodeJoinRequest(value);
+  const { secret, node, publicKeyPem, address, zone, host, role = 'full', facts } = request;
   const keyHash = keyHashOf(nodePublicKey(publicKeyPem));
   const secretHash = secretHashOf(secret);
   const may = await commands.query(theCluster, { kind: 'mayAdmit', secretHash, node, keyHash });
+  const before = await commands.query(theCluster, { kind: 'map' });
+  if (before === null) throw notFounded();
+  const unfit = judgeFitness(request, before, arrivedMs);
+  if (unfit !== null) throw unfit;
+  if (role === 'witness') requireFeature(before, feature.witness);
   const ca = await openCa(commands, key());
+  const plan = planOf(before, { id: node, role, zone, host, keepsMail: facts?.keepsMail ?? true });
+  if (request.protocol === dryRunProtocol) return { plan };
   const issued =
     may.certificate ??
     (await issueBeside({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs: clock.nowMs() }));
@@ -94,6 +117,7 @@ export async function answerJoin(value: unknown, { commands, clock, key }: JoinD
     certificate,
     role: map.nodes.find(({ id }) => id === node)?.role ?? 'full',
     nodes: map.nodes.filter(({ state }) => state !== 'removed').map((each) => ({ id: each.id, address: each.address })),
+    plan,
   };
 }
 
@@ -108,6 +132,8 @@ const statusOf: Readonly<Record<string, number>> = {
   nodeRemoved: 409,
   keyTaken: 409,
   tooManyNodes: 409,
+  clockOff: 409,
+  versionUnfit: 409,
 };
 
 function refusal(error: unknown): JoinReply & { readonly body: { readonly code: string; readonly text: string } } {

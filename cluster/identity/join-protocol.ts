@@ -3,8 +3,10 @@
  * it sends is read field by field, with bounds.
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
+import { featuresMax } from '../metadata/features.ts';
 import { isNodeName } from '../metadata/node-names.ts';
 import type { NodeRole } from '../metadata/protocol.ts';
+import type { MemberPlan } from '../operating/orders.ts';
 import { badJoinAnswer, badJoinRequest } from './codes.ts';
 import type { MemberAddress } from './identity-files.ts';
 import { isSecret } from './token.ts';
@@ -12,14 +14,17 @@ import { isSecret } from './token.ts';
 export const joinPath = '/v1/join';
 /** Grows when an older end could not make sense of the other. */
 export const joinProtocolVersion = 1;
+/** Stands for the version in a dry run. An older member refuses that; a field that it does not know it would pass over, and admit. */
+export const dryRunProtocol = 'dryRun.1';
 export const joinRequestBytesMax = 16 * 1024;
 /** 64 members with their addresses, and two certificates. */
 export const joinAnswerBytesMax = 256 * 1024;
 const membersMax = 64;
+const warningsMax = 8;
 const pemCharactersMax = 8_192;
 
 export interface JoinRequest {
-  readonly protocol: number;
+  readonly protocol: typeof joinProtocolVersion | typeof dryRunProtocol;
   /** The token's. */
   readonly secret: string;
   readonly node: NodeId;
@@ -32,9 +37,27 @@ export interface JoinRequest {
   readonly role?: NodeRole;
   /** Of the program: for the log and the map. */
   readonly version: string;
+  /** An older joiner says none, and is judged at its first start. */
+  readonly facts?: JoinerFacts;
 }
 
-export interface JoinAnswer {
+/** What tells whether a machine can work with the cluster (`join-fitness.ts`), and what it would get. */
+export interface JoinerFacts {
+  /** By its wall clock, when it dialled. */
+  readonly nowMs: number;
+  readonly meshProtocol: readonly [min: number, max: number];
+  readonly features: readonly string[];
+  readonly keepsMail: boolean;
+}
+
+/** All that a dry run is answered. */
+export interface JoinForecast {
+  /** What the joiner's first start sets going. */
+  readonly plan: MemberPlan;
+}
+
+/** An older member tells no plan. */
+export interface JoinAnswer extends Partial<JoinForecast> {
   readonly clusterId: string;
   readonly generation: number;
   readonly shardCount: number;
@@ -51,7 +74,7 @@ export interface JoinAnswer {
 export interface JoinReply {
   /** HTTP. */
   readonly status: number;
-  readonly body: JoinAnswer | JoinRefusal;
+  readonly body: JoinAnswer | JoinForecast | JoinRefusal;
 }
 
 export interface JoinRefusal {
@@ -71,7 +94,8 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
     if (typeof found === 'string' && found.length <= charactersMax) return found;
     throw badJoinRequest(`${name} is no text of at most ${charactersMax} characters`);
   };
-  if (fields['protocol'] !== joinProtocolVersion) {
+  const { protocol, facts } = fields;
+  if (protocol !== joinProtocolVersion && protocol !== dryRunProtocol) {
     throw badJoinRequest(`this node joins by protocol ${joinProtocolVersion}`);
   }
   const node = text('node', 64);
@@ -79,7 +103,7 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
   const { secret } = fields;
   if (!isSecret(secret)) throw badJoinRequest('secret has not the form of one');
   return {
-    protocol: joinProtocolVersion,
+    protocol,
     secret,
     node: nodeId(node),
     publicKeyPem: text('publicKeyPem', pemCharactersMax),
@@ -88,7 +112,25 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
     host: text('host', 255),
     ...roleIn(fields),
     version: text('version', 64),
+    ...(facts === undefined ? {} : { facts: decodeFacts(facts) }),
   };
+}
+
+function decodeFacts(value: unknown): JoinerFacts {
+  const { nowMs, meshProtocol, features, keepsMail } = fieldsOf(value) ?? {};
+  const [min, max] = Array.isArray(meshProtocol) ? (meshProtocol as unknown[]) : [];
+  if (!isAmount(nowMs) || !isAmount(min) || !isAmount(max) || !areTexts(features, featuresMax, 64)) {
+    throw badJoinRequest('facts are a time, two versions of the wire, and names of features');
+  }
+  return { nowMs, meshProtocol: [min, max], features, keepsMail: keepsMail !== false };
+}
+
+/** @throws {OperationError} `badJoinAnswer` */
+export function decodeJoinForecast(value: unknown, address: string): JoinForecast {
+  const { copies, bytes, tookMs, leaders, warnings } = fieldsOf(fieldsOf(value)?.['plan']) ?? {};
+  const isCounted = isAmount(copies) && isAmount(bytes) && isAmount(tookMs) && isAmount(leaders);
+  if (!isCounted || !areTexts(warnings, warningsMax, 1_000)) throw badJoinAnswer(address, 'its plan');
+  return { plan: { copies, bytes, tookMs, leaders, warnings } };
 }
 
 /** Says nothing of who made the certificates. @throws {OperationError} `badJoinAnswer` */
@@ -118,6 +160,7 @@ export function decodeJoinAnswer(value: unknown, address: string): JoinAnswer {
     certificate: text('certificate', pemCharactersMax),
     ...roleIn(fields),
     nodes: nodes.map((each) => memberOf(each) ?? wrong('one of its nodes')),
+    ...(fields['plan'] === undefined ? {} : decodeJoinForecast(fields, address)),
   };
 }
 
@@ -137,6 +180,13 @@ function memberOf(value: unknown): MemberAddress | null {
   if (typeof id !== 'string' || !isNodeName(id) || typeof address !== 'string' || address.length > 300) return null;
   return { id: nodeId(id), address };
 }
+
+const isAmount = (value: unknown): value is number => typeof value === 'number' && Number.isFinite(value) && value >= 0;
+
+const areTexts = (value: unknown, countMax: number, charactersMax: number): value is readonly string[] =>
+  Array.isArray(value) &&
+  value.length <= countMax &&
+  value.every((each) => typeof each === 'string' && each.length <= charactersMax);
 
 function fieldsOf(value: unknown): Fields | null {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : null;

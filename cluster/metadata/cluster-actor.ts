@@ -28,7 +28,6 @@ import {
 import {
   badRecord,
   clusterFounded,
-  featureOff,
   nodeRemoved,
   nodeUnknown,
   notAllowed,
@@ -36,7 +35,7 @@ import {
   tooManyTokens,
   unknownCommand,
 } from './codes.ts';
-import { type Feature, feature, featuresOf, featuresOfNode, isOn, judgeFeatures } from './features.ts';
+import { feature, featuresOf, judgeFeatures, requireFeature } from './features.ts';
 import { changedMembers, present } from './member-rules.ts';
 import {
   type ClusterAnswers,
@@ -296,15 +295,6 @@ function requireMap(view: View): ClusterMap {
   const map = readMap(view);
   if (map === null) throw notFounded();
   return map;
-}
-
-function requireFeature(map: ClusterMap, name: Feature): void {
-  if (isOn(map, name)) return;
-  const behind = map.nodes.filter((node) => node.state !== 'removed' && !featuresOfNode(node).includes(name));
-  throw featureOff(
-    name,
-    behind.map(({ id }) => id),
-  );
 }
 
 function nodesOnly({ principal }: View, what: string): void {

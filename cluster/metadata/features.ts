@@ -8,7 +8,7 @@
  * To add one: a name here, a look at `isOn` before its rows or frames are written, a line in `../mesh/contract.md`.
  */
 import type { OperationError } from '../../runtime/base/errors.ts';
-import { featureMissing } from './codes.ts';
+import { featureMissing, featureOff } from './codes.ts';
 import type { ClusterMap, NodeRecord } from './protocol.ts';
 
 export const feature = {
@@ -46,6 +46,16 @@ export const featuresMax = 64;
 export const isOn = (map: Pick<ClusterMap, 'features'> | null, name: Feature): boolean =>
   map?.features?.includes(name) === true;
 
+/** @throws {OperationError} `featureOff` */
+export function requireFeature(map: ClusterMap, name: Feature): void {
+  if (isOn(map, name)) return;
+  const behind = map.nodes.filter((node) => node.state !== 'removed' && !featuresOfNode(node).includes(name));
+  throw featureOff(
+    name,
+    behind.map(({ id }) => id),
+  );
+}
+
 /** Those that were on, and those that all can by now. A node that never started is judged when it does. */
 export function featuresOf({ nodes, features = [] }: Pick<ClusterMap, 'nodes' | 'features'>): readonly string[] {
   const started = nodes.filter((node) => node.state !== 'removed' && node.started !== null);
@@ -54,7 +64,7 @@ export function featuresOf({ nodes, features = [] }: Pick<ClusterMap, 'nodes' | 
   return [...new Set([...features, ...common])].sort();
 }
 
-export const featuresOfNode = ({ started }: Pick<NodeRecord, 'started'>): readonly string[] => started?.features ?? [];
+const featuresOfNode = ({ started }: Pick<NodeRecord, 'started'>): readonly string[] => started?.features ?? [];
 
 /** Whether a node that can do so much may start in this cluster. */
 export function judgeFeatures(

@@ -4,8 +4,9 @@
  * Promises: pure; by the very rules that the movers follow (`../placement/desired.ts`), so what is forecast is what happens.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
-import type { ClusterFacts } from '../cli/facts.ts';
-import type { ClusterMap } from '../metadata/protocol.ts';
+import type { ShardFact } from '../cli/facts.ts';
+import { asPlaced, keepsMail } from '../metadata/duties.ts';
+import { type ClusterMap, isWitness, type NodeRecord, type NodeRole } from '../metadata/protocol.ts';
 import { Desired } from '../placement/desired.ts';
 import type { MemberPlan } from './orders.ts';
 
@@ -16,17 +17,29 @@ export interface Measures {
   readonly copyBytesPerSecond: number;
 }
 
+/** As much of a node that wants to join as decides what it gets. */
+export interface Newcomer extends Pick<NodeRecord, 'id' | 'zone' | 'host'> {
+  readonly role: NodeRole;
+  readonly keepsMail: boolean;
+}
+
+type PlacedShard = Pick<ShardFact, 'shard' | 'voters' | 'leader'>;
+
 /** Of a disk and a network that also serve mail. */
 const commonBytesPerSecond = 20_000_000;
 /** Learner, copy, promotion, removal: each a round trip and a look of the mover. */
 const msOfCopy = 150;
 
-export function forecast(facts: ClusterFacts, next: ClusterMap, measures: Measures): Omit<MemberPlan, 'warnings'> {
+export function forecast(
+  shards: readonly PlacedShard[],
+  next: ClusterMap,
+  measures: Measures,
+): Omit<MemberPlan, 'warnings'> {
   const desired = new Desired(next);
   let copies = 0;
   let leaders = 0;
   const givers = new Set<NodeId>();
-  for (const { shard, voters, leader } of facts.shards) {
+  for (const { shard, voters, leader } of shards) {
     const { voters: wanted, witness, assigned } = desired.goals[shard]!;
     const lacking = wanted.filter((node) => node !== witness && voters?.includes(node) !== true);
     copies += lacking.length;
@@ -43,3 +56,22 @@ export function forecast(facts: ClusterFacts, next: ClusterMap, measures: Measur
     tookMs: Math.round((copies * msOfCopy) / Math.max(1, givers.size) + (1_000 * bytes) / rate),
   };
 }
+
+/** What its first start adds to whatever is under way. @param asked whose measures these are */
+export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId, measures: Measures): MemberPlan {
+  const goals = new Desired(asPlaced(map)).goals.slice(0, map.shardCount);
+  const shards = goals.map(({ voters, assigned }, shard) => ({ shard, voters, leader: assigned }));
+  const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
+  nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
+  const isEmpty = map.nodes.some((node) => node.id === asked && (isWitness(node) || !keepsMail(node)));
+  const warnings = isEmpty ? [`${asked} keeps no mail and does not know its size: bytes and time will be more`] : [];
+  return { ...forecast(shards, asPlaced({ ...map, nodes }), measures), warnings };
+}
+
+/** Blank in all that placement does not look at. */
+const asStarted = ({ keepsMail: keeps, ...labels }: Newcomer): NodeRecord => ({
+  ...{ ...labels, address: '', keyHash: '', certificate: '', admittedMs: 0 },
+  state: 'member',
+  started: { incarnation: 1, mark: { number: 1, nonce: '' }, atMs: 0, version: '' },
+  duties: { keepsMail: keeps, takesMail: false, hostname: '' },
+});

@@ -14,7 +14,7 @@ import { type ClusterMap, type MemberCommand, theCluster } from '../metadata/pro
 import type { OwnCommands } from '../own-commands.ts';
 import type { ClusterReport } from '../report.ts';
 import { mapUnknown } from './codes.ts';
-import { forecast, type Measures } from './forecast.ts';
+import { forecast, forecastJoin, type Measures, type Newcomer } from './forecast.ts';
 import { judgeOrder } from './judging.ts';
 import type { MemberAnswer, MemberOrder, MemberPlan } from './orders.ts';
 
@@ -59,12 +59,16 @@ export class Operating {
     return { node, plan, isOrdered: true, mapVersion: null };
   }
 
+  planOfJoin(map: ClusterMap, newcomer: Newcomer): MemberPlan {
+    return forecastJoin(map, newcomer, this.#o.self, this.#o.measures());
+  }
+
   #plan(order: MemberOrder, command: MemberCommand | null, report: ClusterReport, map: ClusterMap): MemberPlan {
     const facts = factsOf(report);
     // First whether there is such a node or shard at all.
     const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
     const warnings = judgeOrder(order, facts);
-    if (command !== null) return { ...forecast(facts, next, this.#o.measures()), warnings };
+    if (command !== null) return { ...forecast(facts.shards, next, this.#o.measures()), warnings };
     const led = facts.members.find(({ isSelf }) => isSelf)?.leads ?? 0;
     return { copies: 0, bytes: 0, tookMs: 0, leaders: order.kind === 'drain' ? led : 0, warnings };
   }

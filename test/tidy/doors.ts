@@ -160,6 +160,11 @@ export const allowances: readonly Allowance[] = [
     because: "it reads and writes the node's key, its certificates and where the others were last",
   },
   {
+    place: 'cluster/identity/join-room.ts',
+    doors: ['files'],
+    because: 'it looks at the free space of a disk that has no store yet',
+  },
+  {
     place: 'cluster/identity/join-call.ts',
     doors: ['network'],
     because: 'it calls a member from a machine that is in no cluster yet',

@@ -34,7 +34,13 @@ export interface Said {
 export const drills: (readonly string[])[] = [];
 
 export const allRows: readonly CliRow[] = [
-  ...formingRows({ version: '0.1.0', splitSets, settingNames, keepFirstSettings }),
+  ...formingRows({
+    version: '0.1.0',
+    features: () => Promise.resolve(ownFeatures),
+    splitSets,
+    settingNames,
+    keepFirstSettings,
+  }),
   ...clusterRows,
   ...memberRows,
   promoteRow,

@@ -9,13 +9,15 @@ import { join as joinPath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { foundCluster } from '../../../cluster/identity/founding.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
-import { type JoinNews, openJoinDoor } from '../../../cluster/identity/join-door.ts';
+import { type JoinDoorOptions, type JoinNews, openJoinDoor } from '../../../cluster/identity/join-door.ts';
 import type { JoinOptions } from '../../../cluster/identity/join-client.ts';
 import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { caHash } from '../../../cluster/identity/certificates.ts';
 import { formatToken, newSecret, secretHashOf } from '../../../cluster/identity/token.ts';
 import { clusterActor } from '../../../cluster/metadata/cluster-actor.ts';
+import { ownFeatures } from '../../../cluster/metadata/features.ts';
 import { type ClusterMap, theCluster } from '../../../cluster/metadata/protocol.ts';
+import { forecastJoin } from '../../../cluster/operating/forecast.ts';
 import { type Asked, OwnCommands } from '../../../cluster/own-commands.ts';
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
@@ -97,6 +99,10 @@ export const foundingOf = ({ clock, commands, founderDirectory }: IdentityWorld)
   host: 'here',
 });
 
+/** Each shard has 20 MB. */
+export const planOf: JoinDoorOptions['planOf'] = (map, newcomer) =>
+  forecastJoin(map, newcomer, n1, { shardBytes: 20_000_000, copyBytesPerSecond: 0 });
+
 export interface Door {
   readonly address: string;
   readonly identity: Identity;
@@ -122,7 +128,7 @@ export async function openDoor(context: TestContext, of: IdentityWorld, options:
   const { identity } = await foundCluster(foundingOf(of));
   const news: JoinNews[] = [];
   const requests: unknown[] = [];
-  const answer = openJoinDoor({ commands, clock, key: () => identity.key, told: (each) => news.push(each) });
+  const answer = openJoinDoor({ commands, clock, planOf, key: () => identity.key, told: (each) => news.push(each) });
   const shown = options.identity ?? identity;
   const server = createServer(
     { key: shown.key, cert: shown.certificate + shown.caCertificate, requestCert: true, rejectUnauthorized: false },
@@ -155,7 +161,9 @@ export async function openDoor(context: TestContext, of: IdentityWorld, options:
       meshAddress: `${node}.example.org:2580`,
       zone: 'east',
       host: node,
+      keepsMail: true,
       version: '0.1.0',
+      features: ownFeatures,
     }),
   };
 }

@@ -13,7 +13,7 @@ import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { type Door, identityWorld, openDoor } from './identity-world.ts';
+import { type Door, identityWorld, openDoor, planOf } from './identity-world.ts';
 
 const hourMs = 3_600_000;
 
@@ -200,7 +200,7 @@ void test('a certificate for another name or another key is not taken', async (t
 
 void test('what is no request is refused by its field, and a bug is answered without a word of it', async (t) => {
   const of = await identityWorld(t);
-  const answer = openJoinDoor({ commands: of.commands, clock: of.clock, key: noKey });
+  const answer = openJoinDoor({ commands: of.commands, clock: of.clock, planOf, key: noKey });
   const whole = {
     ...{ protocol: 1, secret: 'x'.repeat(27), node: 'n2', publicKeyPem: newNodeKey().publicKey },
     ...{ address: '', zone: '', host: '', version: '1' },
@@ -220,7 +220,7 @@ void test('what is no request is refused by its field, and a bug is answered wit
     query: () => Promise.reject(new TypeError('secret detail')),
     ask: () => Promise.reject(new Error()),
   };
-  const reply = await openJoinDoor({ commands: broken as never, clock: of.clock, key: noKey })(whole);
+  const reply = await openJoinDoor({ commands: broken as never, clock: of.clock, planOf, key: noKey })(whole);
   assert.equal(reply.status, 503);
   assert.ok(!JSON.stringify(reply).includes('secret detail'));
 });
@@ -228,7 +228,7 @@ void test('what is no request is refused by its field, and a bug is answered wit
 void test('eight may be on their way in at a time', async (t) => {
   const of = await identityWorld(t);
   const waits = { query: () => new Promise(() => undefined), ask: () => new Promise(() => undefined) };
-  const answer = openJoinDoor({ commands: waits as never, clock: of.clock, key: noKey });
+  const answer = openJoinDoor({ commands: waits as never, clock: of.clock, planOf, key: noKey });
   const whole = {
     ...{ protocol: 1, secret: 'x'.repeat(27), node: 'n2', publicKeyPem: newNodeKey().publicKey },
     ...{ address: '', zone: '', host: '', version: '1' },

@@ -1,0 +1,44 @@
+/**
+ * Whether a machine could work with the cluster, by its program and its clock: asked before its token and its name are used up.
+ *
+ * Promises: pure; each refusal names its cure.
+ * Leaves to others: token and name (`../metadata/cluster-rules.ts`), the disk, which the joiner looks at itself (`join-room.ts`).
+ */
+import type { OperationError } from '../../runtime/base/errors.ts';
+import { isOfRows } from '../metadata/features.ts';
+import type { ClusterMap } from '../metadata/protocol.ts';
+import { clocksApart, versionUnfit } from './codes.ts';
+import type { JoinerFacts, JoinRequest } from './join-protocol.ts';
+
+/** Well above the ten seconds that a joiner may take to connect, which count as if its clock were behind. */
+const clocksApartMsMax = 60_000;
+
+/** @param arrivedMs when the request came, by the member's clock */
+export function judgeFitness(
+  { version, facts }: JoinRequest,
+  map: ClusterMap,
+  arrivedMs: number,
+): OperationError | null {
+  if (facts === undefined) return null;
+  const aheadMs = facts.nowMs - arrivedMs;
+  return Math.abs(aheadMs) > clocksApartMsMax ? clocksApart(aheadMs, arrivedMs) : judgeProgram(version, facts, map);
+}
+
+function judgeProgram(
+  version: string,
+  { meshProtocol, features }: JoinerFacts,
+  map: ClusterMap,
+): OperationError | null {
+  const lacking = (map.features ?? []).filter((name) => !features.includes(name));
+  for (const { id, state, started } of map.nodes) {
+    if (state === 'removed' || started === null) continue;
+    const { protocol = [1, 1], features: theirs = [] } = started;
+    const unfit = (what: string): OperationError => versionUnfit(version, what, id, started.version);
+    if (meshProtocol[1] < protocol[0]) return unfit(`is too old to speak with ${id}`);
+    if (meshProtocol[0] > protocol[1]) return unfit(`is too new to speak with ${id}`);
+    if (lacking.length > 0) return unfit(`cannot do what the cluster does by now (${lacking.join(', ')})`);
+    const unread = features.filter((name) => isOfRows(name) && !theirs.includes(name));
+    if (unread.length > 0) return unfit(`writes rows that ${id} cannot read (${unread.join(', ')})`);
+  }
+  return null;
+}

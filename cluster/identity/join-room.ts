@@ -1,0 +1,28 @@
+/** Whether the disk of a joiner has room for a node. Writes nothing, so the data directory need not be there yet. */
+import { accessSync, constants, existsSync, statfsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import type { NodeRole } from '../metadata/protocol.ts';
+import { diskFull, identityUnusable } from './codes.ts';
+
+/** A witness takes no mail, so it works down to that part of `store.freeBytesMin` at which a store changes nothing any more. */
+const partOfWitness = 1 / 4;
+
+/** @returns bytes that are left for copies @throws {OperationError} `diskFull`, `identityUnusable` */
+export function requireRoom(dataDirectory: string, freeBytesMin: number, role: NodeRole): number {
+  const neededBytes = role === 'witness' ? freeBytesMin * partOfWitness : freeBytesMin;
+  const freeBytes = freeBytesAt(resolve(dataDirectory));
+  if (freeBytes < neededBytes) throw diskFull(dataDirectory, freeBytes, neededBytes);
+  return freeBytes - neededBytes;
+}
+
+function freeBytesAt(path: string): number {
+  if (!existsSync(path) && dirname(path) !== path) return freeBytesAt(dirname(path));
+  try {
+    accessSync(path, constants.W_OK);
+    const { bavail, bsize } = statfsSync(path);
+    return bavail * bsize;
+  } catch (cause) {
+    // No key could be kept there either.
+    throw identityUnusable(path, cause);
+  }
+}
