@@ -7,6 +7,7 @@ import { upgrade } from './earlier-program.ts';
 import { join } from './forming.ts';
 import { dieForGood, leave } from './leaving.ts';
 import { changeMembers } from './membership.ts';
+import { moveCopies } from './moving.ts';
 import { putBackOldDisk } from './old-disk.ts';
 import type { Flip } from './world/disk.ts';
 import type { Machine } from './world/machine.ts';
@@ -224,7 +225,11 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
 
   leave: (world, machine) => goes(world, machine, leave(world, machine)),
 
-  removal: (world, machine, { forMs }) => goes(world, machine, dieForGood(world, machine, forMs)),
+  removal: (world, machine, fault) => goes(world, machine, dieForGood(world, machine, fault)),
+
+  move(world, _machine, fault) {
+    moveCopies(world, fault).catch((error: unknown) => world.oracle.fail(`moving copies: ${String(error)}`));
+  },
 
   drain(world, machine, { forMs }) {
     const { life, node } = machine;

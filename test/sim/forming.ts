@@ -111,7 +111,7 @@ async function joinNow(world: SimWorld, machine: Machine, dice: Dice): Promise<v
   world.note(`${machine.id} is in the map`);
 }
 
-const isIn = ({ id, node }: Machine): boolean =>
+export const isIn = ({ id, node }: Machine): boolean =>
   node?.cluster.membership.map?.nodes.some((record) => record.id === id && record.started !== null) === true;
 
 /** Asked until it is let in. */

@@ -1,6 +1,6 @@
 /**
  * Nodes that go for ever: one leaves as an operator lets it, one dies with its disk and is removed. The machine joins again
- * afterwards, empty and under another name.
+ * afterwards, empty and under another name; or it joins first, and replaces the node that it was.
  *
  * What is asked of the cluster is what is promised: a disk that is lost takes no mail with it where each shard has three
  * voters, and no other disk is bad; beside a witness, where the other disk has all.
@@ -9,11 +9,14 @@ import { theCluster, type MemberCommand } from '../../cluster/metadata/protocol.
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import { asMember, join, until } from './forming.ts';
+import { asMember, isIn, isWitness, join, until } from './forming.ts';
+import type { Fault } from './plan.ts';
 import type { Machine } from './world/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
 const againMs = 150;
+/** Of the nodes that die for good. */
+const replacedPart = 0.4;
 
 export async function leave(world: SimWorld, machine: Machine): Promise<void> {
   if (!(await until(world, () => canSpare(world, machine)))) return;
@@ -35,7 +38,7 @@ export function hasGone(world: SimWorld, machine: Machine, isKnown: boolean): vo
   else void world.timeline.sleep(againMs).then(() => world.start(machine));
 }
 
-export async function dieForGood(world: SimWorld, machine: Machine, forMs: number): Promise<void> {
+export async function dieForGood(world: SimWorld, machine: Machine, { forMs, size }: Fault): Promise<void> {
   if (!areDisksSound(world) || !(await until(world, () => canSpare(world, machine) && areOthersWhole(world, machine))))
     return;
   world.tell('removal', `${machine.id} is lost with its disk, and is removed after ${(forMs / 1_000).toFixed(2)} s`);
@@ -44,22 +47,35 @@ export async function dieForGood(world: SimWorld, machine: Machine, forMs: numbe
   machine.hasJoined = false;
   const { id: node } = machine;
   await world.timeline.sleep(forMs);
+  if (size < replacedPart && !isWitness(world, machine)) return replaceDead(world, machine, node);
   await order(world, { kind: 'remove', node });
   joinAnew(world, machine);
 }
 
-/** As the command line: again until it is taken. */
-export async function order(world: SimWorld, command: MemberCommand): Promise<void> {
+async function replaceDead(world: SimWorld, machine: Machine, node: NodeId): Promise<void> {
+  world.joining++;
+  joinAnew(world, machine);
+  while (!isIn(machine)) await world.timeline.sleep(againMs);
+  world.note(`${machine.id} takes the place of ${node}`);
+  if (await order(world, { kind: 'replace', node, by: machine.id })) world.count('nodes replaced');
+  else await order(world, { kind: 'remove', node });
+  world.joining--;
+}
+
+/** As the command line: again until it is taken. @returns false when a node that it names has gone, or is going */
+export async function order(world: SimWorld, command: MemberCommand): Promise<boolean> {
   const core = world.newCore(`${command.kind} ${'node' in command ? command.node : ''}`);
   for (;;) {
     try {
       await core.ask(theCluster, command, asMember);
-      return;
+      return true;
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
-      // It has gone meanwhile: that it is removed is what was wanted.
-      if (error.code === 'nodeRemoved') return;
-      if (!error.transient) return world.oracle.fail(`${command.kind} is refused: ${error.message}`);
+      if (error.code === 'nodeRemoved' || error.code === 'notStarted') return false;
+      if (!error.transient) {
+        world.oracle.fail(`${command.kind} is refused: ${error.message}`);
+        return false;
+      }
     }
     await world.timeline.sleep(againMs);
   }

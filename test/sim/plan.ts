@@ -7,7 +7,7 @@ import type { Limits } from '../../runtime/base/limits.ts';
 import type { DiskSettings } from './world/disk.ts';
 import { Dice } from './world/random.ts';
 
-/** Kind of fault -> how many nodes it needs. */
+/** Kind of fault -> how many nodes it needs. A new one comes last: the others keep their numbers, and with them their chance. */
 export const faultKinds = {
   kill: 1,
   powerLoss: 1,
@@ -37,6 +37,7 @@ export const faultKinds = {
   removal: 4,
   drain: 2,
   upgrade: 1,
+  move: 4,
 } as const satisfies Record<string, number>;
 
 export type FaultKind = keyof typeof faultKinds;
@@ -291,7 +292,7 @@ function machineOf(kind: FaultKind, time: number, badDisk: number, drawn: number
 }
 
 /** Where there is no map a fourth node changes groups by hand, and nobody refuses an old disk. */
-const neededByHand = { membership: 4, oldDisk: 99, leave: 99, removal: 99, drain: 99 };
+const neededByHand = { membership: 4, oldDisk: 99, leave: 99, removal: 99, drain: 99, move: 99 };
 const byHand: Partial<Record<FaultKind, number>> = { membership: 0.9 };
 const chances: Partial<Record<FaultKind, number>> = {
   membership: 0.5,
@@ -300,9 +301,10 @@ const chances: Partial<Record<FaultKind, number>> = {
   leave: 0.5,
   removal: 1,
   upgrade: 1,
+  move: 0.7,
 };
 /** It waits for others first, so it must begin early. */
-const earliness: Partial<Record<FaultKind, number>> = { oldDisk: 0.2, leave: 0.6, removal: 0.6 };
+const earliness: Partial<Record<FaultKind, number>> = { oldDisk: 0.2, leave: 0.6, removal: 0.6, move: 0.6 };
 /** In one seed; two where nothing else is said. */
 const timesMax: Partial<Record<FaultKind, number>> = {
   kill: 4,
@@ -343,4 +345,5 @@ const durations: Readonly<Record<FaultKind, readonly [number, number]>> = {
   removal: [100, 3_000],
   drain: [300, 5_000],
   upgrade: [50, 2_000],
+  move: [20, 3_000],
 };
