@@ -272,7 +272,7 @@ export class ProcessCluster {
   }
 }
 
-async function tokenOf({ life }: ClusterNode): Promise<string> {
+export async function tokenOf({ life }: ClusterNode): Promise<string> {
   const made = await life.admin<{ readonly token: string }>('join-token-create', { expiresInMs: tokenMsMax });
   if (made !== undefined) return made.token;
   return expectDone(await life.cli(['token', 'create']), 'token create')

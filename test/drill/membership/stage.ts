@@ -76,8 +76,21 @@ export class Stage {
     return joinAll(this.#o.cluster, this.#o.members, ids);
   }
 
+  /** One that has joined by other ways than `join` is started, and clients go to it too. */
+  async welcome(id: string): Promise<void> {
+    await this.start(id);
+    this.#o.members.push(this.node(id));
+  }
+
   start(id: string): Promise<void> {
     return evenAsleep(() => this.node(id).start());
+  }
+
+  /** It dies for good; until the others miss it. */
+  async lose(id: string): Promise<void> {
+    await this.node(id).kill();
+    await this.missed(id);
+    this.forget(id);
   }
 
   /** The DNS names it no more. */
@@ -86,8 +99,8 @@ export class Stage {
     members.splice(0, members.length, ...members.filter(({ id }) => !ids.includes(id)));
   }
 
-  /** Until all members but one are there, and every shard is served. */
-  async served(besides: string): Promise<void> {
+  /** Until all members are there, or all but one, and every shard is served. */
+  async served(besides?: string): Promise<void> {
     const through = this.members.filter(({ id }) => id !== besides);
     await this.#o.cluster.waitServed({ through, timeoutMs: copiesMsMax, everyMs: lookMs });
   }

@@ -3,6 +3,7 @@
  * all shards served and all copies in their places.
  */
 import { until } from '../../../bench/measure/wait.ts';
+import { joinCutOff, moveCutOff, orderCutOff, promoteCutOff, removeCutOff } from './cut-off.ts';
 import { copiesMsMax, lookMs, type Stage } from './stage.ts';
 
 export interface Step {
@@ -14,11 +15,12 @@ export interface Step {
 
 /** The one that joins as a witness. */
 export const witness = 'n8';
-export const nodesInAll = 8;
+export const nodesInAll = 9;
 
 const four = ['n1', 'n2', 'n3', 'n4'];
 const five = [...four, 'n5'];
 const repaired = ['n1', 'n2', 'n6'];
+const grown = [...repaired, 'n9'];
 const witnessed = ['n1', 'n7', witness];
 
 export const steps: readonly Step[] = [
@@ -28,13 +30,21 @@ export const steps: readonly Step[] = [
   { name: 'each is drained and serves again', from: five, run: drainEach },
   { name: '5 -> 4: n5 leaves, and is killed amid it', from: five, run: (stage) => leave(stage, 'n5', 'n5') },
   { name: '4 -> 3: n4 leaves, and n2 is killed amid it', from: four, run: (stage) => leave(stage, 'n4', 'n2') },
-  { name: 'n3 is killed, and n6 takes its place', from: ['n1', 'n2', 'n3'], run: replaceDead },
+  { name: 'n6 replaces dead n3, and is killed amid it', from: ['n1', 'n2', 'n3'], run: replaceDead },
   { name: 'each is restarted', from: repaired, run: restartEach },
+  {
+    name: '3 -> 4: n9 joins, n2 and n9 are killed amid it',
+    from: repaired,
+    run: (stage) => joinCutOff(stage, 'n9', 'n2'),
+  },
+  { name: 'move and rebalance, with a kill amid each', from: grown, run: (stage) => moveCutOff(stage, 'n2', 'n9') },
+  { name: 'dead n9 is removed, n1 is killed amid it', from: grown, run: (stage) => removeCutOff(stage, 'n9', 'n1') },
   { name: 'two of three are lost, n1 is promoted', from: repaired, run: promoteLast },
   { name: 'a second node and a witness join', from: ['n1'], run: (stage) => grow(stage, 'n7', witness) },
   { name: 'the witness is killed', from: witnessed, run: (stage) => killAndReturn(stage, witness) },
   { name: 'n1 of two is killed', from: witnessed, run: (stage) => killAndReturn(stage, 'n1') },
   { name: 'n7 of two is killed', from: witnessed, run: (stage) => killAndReturn(stage, 'n7') },
+  { name: 'no witness: n7 is lost, n1 killed amid promote', from: witnessed, run: promoteOfTwo },
 ];
 
 async function grow(stage: Stage, ...ids: readonly string[]): Promise<void> {
@@ -73,9 +83,8 @@ async function replaceDead(stage: Stage): Promise<void> {
   await stage.watch.allServed();
   await stage.missed('n3');
   await stage.join('n6');
-  await stage.order('n1', 'replace', 'n3', '--with', 'n6');
   stage.forget('n3');
-  await stage.whole();
+  await orderCutOff(stage, 'n6', 'replace', 'n3', '--with', 'n6');
 }
 
 async function restartEach(stage: Stage): Promise<void> {
@@ -101,6 +110,19 @@ async function promoteLast(stage: Stage): Promise<void> {
   await stage.missed(second);
   await stage.order('n1', 'promote', '--yes');
   stage.forget(first, second);
+  await stage.watch.allServed();
+}
+
+/** Of two nodes each has all that was accepted, and neither goes on alone unless it is told to. */
+async function promoteOfTwo(stage: Stage): Promise<void> {
+  await stage.lose(witness);
+  await stage.order('n1', 'remove', witness);
+  await stage.whole();
+  const status = await stage.order('n1', 'cluster', 'status');
+  if (!status.includes('Two nodes: no automatic failover')) throw new Error(`the status does not warn:\n${status}`);
+  await stage.hasAll('n1');
+  await stage.lose('n7');
+  await promoteCutOff(stage, 'n1');
   await stage.watch.allServed();
 }
 
