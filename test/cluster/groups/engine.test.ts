@@ -1,6 +1,9 @@
 /** The actor engine on replicated shards: what its callers are promised, over restarts and takeovers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { deliveryDomain } from '../../../actors/delivery-domain/delivery-domain.ts';
+import type { DeliveryPolicy, Work } from '../../../actors/delivery-domain/protocol.ts';
+import type { ActorKind, BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { CommandId, Outcome } from '../../../runtime/actor/request.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
@@ -10,6 +13,7 @@ import { RottenRowError } from '../../../runtime/codec/row.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { counterKind } from '../../support/counter-actor.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
+import { resultOf, sampleOutgoing, samplePolicy, to } from '../../support/queue-bench.ts';
 
 const shardCount = 8;
 const names = ['n1', 'n2', 'n3'];
@@ -19,9 +23,11 @@ class EngineCluster {
   readonly engines = new Map<string, Engine>();
   /** Rows that were reported as rotten. */
   readonly damage: unknown[] = [];
+  readonly #kind: ActorKind;
   #seq = 0;
 
-  constructor(nodes: readonly string[]) {
+  constructor(nodes: readonly string[], kind: ActorKind = counterKind) {
+    this.#kind = kind;
     this.world = new GroupsWorld({ nodes, shardCount });
     for (const name of nodes) this.boot(name);
   }
@@ -31,7 +37,7 @@ class EngineCluster {
     const { host, store, bodies, fatals } = this.world.node(name);
     let seed = 0;
     const engine = new Engine({
-      kinds: new Map([['counter', counterKind]]),
+      kinds: new Map([[this.#kind.kind, this.#kind]]),
       shardCount,
       store,
       log: host,
@@ -52,18 +58,24 @@ class EngineCluster {
     this.engines.set(name, engine);
   }
 
-  ask(name: string, key: string, command: { readonly kind: string }, id?: CommandId): { outcome?: Outcome } {
+  ask(
+    name: string,
+    key: string,
+    command: { readonly kind: string },
+    id?: CommandId,
+    bodies: readonly BodyAttachment[] = [],
+  ): { outcome?: Outcome } {
     const asked: { outcome?: Outcome } = {};
     this.engines.get(name)!.ask(
       {
-        kind: 'counter',
+        kind: this.#kind.kind,
         key,
         command,
         id: id ?? { caller: name, seq: ++this.#seq },
         settledBelow: 0,
         principal: { kind: 'operator', id: 'test' },
         trace: 'test',
-        bodies: [],
+        bodies,
         timeoutMs: 30_000,
       },
       (outcome) => {
@@ -175,4 +187,61 @@ void test('engine: an answer leaves when two of three have it; after a takeover 
   const elsewhere = cluster.ask('n1', 'a', { kind: 'add', by: 1 } as never);
   assert.equal(answerOf(elsewhere), 'notLeader');
   assert.ok(shardOf('counter', 'a', shardCount) < shardCount);
+});
+
+/** A domain with five mails in its queue, led by n1; each node has a courier of its own. */
+async function queueOfThree(limited: Partial<DeliveryPolicy>) {
+  const cluster = new EngineCluster(names, deliveryDomain);
+  const { world } = cluster;
+  const ask = async (node: string, command: object, bodies: readonly BodyAttachment[] = []): Promise<Work> => {
+    const asked = cluster.ask(node, 'example.net', command as never, undefined, bodies);
+    await world.settle();
+    assert.ok(asked.outcome?.ok, JSON.stringify(asked));
+    return asked.outcome.answer as Work;
+  };
+  await world.settle();
+  await world.elect('n1');
+  for (let i = 0; i < 5; i++) {
+    const sample = sampleOutgoing();
+    const [{ hash }, bytes] = [sample.body, Buffer.from(sample.mailId)];
+    const message = { ...sample, body: { hash, sizeBytes: bytes.length } };
+    await ask('n1', { kind: 'enqueue', message, recipients: [to('bob@example.net')] }, [{ hash, bytes }]);
+  }
+  const from = (node: string) => ({ courier: { node, start: 'first' }, policy: { ...samplePolicy, ...limited } });
+  return {
+    world,
+    begin: (node: string, mailsMax: number) => ask(node, { kind: 'begin', ...from(node), mailsMax }),
+    finish(node: string, { dialogue, jobs }: Work) {
+      const results = jobs.map((job) => resultOf(job, 'delivered'));
+      return ask(node, { kind: 'finish', ...from(node), dialogue, results, mailsMax: 0 });
+    },
+    async takeOver(): Promise<void> {
+      world.crash('n1');
+      world.suspect('n1');
+      await world.elect('n2');
+    },
+  };
+}
+
+void test('takeover: the next leader of a delivery domain goes on with its rate, and grants no fresh burst', async () => {
+  const queue = await queueOfThree({ perMinute: 2, concurrency: 5 });
+  assert.equal((await queue.begin('n1', 5)).jobs.length, 1);
+  await queue.takeOver();
+  assert.equal((await queue.begin('n2', 5)).jobs.length, 0);
+  await queue.world.pass(25_000, 5_000);
+  assert.equal((await queue.begin('n2', 5)).jobs.length, 0);
+  await queue.world.pass(5_000, 5_000);
+  assert.equal((await queue.begin('n2', 5)).jobs.length, 1);
+});
+
+void test("takeover: the dead leader's dialogue counts against the domain's concurrency until its time is up", async () => {
+  const queue = await queueOfThree({ concurrency: 2, attemptTimeoutMs: 20_000 });
+  assert.ok((await queue.begin('n1', 1)).dialogue);
+  await queue.takeOver();
+  const second = await queue.begin('n2', 1);
+  assert.ok(second.dialogue);
+  assert.equal((await queue.begin('n2', 1)).dialogue, null);
+  await queue.finish('n2', second);
+  await queue.world.pass(25_000, 5_000);
+  for (const jobs of [1, 1, 0]) assert.equal((await queue.begin('n2', 1)).jobs.length, jobs);
 });
