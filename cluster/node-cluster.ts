@@ -22,6 +22,7 @@ import { Cluster } from './cluster.ts';
 import { dialled } from './dialled.ts';
 import { Disowning } from './disowning.ts';
 import { Gossip } from './gossip/gossip.ts';
+import { loadEveryMs, openLoadMeter } from './gossip/load.ts';
 import { seedLookup } from './gossip/seed-lookup.ts';
 import { servedAlone } from './served-alone.ts';
 import { Seeds } from './gossip/seeds.ts';
@@ -103,7 +104,7 @@ export class NodeCluster {
     this.cluster = this.#newCluster();
     this.#gossip = this.#newGossip();
     this.#commands = new OwnCommands(this.cluster.router, self, parts.random);
-    this.#reporting.of(this.cluster, this.#transport);
+    this.#reporting.of(this.cluster, this.#transport, this.#gossip);
     this.#keeper = this.#newKeeper();
     this.#joining = new Joining({
       ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
@@ -203,7 +204,10 @@ export class NodeCluster {
   }
 
   #connected(): void {
-    this.#gossip.say({ address: this.#about.address, version: this.#about.version, load: 0 });
+    const load = openLoadMeter();
+    const say = () => this.#gossip.say({ address: this.#about.address, version: this.#about.version, load: load() });
+    say();
+    this.#every('gossip', loadEveryMs, async () => say());
     this.#keeper.start();
     this.#every('mark', markEveryMs, async () => {
       await this.#marks.next();
@@ -387,7 +391,7 @@ export class NodeCluster {
       ...{ self, clock, transport, incarnation: this.#marks.incarnation },
       helloOf: (peer) => this.#transport.helloOf(peer),
       changed: () => this.#findPeers(),
-      refused: (from, reason) => this.#o.log.warn({ peer: from }, `${from} gossips what cannot be: ${reason}`),
+      refused: (from, reason) => toldEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),
     });
     transport.listen(gossip);
     return gossip;

@@ -30,11 +30,13 @@ export interface ClusterReport {
   readonly groups: readonly GroupReport[];
   /** What living peers claim to lead: for shards without a replica here. */
   readonly claims: readonly ClaimReport[];
+  /** As gossip has them (`gossip/load.ts`). Older nodes do not say it. */
+  readonly loads?: readonly { readonly node: NodeId; readonly load: number }[];
   /** What the ring of `map` wants; null as long as `map` is. */
   readonly placement: PlacementReport | null;
   /** Newest first, at most some dozens. */
   readonly takeovers: readonly TakeoverReport[];
-  /** Who was turned away at the mesh's door, newest first, at most some dozens; repeats are counted. */
+  /** Whose frames were refused, then who was turned away at the mesh's door; newest first, at most some dozens; repeats are counted. */
   readonly refusals: readonly RefusalReport[];
 }
 

@@ -1,11 +1,15 @@
 /**
  * What a node says of the cluster when it is asked (`report.ts`), put together from the parts; and the little history that
- * no part keeps: when a peer was lost, and when what it led was led again.
+ * no part keeps: when a peer was lost, when what it led was led again, and which of its frames were refused.
  */
 import type { Clock } from '../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../runtime/base/ids.ts';
 import type { Cluster } from './cluster.ts';
+import { frameRefused } from './codes.ts';
+import type { Gossip } from './gossip/gossip.ts';
 import type { GroupStatus } from './groups/status.ts';
+import { RefusalBook } from './mesh/refusal-book.ts';
+import { meshSettings } from './mesh/settings.ts';
 import type { WebSocketTransport } from './mesh/websocket-transport.ts';
 import type { ClusterMap } from './metadata/protocol.ts';
 import { OneDisk } from './one-disk.ts';
@@ -41,17 +45,24 @@ export class Reporting {
   readonly #startedMs: number;
   readonly #sinceMs = new Map<NodeId, number>();
   readonly #oneDisk = new OneDisk();
+  /** Apart from the door's book, which forgets a peer once it is linked. */
+  readonly #frames = new RefusalBook(meshSettings.refusalLogMs);
   #takeovers: Takeover[] = [];
   #placement: PlacementReport | null = null;
-  #parts: { readonly cluster: Cluster; readonly transport: WebSocketTransport } | undefined;
+  #parts: { readonly cluster: Cluster; readonly transport: WebSocketTransport; readonly gossip: Gossip } | undefined;
 
   constructor(options: ReportingOptions) {
     this.#o = options;
     this.#startedMs = options.clock.nowMs();
   }
 
-  of(cluster: Cluster, transport: WebSocketTransport): void {
-    this.#parts = { cluster, transport };
+  of(cluster: Cluster, transport: WebSocketTransport, gossip: Gossip): void {
+    this.#parts = { cluster, transport, gossip };
+  }
+
+  /** @returns whether it is worth a line in the log */
+  refusedFrame(from: NodeId, what: string): boolean {
+    return this.#frames.note(from, frameRefused(what), 'us', this.#o.clock.nowMs());
   }
 
   mapChanged(map: ClusterMap): void {
@@ -96,9 +107,13 @@ export class Reporting {
 
   report(map: ClusterMap | null): ClusterReport {
     const { clock, self, version, incarnation, meshAddress, clusterId, shardCount } = this.#o;
-    const { cluster, transport } = this.#parts!;
+    const { cluster, transport, gossip } = this.#parts!;
     const { meshProblem, unfitReason } = this;
-    const refusals = transport.refusals().reverse().slice(0, refusalsShown);
+    // The last pings of a node that has left are refused too, and are no trouble.
+    const removed = new Set<string>(map?.nodes.filter(({ state }) => state === 'removed').map(({ id }) => id));
+    const frames = this.#frames.list().filter(({ of }) => !removed.has(of));
+    // Those of members first: strangers at the door must not push them off the screen.
+    const refusals = [...transport.refusals(), ...frames].reverse().slice(0, refusalsShown);
     return {
       ...{ nowMs: clock.nowMs(), clusterId, generation: map?.generation ?? 1, shardCount, map },
       self: {
@@ -108,6 +123,7 @@ export class Reporting {
       peers: this.#peers(),
       groups: heldBy(cluster).map((group) => this.#groupReport(group)),
       claims: this.#claims(),
+      loads: gossip.table().map(({ node, load }) => ({ node, load })),
       placement: this.#placement,
       takeovers: this.#takeovers.map(takeoverReport),
       refusals: refusals.map(({ of, code, text, atMs, times }) => ({ atMs, from: of, code, text, count: times })),

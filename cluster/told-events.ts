@@ -11,6 +11,7 @@ type ToldEvents = Pick<
 export function toldEvents(log: Logger, reporting: Reporting): ToldEvents {
   return {
     refused: (from, what, err) => {
+      if (!reporting.refusedFrame(from, what)) return;
       log.warn({ peer: from, err }, `${from} sent ${what} that cannot be; nothing of it was taken`);
     },
     undeliverable: (err) => log.warn({ err }, 'a notice waits: a body of it cannot be read here'),

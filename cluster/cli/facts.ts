@@ -59,6 +59,8 @@ export interface MemberFact {
   readonly replicas: number;
   /** Of them, those whose newest mail it lacks and gets now. */
   readonly catchingUp: number;
+  /** Percent of the time that its core works; null: it is dead, or has not said. */
+  readonly load: number | null;
   /** Its clock less this node's. */
   readonly clockAheadMs: number | null;
   readonly lastRefusal: PeerReport['refusal'];
@@ -240,6 +242,7 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       leads: shards.filter(({ leader }) => leader === id).length,
       replicas: shards.filter(({ voters }) => voters?.includes(id) === true).length,
       catchingUp: shards.filter((shard) => shard.catchingUp.includes(id)).length,
+      load: living.has(id) ? (report.loads?.find(({ node }) => node === id)?.load ?? null) : null,
       clockAheadMs: isSelf ? 0 : (peer?.wallAheadMs ?? null),
       lastRefusal: peer?.refusal ?? null,
     };

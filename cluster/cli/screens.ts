@@ -165,10 +165,11 @@ export function membersScreen(facts: ClusterFacts): string {
     member.incarnation === null ? '-' : String(member.incarnation),
     formatCount(member.leads),
     formatCount(member.replicas),
+    member.load === null ? '-' : `${member.load} %`,
     clockOf(member),
   ]);
-  const titles = ['NODE', 'STATE', 'LIFE', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', 'STARTS', 'LEADS', 'COPIES', 'CLOCK'];
-  const right = new Set(['STARTS', 'LEADS', 'COPIES', 'CLOCK']);
+  const right = new Set(['STARTS', 'LEADS', 'COPIES', 'LOAD', 'CLOCK']);
+  const titles = ['NODE', 'STATE', 'LIFE', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', ...right];
   const aligns = titles.map((title) => (right.has(title) ? ('right' as const) : ('left' as const)));
   const refusals = facts.members.flatMap(({ id, lastRefusal }) =>
     lastRefusal === null ? [] : [`! ${id} turned away ${formatMoment(lastRefusal.atMs, nowMs)}: ${lastRefusal.text}`],

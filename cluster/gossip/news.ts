@@ -13,7 +13,7 @@ export interface NodeNews {
   /** Where its mesh is, `host:port`; '' when nobody can dial it. */
   readonly address: string;
   readonly version: string;
-  /** What it means is for whoever places leaders. */
+  /** Percent (`load.ts`); older nodes always say 0. */
   readonly load: number;
 }
 
