@@ -1,4 +1,4 @@
-/** An operator at work under mail: a fourth node comes and leaves, another one dies and is removed. */
+/** An operator at work under mail: a fourth node comes, is drained and leaves, another one dies and is removed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '../../bench/measure/wait.ts';
@@ -10,6 +10,8 @@ import { addAccount, listMailbox } from '../support/process-mailboxes.ts';
 import { programPath } from '../support/process-node.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
+import { isReply } from '../support/smtp-answers.ts';
+import { SmtpClient } from '../support/smtp-client.ts';
 
 const sessions = 2;
 const endedMsMax = 20_000;
@@ -22,6 +24,19 @@ const say = ({ dir }: ClusterNode, ...words: readonly string[]): Promise<CliResu
 
 const done = async (node: ClusterNode, ...words: readonly string[]): Promise<string> =>
   expectDone(await say(node, ...words), words.join(' ')).toString('utf8');
+
+/** Until a new SMTP session and a balancer are told these codes: edges hear of it a moment after the core. */
+function untilTold({ smtpPort, httpPort }: ClusterNode, smtp: number, readyz: number): Promise<number> {
+  const isTold = async (): Promise<boolean> => {
+    const client = new SmtpClient({ port: smtpPort });
+    const greeting = await client.read();
+    client.hangUp();
+    const answer = await fetch(`http://127.0.0.1:${httpPort}/readyz`);
+    await answer.text();
+    return isReply(greeting, smtp) && answer.status === readyz;
+  };
+  return until(`SMTP says ${smtp} and /readyz ${readyz}`, isTold, endedMsMax);
+}
 
 void test('members: 3 nodes become 4, one leaves, one is killed and removed, and no mail is lost or doubled', async (t) => {
   const cluster = await startCluster({ nodes: 4, formed: 3, directory: tempDir(t), proxies: false });
@@ -41,6 +56,11 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
 
   await cluster.join(n4, n1);
   await cluster.waitServed({ isAtGoal: true, timeoutMs: 200_000 });
+
+  await done(n4, 'drain');
+  await untilTold(n4, 421, 503);
+  await done(n4, 'undrain');
+  await untilTold(n4, 220, 200);
 
   const planned = await say(n4, 'leave', '--dry-run');
   assert.match(planned.stderr, /This node leaves: \d+ copies to make/);

@@ -11,7 +11,7 @@ import { programPath } from '../support/process-node.ts';
 import { expectDone, runCommand } from '../support/process-command.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
 import { steadyOffset } from '../support/process-ports.ts';
-import { isReply } from '../support/smtp-answers.ts';
+import { formatAnswer, isReply } from '../support/smtp-answers.ts';
 import { SmtpClient } from '../support/smtp-client.ts';
 import { deliver } from '../support/smtp-delivery.ts';
 
@@ -19,6 +19,7 @@ const you = 'you@localhost.localdomain';
 const readyMsMax = 120_000;
 const statusMsMax = 20_000;
 const lastLines = 25;
+const mailsOfSession = 15;
 
 const portsOf = ({ smtpPort, submissionPort, imapPort, httpPort, meshPort }: TrialNode): readonly number[] => [
   smtpPort,
@@ -84,7 +85,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** An honest client: what is not accepted is sent again. */
+/** An honest client: what is not accepted is sent again. Its node lives, so it hears nothing worse than 4xx. */
 async function send(port: number, subject: string): Promise<void> {
   const mail = Buffer.from(
     `From: me@example.net\r\nMessage-ID: <${subject}@example.net>\r\nSubject: ${subject}\r\n\r\nhi\r\n`,
@@ -92,15 +93,30 @@ async function send(port: number, subject: string): Promise<void> {
   const isAccepted = async (): Promise<boolean> => {
     const client = new SmtpClient({ port });
     try {
-      if (!isReply(await client.hello('me.example.net'), 250)) return false;
+      const hello = await client.hello('me.example.net');
+      assert.match(formatAnswer(hello), /^[24]/);
+      if (!isReply(hello, 250)) return false;
       const { outcome, answer } = await deliver(client, { from: 'me@example.net', to: [you] }, mail);
-      assert.ok(!isReply(answer, 550, 552, 553, 554), JSON.stringify(answer));
+      assert.match(formatAnswer(answer), /^[24]/);
       return outcome === 'accepted';
     } finally {
       client.hangUp();
     }
   };
   await until(`${subject} is accepted`, isAccepted, 30_000);
+}
+
+/** Some sessions send without a rest; `amid` is done when a third is accepted, with others on their way. @returns all subjects, sorted */
+async function load(port: number, amid: () => void): Promise<string[]> {
+  const accepted: string[] = [];
+  const session = async (name: string): Promise<void> => {
+    for (let i = 0; i < mailsOfSession; i++) {
+      await send(port, `${name}-${i}`);
+      if (accepted.push(`${name}-${i}`) === mailsOfSession) amid();
+    }
+  };
+  await Promise.all(['a', 'b', 'c'].map(session));
+  return accepted.sort();
 }
 
 async function subjects(dataDirectory: string): Promise<string[]> {
@@ -116,17 +132,17 @@ void test('npm run cluster: three nodes; one is killed and mail goes on; Ctrl-C 
   const first = await startTrial(t, directory, offset);
   assert.match(first.text(), /shown only now: \S+/);
   assert.equal(first.pids.length, 3);
-  await send(smtpPort, 'before');
 
   const [, victim] = /^ {2}kill -9 (\d+)$/m.exec(first.text()) ?? [];
-  process.kill(Number(victim), 'SIGKILL');
-  await send(smtpPort, 'after');
+  // It names n2, unless n3 leads the mailbox: then the two change parts.
+  const reader = Number(victim) === first.pids[1] ? 'n3' : 'n2';
+  const accepted = await load(smtpPort, () => process.kill(Number(victim), 'SIGKILL'));
   await until(
     'its end is said',
     () => /was ended by SIGKILL\. The others go on\. Start it again: /.test(first.text()),
     10_000,
   );
-  assert.deepEqual(await subjects(join(directory, 'n1')), ['after', 'before']);
+  assert.deepEqual(await subjects(join(directory, reader)), accepted);
 
   first.child.kill('SIGINT');
   await until('it stops', () => first.child.exitCode !== null, 30_000);
@@ -135,6 +151,5 @@ void test('npm run cluster: three nodes; one is killed and mail goes on; Ctrl-C 
 
   const second = await startTrial(t, directory, offset);
   assert.match(second.text(), /Its password stays as it is/);
-  for (const node of ['n1', 'n2', 'n3'])
-    assert.deepEqual(await subjects(join(directory, node)), ['after', 'before'], node);
+  for (const node of ['n1', 'n2', 'n3']) assert.deepEqual(await subjects(join(directory, node)), accepted, node);
 });
