@@ -1,5 +1,5 @@
 /** What became of each recipient, from the far end's ledger and from the node's own command line. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readLedger } from '../../../bench/sink/ledger-file.ts';
 import { until } from '../../../bench/measure/wait.ts';
 import { expectDone } from '../../support/process-command.ts';
@@ -52,7 +52,8 @@ export async function readTraces(
     queued,
     doubts: inDoubt.flatMap(({ recipients }) => recipients),
     doubtsThatEnd: inDoubt.filter(({ decided }) => decided !== 'retry').flatMap(({ recipients }) => recipients),
-    reported: failedRecipients(readFileSync(mboxPath, 'latin1')),
+    // Of an empty mailbox no file is made.
+    reported: existsSync(mboxPath) ? failedRecipients(readFileSync(mboxPath, 'latin1')) : [],
   });
 }
 
