@@ -32,8 +32,8 @@ interface Rest {
   readonly elections: number;
 }
 
-/** Checkpoints, and the garbage of the warm-up. */
-const quietMs = 10_000;
+/** A node gives back what the warm-up took 30 to 40 s behind it (`resting-heap.ts`), for half a second of CPU, once. */
+const quietMs = 45_000;
 const askedMs = 1_000;
 
 export const clusterIdle: Scenario = {
@@ -44,6 +44,7 @@ export const clusterIdle: Scenario = {
     return withServer(settings, 'ringpost', settings.recipients, async (server) => {
       progress('warm-up');
       await warmUp(settings, server);
+      progress(`${quietMs / 1000} s in which it comes to rest`);
       await pause(quietMs);
       progress(`nothing, for ${settings.seconds} s`);
       return idleReport(server, await rest(server, settings.seconds));

@@ -100,6 +100,8 @@ export class RestingHeap {
     if (committed < Math.max(1.5 * this.#needed, this.#needed + gainBytesMin)) return;
     this.#heap.collect();
     this.#needed = this.#heap.committed();
+    // That was no work: it would end the rest before the trim.
+    this.#heap.busy();
   }
 }
 

@@ -13,6 +13,7 @@ const lookMs = 5_000;
 function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false } = {}) {
   const clock = new FakeClock();
   const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, trims: 0, growPercent: 0, busy: 0 };
+  let collecting = 0;
   const heap = new RestingHeap(clock, {
     workingBytesMax: workingMibMax * mebibyte,
     isCore,
@@ -21,6 +22,7 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
       committed: () => is.committed,
       collect() {
         is.collections++;
+        collecting = 0.05;
         is.used = liveMib * mebibyte;
         is.committed = (liveMib + 5) * mebibyte;
       },
@@ -28,7 +30,11 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
       growBy(percent) {
         is.growPercent = percent;
       },
-      busy: () => is.busy,
+      busy() {
+        const share = is.busy + collecting;
+        collecting = 0;
+        return share;
+      },
     },
   });
   /** Time passes, and with each look it has allocated so much; who allocates much is busy. */
