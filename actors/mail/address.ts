@@ -50,7 +50,9 @@ export function parseAddress(text: string): Address {
 export function parseSender(text: string): Address {
   if (text.length > labelBytesMax || !usualAddress.test(text)) return parseAnySender(text);
   const at = text.indexOf('@');
-  return { local: text.slice(0, at), domain: text.slice(at + 1), normalised: text };
+  // A text of its own: addresses are remembered, and a slice would keep all that the client sent with it.
+  const normalised = `${text.slice(0, at)}@${text.slice(at + 1)}`;
+  return { local: normalised.slice(0, at), domain: normalised.slice(at + 1), normalised };
 }
 
 function parseAnySender(text: string): Address {

@@ -167,3 +167,22 @@ void test('any text is an address or a refusal, never another error', () => {
     { numRuns: 3000 },
   );
 });
+
+void test('address: the short way of plain addresses ends where the long way of their capitals does', () => {
+  const part = fc.string({
+    unit: fc.constantFrom('a', 'x', '0', 'org', '.', '.de', '-', '_', '+', '=', 'xn--', 'b'.repeat(30)),
+    maxLength: 5,
+  });
+  const outcomeOf = (text: string): unknown => {
+    try {
+      return parseSender(text);
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  const isAlike = fc.property(part, part, (local, domain) => {
+    const text = `${local}@${domain}`;
+    assert.deepEqual(outcomeOf(text), outcomeOf(text.toUpperCase()));
+  });
+  fc.assert(isAlike, { numRuns: 3_000 });
+});
