@@ -6,70 +6,77 @@
  *     target forgot that it took          the source let go of notices that the target waits for: nothing would ever pass again
  *
  * Promises: afterwards each notice that is kept is taken once, and so is each new one; ends that fit are left alone. What the
- * notices between did is lost with the entries that are gone.
+ * notices between did is lost with the entries that are gone. A counter that has rotted stays as it is.
  * Leaves to others: writing the rows, each set by an entry of its own shard, before the shard is served.
  */
 import type { ShardId } from '../base/ids.ts';
 import { shardId } from '../base/ids.ts';
-import { decodeRow, encodeRow } from '../codec/row.ts';
+import { encodeRow } from '../codec/row.ts';
 import { below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoreOp } from '../store/store.ts';
+import { soundValue } from './damaged-rows.ts';
 import { keptChannels } from './outbox.ts';
 import { runtimeRowVersion } from './turn.ts';
 
-interface Ends {
-  readonly source: ShardId;
-  readonly target: ShardId;
-  /** The last sequence that was given out, and the last that had its effect. */
-  sent: number;
-  taken: number;
-  /** Of those kept at the source; null: none is. */
-  firstKept: number | null;
+/** What one shard knows of its channels, by the shard at the other end. What is left out is 0. */
+export interface ChannelEnds {
+  /** As their source: the last sequence of which it keeps no notice any more. */
+  readonly letGo: readonly number[];
+  /** As their target: the last that had its effect. */
+  readonly taken: readonly number[];
 }
 
+/** By source, then by target: the sequence that both ends have to count as past. */
+export type ChannelFloors = readonly (readonly number[])[];
+
+/** Where one store has all shards. */
 export function mendedChannels(store: ReadableStore, shardCount: number): ReadonlyMap<ShardId, readonly StoreOp[]> {
-  const rows = new Map<ShardId, StoreOp[]>();
-  const put = (shard: ShardId, space: string, other: ShardId, seq: number): void => {
-    const row = { key: rowKey([space, shard, other]), value: encodeRow(runtimeRowVersion, seq) };
-    rows.set(shard, [...(rows.get(shard) ?? []), row]);
-  };
-  for (const { source, target, sent, taken, firstKept } of endsOf(store, shardCount)) {
-    const sentAfter = Math.max(sent, taken);
-    const takenAfter = Math.max(taken, (firstKept ?? sent + 1) - 1);
-    if (sentAfter !== sent) put(source, keyspace.outboxHead, target, sentAfter);
-    if (takenAfter !== taken) put(target, keyspace.inbox, source, takenAfter);
-  }
-  return rows;
+  const shards = Array.from({ length: shardCount }, (_, shard) => shardId(shard));
+  return raisedChannels(store, shards, floorsOf(shards.map((shard) => channelEndsOf(store, shard, shardCount))));
 }
 
-function endsOf(store: ReadableStore, shardCount: number): Iterable<Ends> {
-  const all = new Map<number, Ends>();
-  const ends = (source: number, target: number): Ends => {
-    const at = source * shardCount + target;
-    let found = all.get(at);
-    if (found === undefined) {
-      found = { source: shardId(source), target: shardId(target), sent: 0, taken: 0, firstKept: null };
-      all.set(at, found);
-    }
-    return found;
-  };
-  for (let shard = 0; shard < shardCount; shard++) {
-    for (const [target, seq] of counters(store, keyspace.outboxHead, shard, shardCount)) ends(shard, target).sent = seq;
-    for (const [source, seq] of counters(store, keyspace.inbox, shard, shardCount)) ends(source, shard).taken = seq;
-    for (const { target, first } of keptChannels(store, shardId(shard))) ends(shard, target).firstKept = first;
-  }
-  return all.values();
+export function channelEndsOf(store: ReadableStore, shard: ShardId, shardCount: number): ChannelEnds {
+  const letGo = counters(store, keyspace.outboxHead, shard, shardCount).map((seq) => seq ?? 0);
+  for (const { target, first } of keptChannels(store, shard)) letGo[target] = first - 1;
+  return { letGo, taken: counters(store, keyspace.inbox, shard, shardCount).map((seq) => seq ?? 0) };
 }
 
-/** Other shard -> sequence. */
-function counters(
+/** @param ends by shard */
+export function floorsOf(ends: readonly ChannelEnds[]): ChannelFloors {
+  return ends.map(({ letGo }, source) =>
+    ends.map(({ taken }, target) => Math.max(letGo[target] ?? 0, taken[source] ?? 0)),
+  );
+}
+
+/** The rows that bring the ends at these shards up to their floors. */
+export function raisedChannels(
   store: ReadableStore,
-  space: string,
-  shard: number,
-  shardCount: number,
-): readonly (readonly [number, number])[] {
-  return store
-    .range({ ...below(rowKey([space, shard])), limit: shardCount })
-    .map(({ key, value }) => [keyParts(key)[2] as number, decodeRow(value).value as number] as const);
+  shards: readonly ShardId[],
+  floors: ChannelFloors,
+): ReadonlyMap<ShardId, readonly StoreOp[]> {
+  const raised = (shard: ShardId, space: string, floorOf: (other: number) => number | undefined): StoreOp[] =>
+    counters(store, space, shard, floors.length).flatMap((seq, other) => {
+      const floor = floorOf(other) ?? 0;
+      if (seq === null || seq >= floor) return [];
+      return [{ key: rowKey([space, shard, other]), value: encodeRow(runtimeRowVersion, floor) }];
+    });
+  const all = new Map<ShardId, readonly StoreOp[]>();
+  for (const shard of shards) {
+    const rows = [
+      ...raised(shard, keyspace.outboxHead, (target) => floors[shard]?.[target]),
+      ...raised(shard, keyspace.inbox, (source) => floors[source]?.[shard]),
+    ];
+    if (rows.length > 0) all.set(shard, rows);
+  }
+  return all;
+}
+
+/** By the other shard. Null: rotten, which whoever needs the row is told. */
+function counters(store: ReadableStore, space: string, shard: ShardId, shardCount: number): (number | null)[] {
+  const all = Array.from({ length: shardCount }, (): number | null => 0);
+  for (const { key, value } of store.range({ ...below(rowKey([space, shard])), limit: shardCount })) {
+    all[keyParts(key)[2] as number] = soundValue<number>(value, () => undefined) ?? null;
+  }
+  return all;
 }
