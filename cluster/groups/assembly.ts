@@ -67,7 +67,7 @@ export class HostParts {
   readonly incoming: Incoming;
   readonly #o: HostOptions;
   readonly #calls: HostCalls;
-  readonly #cache: EntryCache;
+  readonly cache: EntryCache;
   readonly #pace: CopyPace;
   readonly #hashes: StateHashes;
   readonly quarantine: Quarantine;
@@ -80,13 +80,13 @@ export class HostParts {
     this.#o = options;
     this.#calls = calls;
     this.checkpoints = new Checkpoints({ store, clock, rows: options.checkpointRows, wake: calls.wake });
-    this.#cache = new EntryCache(tree, cacheBytesMax);
+    this.cache = new EntryCache(tree, cacheBytesMax);
     this.#pace = new CopyPace(clock, options.copyBytesPerSecond ?? (() => 0), options.isRoomLow);
     const recovered = this.#recover();
     const settings = settingsOf(options);
     const dropped: string[] = [];
     this.groups = restoreReplicas(recovered, {
-      ...{ self, cache: this.#cache, settings, keepsPositions: (shard) => this.#keepsPositions(shard) },
+      ...{ self, cache: this.cache, settings, keepsPositions: (shard) => this.#keepsPositions(shard) },
       dropped: (hashes) => dropped.push(...hashes),
     });
     for (const { entries } of this.groups) {
@@ -154,7 +154,7 @@ export class HostParts {
       tree,
       store,
       bodies,
-      cache: this.#cache,
+      cache: this.cache,
       shardCount,
       configurationOf,
       isWitness: (shard, { witness }) => witness === self || this.#keepsPositions(shard),
@@ -205,7 +205,7 @@ export class HostParts {
       bodies,
       gathering: this.gathering,
       checkpoints: this.checkpoints,
-      cache: this.#cache,
+      cache: this.cache,
       hashes: this.#hashes,
       membersChanged: (group, before) => {
         const { applied, mark } = group;
@@ -229,7 +229,7 @@ export class HostParts {
       gathering: this.gathering,
       outgoing: this.outgoing,
       applying: this.applying,
-      cache: this.#cache,
+      cache: this.cache,
       roles: this.roles,
       reads: () => this.reads,
       wakes: () => this.wakes,
@@ -306,7 +306,7 @@ export class HostParts {
       entries: entries.map(([shard, entry]) => ({ group: groups[shard]!, entry })),
     }));
     const compaction = new Compaction(batches, {
-      ...{ groups, checkpoints, gathering, cache: this.#cache },
+      ...{ groups, checkpoints, gathering, cache: this.cache },
       batchesKept: this.#o.batchesKept,
       awayBatchesKept: this.#o.awayBatchesKept,
     });
@@ -325,7 +325,7 @@ export class HostParts {
       writing: writing ?? (() => undefined),
       observe,
       durable: (entries, order) => {
-        settlePersisted(entries, { stepping, applying, cache: this.#cache });
+        settlePersisted(entries, { stepping, applying, cache: this.cache });
         outgoing.durable(order);
       },
       compacted: (upTo) => {

@@ -90,6 +90,11 @@ export class Checkpoints {
     this.#isHurried = true;
   }
 
+  /** The node goes on after all. */
+  calm(): void {
+    this.#isHurried = false;
+  }
+
   /** Nobody waits for the disk, and the tree is behind. */
   get isDue(): boolean {
     return (this.#isIdle || this.#isHurried) && this.#isBehind;

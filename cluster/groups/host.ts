@@ -12,10 +12,13 @@ import type { Commit, Damage, RoleEvents, ShardLog, WriteSet } from '../../runti
 import type { Copies } from '../../runtime/actor/request.ts';
 import type { LogIndex, NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import type { StoreOp } from '../../runtime/store/store.ts';
+import { readableEnd } from '../raft/alone.ts';
 import type { ConfigurationChange, Position, RaftEvent, Refusal } from '../raft/protocol.ts';
 import { HostParts } from './assembly.ts';
 import type { HostOptions } from './host-options.ts';
 import type { HostedGroup } from './hosted-group.ts';
+import { type Heir, inherit, waitingRows } from './inheriting.ts';
 import { payloadOf } from './payload.ts';
 import { hasOtherCopies, isWholeElsewhere } from './quarantine.ts';
 import { type GroupStatus, statusOf } from './status.ts';
@@ -29,6 +32,7 @@ export class GroupHost implements ShardLog {
   readonly #groups: readonly HostedGroup[];
   #isWakeAsked = false;
   #isStopped = false;
+  #isHalted = false;
   #idle: (() => void)[] = [];
   /** When shards were given to another leader because of a rotten row. */
   readonly #handedOverMs = new Map<ShardId, number>();
@@ -215,6 +219,11 @@ export class GroupHost implements ShardLog {
     return !raft.isInstalling && !isWitness && [...voters, ...learners].includes(this.#o.self);
   }
 
+  /** Whether this node keeps positions of the shard, and no state. */
+  isWitness(shard: ShardId): boolean {
+    return this.#group(shard).isWitness;
+  }
+
   /** Age of the write that this node's disk works on: for liveness, whose pings prove work. */
   get writingMs(): number {
     return this.#parts.writer.writingMs;
@@ -256,6 +265,39 @@ export class GroupHost implements ShardLog {
     });
   }
 
+  /** For the rest of this life nothing is served, and no log takes anything from anybody. */
+  halt(): void {
+    this.#event(() => {
+      for (const group of this.#groups) {
+        group.isStopped = true;
+        this.#parts.roles.changed(group, { serves: false });
+        this.#parts.reads.lost(group);
+      }
+    });
+    this.#isHalted = true;
+    // What is due would stay so, and wake the loop without end.
+    this.#parts.wakes.stop();
+  }
+
+  get isHalted(): boolean {
+    return this.#isHalted;
+  }
+
+  /** Unsafe: this node leads by itself what it is the heir of, and gives up the rest. Only before it hears anybody. */
+  inherit(heirs: readonly Heir[]): Promise<void> {
+    return inherit({ parts: this.#parts, event: (act) => this.#event(act), drained: () => this.drained() }, heirs);
+  }
+
+  /** The last entry that it would apply as the heir. */
+  readableEnd(shard: ShardId): Position {
+    return readableEnd(this.#group(shard).raft);
+  }
+
+  /** What that would change. */
+  waitingRows(shard: ShardId): readonly StoreOp[] {
+    return waitingRows(this.#parts, this.#group(shard));
+  }
+
   /** Which entries of the shard are kept here. */
   places(shard: ShardId): readonly Position[] {
     return this.#group(shard).entries;
@@ -286,7 +328,7 @@ export class GroupHost implements ShardLog {
 
   /** Something that came in from outside, in a loop turn of its own. */
   #event(act: () => void): void {
-    if (this.#isStopped) return;
+    if (this.#isStopped || this.#isHalted) return;
     try {
       act();
       this.#tell();

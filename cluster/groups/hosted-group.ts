@@ -64,7 +64,7 @@ export class HostedGroup {
   isServed = false;
   /** The core leads, and serves once this is applied; null: it does not. */
   servesFrom: LogIndex | null = null;
-  /** Replicas disagree about it and nobody knows who is right: it is not served until an operator decides. */
+  /** Replicas disagree about it and nobody knows who is right, or the host is halted: it is not served until an operator decides. */
   isStopped = false;
   /** Waiting msgs that have not left: what comes behind them waits, too. */
   waitingMessages = 0;

@@ -9,7 +9,7 @@
 import { logIndex, type NodeId } from '../../runtime/base/ids.ts';
 import type { BodyTracker } from '../../runtime/store/bodies.ts';
 import { restoreGroup } from '../raft/group.ts';
-import type { Configuration, Settings } from '../raft/protocol.ts';
+import type { Configuration, Position, Settings } from '../raft/protocol.ts';
 import type { Applying } from './applying.ts';
 import { hardStateOf } from './batch.ts';
 import type { CopyReceiving } from './copy-receiving.ts';
@@ -93,8 +93,17 @@ export class Quarantine {
     watch?.membersChanged(group.shard, configuration);
   }
 
+  /** Unsafe (`inheriting.ts`): the log alone is given up. The state, all of it in the tree, counts as that of `base`. */
+  beginAlone(group: HostedGroup, base: Position): void {
+    const configuration = { voters: [group.self], learners: [], witness: null };
+    this.release(group, configuration);
+    group.beginCopy(null, base, configuration);
+    group.mark = { term: base.term, votedFor: null, configuration, installing: null };
+    this.#restore(group, base);
+  }
+
   #giveUp(group: HostedGroup, configuration: Configuration, isMute: boolean): void {
-    const { settings, gathering, applying, roles, reads, bodies, watch } = this.#o;
+    const { gathering, applying, roles, reads, bodies } = this.#o;
     roles.changed(group, { serves: false });
     reads.lost(group);
     for (const entry of group.notApplied) applying.notPending(entry);
@@ -103,8 +112,15 @@ export class Quarantine {
       for (const hash of hashes) gathering.add(bodies.entryReleases(hash));
     }
     const base = { index, term };
-    const { suspects } = group.raft;
     group.beginCopy(null, base, configuration, isMute);
+    this.#restore(group, base);
+  }
+
+  /** A new core by the group's mark, whose log begins behind `base`. */
+  #restore(group: HostedGroup, base: Position): void {
+    const { settings, gathering, applying, watch } = this.#o;
+    const { suspects } = group.raft;
+    const { configuration, installing } = group.mark;
     group.raft = restoreGroup(
       {
         self: group.self,
@@ -112,8 +128,8 @@ export class Quarantine {
         base,
         configuration,
         entries: group.entries.map(headOf),
-        committed: logIndex(index),
-        isInstalling: true,
+        committed: base.index,
+        isInstalling: installing !== null,
         damagedFrom: null,
       },
       settings,

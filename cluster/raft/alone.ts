@@ -8,9 +8,11 @@
  */
 import { term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { commitUpTo } from './commit.ts';
 import type { Draft } from './effects.ts';
 import type { RaftGroup } from './group.ts';
 import { appendOwn } from './proposals.ts';
+import type { Position } from './protocol.ts';
 import { adoptTerm } from './roles.ts';
 
 export function standAlone(group: RaftGroup, out: Draft): void {
@@ -22,4 +24,15 @@ export function standAlone(group: RaftGroup, out: Draft): void {
   adoptTerm(group, out, term(group.term + 1));
   group.votedFor = self;
   appendOwn(group, out, 'configuration', 0, { voters: [self], learners: [], witness: null }, null);
+}
+
+/** This is the best copy that is left: any of its entries may have been committed, so all are. */
+export function commitAll(group: RaftGroup, out: Draft): void {
+  const { index } = readableEnd(group);
+  if (!group.isInstalling && index > group.committedIndex) commitUpTo(group, out, index);
+}
+
+/** The last entry before any damage. */
+export function readableEnd({ log, damagedFrom }: RaftGroup): Position {
+  return damagedFrom === null ? log.last : log.positionAt(damagedFrom - 1);
 }

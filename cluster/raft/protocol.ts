@@ -123,6 +123,7 @@ export type RaftEvent =
   | { readonly kind: 'repaired'; readonly damagedFrom: LogIndex | null }
   /** Unsafe: the others are gone for good (`alone.ts`). */
   | { readonly kind: 'standAlone' }
+  | { readonly kind: 'commitAll' }
   /** `wakeAtMs` has come. */
   | { readonly kind: 'time' };
 

@@ -7,7 +7,7 @@
  */
 import type { LogIndex, NodeId, Term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
-import { standAlone } from './alone.ts';
+import { commitAll, standAlone } from './alone.ts';
 import { answerOldTerm, onAppend, tellLeader } from './append.ts';
 import { onChangeConfiguration } from './configuration.ts';
 import { Draft } from './effects.ts';
@@ -90,6 +90,8 @@ function handle(group: RaftGroup, out: Draft, event: RaftEvent): void {
       return onRepaired(group, out, event.damagedFrom);
     case 'standAlone':
       return standAlone(group, out);
+    case 'commitAll':
+      return commitAll(group, out);
     case 'time':
       return onTime(group, out);
   }
