@@ -59,8 +59,8 @@ export class Cluster implements CoreCluster {
   readonly absence: AbsenceWatch;
   /** Else an older node that leads a shard next would not find what had its effect. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
+  readonly calls: PeerCalls;
   readonly #departure: Departure;
-  readonly #calls: PeerCalls;
   readonly #o: ClusterOptions;
   readonly #leaders: LeaderHints;
   readonly #heard: HeardNodes;
@@ -95,12 +95,12 @@ export class Cluster implements CoreCluster {
       linkRefused: (peer) => this.liveness.linkRefused(peer),
     });
     this.host = this.#newHost();
-    this.#calls = this.#newCalls();
+    this.calls = this.#newCalls();
     this.router = this.#newRouter();
     this.route = this.#newNoticeMail();
     const { clock } = options.parts;
     const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
-    this.hints = new HintSpread({ calls: this.#calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
+    this.hints = new HintSpread({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
     this.mover = this.#newMover();
     const commands = new OwnCommands(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
@@ -147,7 +147,7 @@ export class Cluster implements CoreCluster {
     const { host, liveness, router } = this;
     return wholeTarget(local, {
       ...{ host, liveness, router },
-      ...{ parts: this.#o.parts, calls: this.#calls, leaders: this.#leaders },
+      ...{ parts: this.#o.parts, calls: this.calls, leaders: this.#leaders },
     });
   }
 
@@ -159,7 +159,7 @@ export class Cluster implements CoreCluster {
     this.#departure.stop();
     this.router.stop();
     this.route.stop();
-    this.#calls.stop();
+    this.calls.stop();
     this.liveness.stop();
     this.host.stop();
     await this.#o.events.stopped?.();
@@ -320,7 +320,7 @@ export class Cluster implements CoreCluster {
   #newRouter(): Router {
     const { self, clock, random, shardCount, limits } = this.#o.parts;
     return new Router({
-      ...{ self, clock, random, limits, calls: this.#calls },
+      ...{ self, clock, random, limits, calls: this.calls },
       engine: {
         ask: (request, settle) => this.#engine!.ask(request, settle),
         query: (request, settle) => this.#engine!.query(request, settle),
@@ -338,7 +338,7 @@ export class Cluster implements CoreCluster {
     const { parts, events } = this.#o;
     const { self, clock, store, shardCount } = parts;
     return new NoticeMail({
-      ...{ self, clock, valueBounds: this.#calls.valueBounds },
+      ...{ self, clock, valueBounds: this.calls.valueBounds },
       transport: this.#channels.of(channel.notices),
       shards: groupCount(shardCount),
       serves: (shard) => this.host.serves(shard),

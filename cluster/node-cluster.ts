@@ -131,7 +131,7 @@ export class NodeCluster {
     const left = await readLeft(directory.path);
     if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
     const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
-    const { promotion, identity } = await readPromotionOf(directory.path, there, self);
+    const { promotion, identity } = await readPromotionOf(directory.path, there, parts);
     const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
     if (unfit !== null) throw unfit;
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
@@ -158,7 +158,7 @@ export class NodeCluster {
       ['mailHosts', () => (this.#map === null ? [] : mailHostsOf(this.#map))],
       ['changeAuthority', () => this.#keeper.change(this.#map)],
       [memberOrderTopic, (order) => this.#operating.take(order as AskedOrder)],
-      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish, this.#map)],
+      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish)],
     ]);
   }
 
@@ -329,7 +329,9 @@ export class NodeCluster {
       known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
       // One that is let in by a map of the older generation would be refused by this very node.
       join: () => (this.#map?.generation === this.#generation ? this.#joining.door : null),
-      refused: (refusal) => this.#disowning.refused(refusal),
+      refused: (refusal) => {
+        if (!this.#promotions.follows(refusal)) this.#disowning.refused(refusal);
+      },
     });
   }
 

@@ -156,4 +156,8 @@ export interface MadeToken {
 export interface PromotionWish {
   /** Only say what would be. */
   readonly isDryRun: boolean;
+  /** The other nodes that go on, as the operator was shown them. Left out: none. */
+  readonly fellows?: readonly string[];
+  /** The operator's word that so many shards have no whole copy left. Left out: 0. */
+  readonly lacking?: number;
 }

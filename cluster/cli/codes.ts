@@ -91,7 +91,8 @@ export const leaveUnfinished = (directory: string): OperationError =>
 export const promotionSlow = (): OperationError =>
   tryLater(
     'promotionSlow',
-    'the node took the order, and does not serve all shards yet. Cure: look at its log, and at ringpost cluster status',
+    'the node took the order, and not all shards are served yet. Cure: look at its log, and at ringpost cluster status; start the nodes ' +
+      'that were to go on with it. If one is gone for good, too: delete promotion.json in the data directory here, restart, and promote again',
   );
 
 export const upgradeRefused = (refusals: readonly string[]): OperationError =>

@@ -148,17 +148,12 @@ function deathOf({ id, sinceMs }: MemberFact, { report, shards, goal }: ClusterF
   return parts.join(' · ');
 }
 
-/** Only a node that has all shards can go on alone: above three nodes there is none. */
-function ifGoneForGood({ members, shards }: ClusterFacts): string {
-  const whole = members.filter(({ id, alive, isWitness }) => {
-    return alive && !isWitness && shards.every(({ voters, desired }) => (voters ?? desired)?.includes(id) === true);
-  });
-  if (whole.some(({ isSelf }) => isSelf)) return 'If they are gone for good: ringpost promote';
-  if (whole[0] !== undefined) return `If they are gone for good: ringpost promote, on ${whole[0].id}`;
-  return (
-    'If their disks are gone for good, these shards stay stopped, since no node has copies of all: take along what is still served ' +
-    '(ringpost mailbox export), and keep the disks that are left, which have the rest'
-  );
+/** Any node with mail finds the best copies, wherever they are. */
+function ifGoneForGood({ members }: ClusterFacts): string {
+  const left = members.filter(({ alive, isWitness }) => alive && !isWitness);
+  if (left.some(({ isSelf }) => isSelf)) return 'If they are gone for good: ringpost promote';
+  if (left[0] !== undefined) return `If they are gone for good: ringpost promote, on ${left[0].id}`;
+  return 'If their disks are gone for good, so is the mail: a witness has none';
 }
 
 function ofShards(facts: ClusterFacts): Problem[] {

@@ -1,15 +1,18 @@
-/** `ringpost promote`: most nodes are gone for good, and the one that is left goes on alone. */
+/** `ringpost promote`: most nodes are gone for good, and those that are left go on. */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
 import { clusterPromote, clusterReport } from '../../runtime/cli/core-rows.ts';
+import { wholeNumber } from '../../runtime/cli/input.ts';
 import { isConfirmed } from '../../runtime/cli/io.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../runtime/cli/units.ts';
 import { ordinalOf } from '../metadata/generation.ts';
-import type { PromotedShard, PromotionPlan } from '../promotion/plan.ts';
+import { type Kept, keptKinds } from '../promotion/holdings.ts';
+import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../promotion/plan.ts';
 import type { ClusterReport } from '../report.ts';
 import { promotionSlow } from './codes.ts';
+import { factsOf } from './facts.ts';
 import { rangesOf } from './problems.ts';
 
 /** Its logs are read, and all shards elect themselves. */
@@ -19,33 +22,52 @@ const lookEveryMs = 300;
 export const promoteRow: CliRow = {
   name: 'promote',
   permission: 'cluster.write',
-  summary: 'Let this node go on alone, where most nodes are gone for good',
+  summary: 'Let the nodes that are left go on, where most are gone for good',
   details:
-    'Unsafe by nature: what the others accepted without this node is lost, and they must never start again with their data. It says ' +
-    'first, shard by shard, what is here and what may be missing, and is refused while a majority is alive. The node begins a new ' +
-    'generation of the cluster, takes mail at once, and lets new nodes join.',
+    'Unsafe by nature: what the others accepted without these nodes is lost, and they must never start again with their data. Start all ' +
+    'nodes that are left, and run it on one. It says first, shard by shard, what is there and what may be missing, and is refused while ' +
+    'every shard has a majority. Each goes on from its best copy, in a new generation of the cluster, which takes mail at once and lets ' +
+    'new nodes join. If it is cut off, repeat it.',
   options: [
     { flags: '--dry-run', summary: 'only say what is here and what may be lost' },
+    { flags: '--accept-loss <shards>', summary: 'go on although so many shards have no whole copy left' },
     { flags: '--yes', summary: 'do not ask; for scripts' },
   ],
   examples: ['ringpost promote --dry-run', 'ringpost promote --data /var/lib/ringpost'],
   needs: 'node',
   async run(cli, input) {
-    const plan = (await cli.node.call(clusterPromote, { isDryRun: true })) as PromotionPlan;
-    if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan.shards)}`);
+    const loss = input.option('accept-loss');
+    const wish = loss === null ? {} : { lacking: wholeNumber('--accept-loss', loss, 0) };
+    const plan = (await cli.node.call(clusterPromote, { isDryRun: true, ...wish })) as
+      | PromotionPlan
+      | PromotionUnderWay;
+    if ('toGeneration' in plan) {
+      if (input.flag('dry-run')) return cli.print(plan, () => `The promotion of ${namesOf(plan)} is under way.`);
+      return finish(cli, plan);
+    }
+    if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan)}`);
+    // Who is asked for that word is shown what it gives up.
+    const isShown = plan.refusal === null || plan.refusal.text.includes('--accept-loss');
+    if (isShown && !cli.isJson) await cli.io.out(`${planScreen({ ...plan, refusal: null })}\n`);
     if (plan.refusal !== null) throw new OperationError({ ...plan.refusal, transient: false });
-    if (!cli.isJson) await cli.io.out(`${planScreen(plan)}\n`);
     await requireConsent(cli, plan, input.flag('yes'));
-    await cli.node.call(clusterPromote, { isDryRun: false });
-    const served = await untilServed(cli, plan);
-    await cli.print(served, ({ generation, shards }) => {
-      return [
-        `${plan.node} goes on alone, as generation ${ordinalOf(generation)} of the cluster: ${formatCount(shards)} shards served.`,
-        'New nodes: ringpost token create here, ringpost join on the other machines, with empty data directories and new names.',
-      ].join('\n');
-    });
+    await cli.node.call(clusterPromote, { isDryRun: false, fellows: [...plan.fellows], ...wish });
+    await finish(cli, { ...plan, toGeneration: plan.generation + 1 });
   },
 };
+
+const namesOf = ({ node, fellows }: Pick<PromotionPlan, 'node' | 'fellows'>): string =>
+  safeText([node, ...fellows].join(', '));
+
+async function finish(cli: Cli, promotion: PromotionUnderWay): Promise<void> {
+  const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'goes on alone' : 'go on together'}`;
+  await cli.print(await untilServed(cli, promotion), ({ generation, shards }) => {
+    return [
+      `${who}, as generation ${ordinalOf(generation)} of the cluster: ${formatCount(shards)} shards served.`,
+      'New nodes: ringpost token create here, ringpost join on the other machines, with empty data directories and new names.',
+    ].join('\n');
+  });
+}
 
 async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boolean): Promise<void> {
   if (isGiven) return;
@@ -60,14 +82,15 @@ interface Served {
 }
 
 /** The node begins anew meanwhile, and is not there for a moment. */
-async function untilServed({ node, clock }: Cli, before: PromotionPlan): Promise<Served> {
+async function untilServed({ node, clock }: Cli, { toGeneration }: PromotionUnderWay): Promise<Served> {
   const endMs = clock.monotonicMs() + servedMsMax;
   while (clock.monotonicMs() < endMs) {
     await pause(clock);
     try {
-      const { generation, shardCount, groups } = (await node.call(clusterReport, {})) as ClusterReport;
-      const served = groups.filter(({ shard, isServed }) => isServed && shard < shardCount).length;
-      if (generation > before.generation && served === shardCount) return { generation, shards: served };
+      const report = (await node.call(clusterReport, {})) as ClusterReport;
+      const { generation, shardCount } = report;
+      const { served } = factsOf(report).sum;
+      if (generation >= toGeneration && served === shardCount) return { generation, shards: served };
     } catch (error) {
       // Not there yet, or not any more.
       if (!(error instanceof OperationError)) throw error;
@@ -85,20 +108,32 @@ const keptWords = {
   all: 'have all that was accepted',
   led: 'were led here last, and lack only what the others may have accepted since without this node',
   newest: 'may lack the newest: what the others accepted before this node had it, or without it',
-  none: 'have no whole copy here',
+  older: 'have no whole copy left, and would go on from an older state',
+  none: 'have no whole copy left, and would begin EMPTY',
+} as const;
+
+const keptWordsOfSeveral = {
+  ...keptWords,
+  led: 'were led by one of these nodes last, and lack only what the others may have accepted since without them',
+  newest: 'may lack the newest: what the others accepted before these nodes had it, or without them',
 } as const;
 
 /** Positions by shard are many; those that are alike stand in one line, and `--json` has each. */
-export function planScreen({ node, generation, others, shards, refusal }: PromotionPlan): string {
+export function planScreen(plan: PromotionPlan): string {
+  const { fellows, generation, others, shards, refusal } = plan;
+  const [how, words] = fellows.length === 0 ? ['alone', keptWords] : ['together', keptWordsOfSeveral];
   const givenUp = others.map(({ id, isWitness, lostMs }) => {
     const since = lostMs === null ? 'not heard since this node started' : `dead since ${formatTime(lostMs)}`;
     return `  ${id}  ${since}${isWitness ? ' (witness)' : ''}`;
   });
   return [
-    `${node} would go on alone, as generation ${ordinalOf(generation) + 1} of the cluster. Given up for ever:`,
+    `${namesOf(plan)} would go on ${how}, as generation ${ordinalOf(generation) + 1} of the cluster. Given up for ever:`,
     ...givenUp,
-    ...(['none', 'newest', 'led', 'all'] as const).flatMap((kept) =>
-      linesOf(shards.filter((shard) => shard.kept === kept)),
+    ...keptKinds.flatMap((kept) =>
+      linesOf(
+        shards.filter((shard) => shard.kept === kept),
+        words,
+      ),
     ),
     ...(refusal === null ? [] : ['', `! it is refused: ${refusal.text}`]),
   ]
@@ -106,13 +141,15 @@ export function planScreen({ node, generation, others, shards, refusal }: Promot
     .join('\n');
 }
 
-function linesOf(alike: readonly PromotedShard[]): string[] {
+function linesOf(alike: readonly PromotedShard[], words: Readonly<Record<Kept, string>>): string[] {
   const [first] = alike;
   if (first === undefined) return [];
+  const what = `${formatPlural(alike.length, 'shard')} ${words[first.kept]}`;
+  if (first.kept === 'none') return [`${what}:`, `  ${alike.map(({ shard }) => shard).join(' ')}`];
   const newest = alike.reduce((best, shard) => (shard.newestMs > best.newestMs ? shard : best), first);
   const at = newest.newestMs === 0 ? '' : `; last change ${formatTime(newest.newestMs)}`;
   return [
-    `${formatPlural(alike.length, 'shard')} ${keptWords[first.kept]} (${rangesOf(alike.map(({ shard }) => shard))})`,
+    `${what} (${rangesOf(alike.map(({ shard }) => shard))})`,
     `  the furthest is shard ${newest.shard}, at entry ${newest.lastIndex} of term ${newest.lastTerm}${at}`,
   ];
 }
@@ -120,8 +157,11 @@ function linesOf(alike: readonly PromotedShard[]): string[] {
 const positionsInLine = 8;
 
 /** `shard: last entry/its term`, eight in a line. */
-function positionsOf(shards: readonly PromotedShard[]): string {
-  const cells = shards.map(({ shard, lastIndex, lastTerm }) => `${shard}: ${lastIndex}/${lastTerm}`);
+function positionsOf({ shards, fellows }: PromotionPlan): string {
+  const cells = shards.map(({ shard, node, lastIndex, lastTerm, kept }) => {
+    if (kept === 'none') return `${shard}: -`;
+    return `${shard}: ${lastIndex}/${lastTerm}${fellows.length === 0 ? '' : ` ${safeText(node)}`}`;
+  });
   const width = cells.reduce((widest, { length }) => Math.max(widest, length), 0);
   const lines = Array.from({ length: Math.ceil(cells.length / positionsInLine) }, (_, line) =>
     cells

@@ -4,7 +4,7 @@
  *     mesh-key.pem (0600) -> cluster-ca.pem -> mesh-certificate.pem -> mesh.json     written in this order
  *     cluster-ca-key.pem (0600)       the founder's only, until the cluster has committed it
  *     left.json                       it has left the cluster, and is never started again
- *     promotion.json                  an order to go on alone, until it is carried out
+ *     promotion.json                  an order to go on without most nodes, until it is carried out
  *
  * Promises: each file is replaced as a whole and is on disk when the call settles; `mesh.json` is last, so that with it all
  * are there; an identity that was cut in half by a crash is none, and one that lost a file later is refused.
@@ -94,6 +94,10 @@ export async function writeMembers(directory: string, members: Members): Promise
 export interface PromotionOrder {
   /** Of the cluster, from then on. */
   readonly generation: number;
+  /** Who goes on with what (`../promotion/wire.ts`). Left out: this node with all. */
+  readonly division?: unknown;
+  /** It is not known yet whether all who go on have it, so it is not to be carried out. */
+  readonly isPrepared?: true;
 }
 
 /** Null: there is none. @throws {OperationError} `identityDamaged` */
@@ -101,13 +105,16 @@ export async function readPromotion(directory: string): Promise<PromotionOrder |
   const path = join(resolve(directory), promotionName);
   const text = await readIfThere(path);
   if (text === undefined) return null;
-  const found = /^\{"generation":(\d{1,15})\}\n$/.exec(text)?.[1];
-  if (found === undefined) throw identityDamaged(path, 'is no order to promote this node');
-  return { generation: Number(found) };
+  const { generation, division, isPrepared } = parseJson(path, text);
+  if (!Number.isSafeInteger(generation)) throw promotionDamaged(directory);
+  return { generation: generation as number, division, ...(isPrepared === undefined ? {} : { isPrepared: true }) };
 }
 
-export async function writePromotion(directory: string, { generation }: PromotionOrder): Promise<void> {
-  await replaceFile(directory, promotionName, `${JSON.stringify({ generation })}\n`, secretMode);
+export const promotionDamaged = (directory: string): Error =>
+  identityDamaged(join(resolve(directory), promotionName), 'is no order to promote this node');
+
+export async function writePromotion(directory: string, order: PromotionOrder): Promise<void> {
+  await replaceFile(directory, promotionName, `${JSON.stringify(order)}\n`, secretMode);
 }
 
 export async function removePromotion(directory: string): Promise<void> {

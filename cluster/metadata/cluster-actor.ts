@@ -204,14 +204,17 @@ function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
   return writeMap(turn, map, next);
 }
 
-function promote(turn: Turn, { generation }: CommandOf<'promote'>): ClusterMap {
+function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'>): ClusterMap {
   nodesOnly(turn, 'a new generation of the cluster');
   if (!Number.isSafeInteger(generation)) throw badRecord('generation is no whole number');
+  if (!Array.isArray(survivors)) throw badRecord('survivors is no list');
   const map = requireMap(turn);
   if (generation <= map.generation) return map;
   const self = turn.principal.id;
   if (!map.nodes.some(({ id }) => id === self)) throw nodeUnknown(self);
-  const nodes = map.nodes.map((node) => (node.id === self ? staying(node) : { ...node, state: 'removed' as const }));
+  const nodes = map.nodes.map((node) =>
+    node.id === self || survivors.includes(node.id) ? staying(node) : { ...node, state: 'removed' as const },
+  );
   for (const node of nodes) turn.put(nodeKey(node.id), node);
   return writeMap(turn, map, { ...map, generation, nodes });
 }

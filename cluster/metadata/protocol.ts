@@ -179,10 +179,10 @@ export type ClusterCommand =
       readonly duties?: Duties;
     }
   /**
-   * Unsafe recovery: the node that asks goes on alone, and all others are removed. A generation that is there already changes
+   * Unsafe recovery: the node that asks goes on, with `survivors`, and all others are removed. A generation that is there already changes
    * nothing. @throws `nodeUnknown`
    */
-  | { readonly kind: 'promote'; readonly generation: number }
+  | { readonly kind: 'promote'; readonly generation: number; readonly survivors?: readonly NodeId[] }
   /** A node has a new certificate for the same key. By the node itself only. @throws `nodeUnknown`, `nodeRemoved` */
   | { readonly kind: 'renew'; readonly node: NodeId; readonly keyHash: string; readonly certificate: string }
   /** The key of the authority that signs, for nodes that lack it. */

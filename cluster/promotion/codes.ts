@@ -1,5 +1,5 @@
 /** Why a node is not promoted, and what became of those that were left behind. */
-import { type OperationError, refused } from '../../runtime/base/errors.ts';
+import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 
 const list = (nodes: readonly string[]): string => nodes.join(', ');
@@ -24,26 +24,39 @@ export const majorityLives = (alive: number, all: number): OperationError =>
       'Cure: ringpost cluster status says what is wrong',
   );
 
-export const othersLive = (nodes: readonly NodeId[]): OperationError =>
+export const fellowsMissing = (nodes: readonly NodeId[]): OperationError =>
   refused(
     'promotionRefused',
-    `${list(nodes)} ${nodes.length === 1 ? 'is' : 'are'} alive, too, and would be given up with all that only ${nodes.length === 1 ? 'it has' : 'they have'}. ` +
-      'Cure: bring back one more node; or stop all but the one with the most shards (--dry-run shows them), and promote that',
+    `not heard here: ${list(nodes)}, which another node hears, or with which a promotion was begun. Cure: start what is down, and ` +
+      'repeat this. If it is gone for good, too: stop the nodes that are left, delete promotion.json in their data directories, and start them',
   );
 
 export const notWhole = (count: number, shards: string): OperationError =>
   refused(
     'promotionRefused',
-    `this node has no whole copy of ${count} shards (${shards}). Cure: promote the node that has them, or bring back one that does`,
+    `no node that lives has a whole copy of ${count} shards (${shards}). Cure: start a node that has them. If there is none, ` +
+      `--accept-loss ${count} gives up for ever the mail, accounts, addresses, domains and settings that are missing of them`,
   );
 
-/** Above three nodes each has some of the shards only. @param dead who could bring back what has stopped */
-export const nobodyIsWhole = (count: number, shards: string, dead: readonly NodeId[]): OperationError =>
+export const nothingLacks = (): OperationError =>
   refused(
     'promotionRefused',
-    `no node has copies of all shards, so none can go on alone (this one lacks ${count}: ${shards}). Cure: start ${list(dead)} again with ` +
-      `${dead.length === 1 ? 'its disk' : 'their disks; one may do'}. If the disks are gone for good, what has stopped stays stopped: ringpost ` +
-      'mailbox export takes along what is still served, and the rest is on the disks that are left, so keep them',
+    'every shard has a whole copy, so this is not the loss that was accepted. Cure: see who would be given up, and leave out --accept-loss',
+  );
+
+export const planChanged = (): OperationError =>
+  tryLater('promotionCutOff', 'a node has come or gone since the plan was shown. Cure: repeat the command');
+
+export const noAnswer = (node: NodeId): OperationError =>
+  tryLater(
+    'promotionCutOff',
+    `${node} did not answer. Cure: see that it runs, with the version of this node, and repeat the command`,
+  );
+
+export const isOvertaken = (node: NodeId): OperationError =>
+  tryLater(
+    'promotionCutOff',
+    `${node} has started anew meanwhile, or follows another ringpost promote. Cure: repeat the command, on one node only`,
   );
 
 export const notWholeAnyMore = (count: number, shards: string): OperationError =>

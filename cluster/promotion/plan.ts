@@ -1,24 +1,21 @@
 /**
- * What a promotion would keep and what it may lose, and why it is refused: seen from the node that is to go on alone.
+ * What a promotion would keep and what it may lose, and why it is refused: seen from the node that the operator asks.
  *
  * Promises: pure; nothing that may be lost is left out, as far as this node can know.
  * Leaves to others: asking the operator (`cli/promote-row.ts`), doing it (`carrying-out.ts`).
  */
 import type { OperationError } from '../../runtime/base/errors.ts';
-import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import type { GroupStatus } from '../groups/status.ts';
+import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, isWitness } from '../metadata/protocol.ts';
-import { Desired } from '../placement/desired.ts';
-import { isLone, isWitnessHere, majorityLives, nobodyIsWhole, noMapYet, notWhole, othersLive } from './codes.ts';
-
-/**
- * `all`: nothing that was accepted can be missing here. `led`: this node led it last, as far as it knows; what others accepted after
- * that without it is lost. `newest`: so is what they accepted in its last moments. `none`: there is no whole copy here.
- */
-export type Kept = 'all' | 'led' | 'newest' | 'none';
+import type { PromotionWish } from '../report.ts';
+import { fellowsMissing, isLone, isWitnessHere, majorityLives, noMapYet, nothingLacks, notWhole } from './codes.ts';
+import { bestCopyOf } from './division.ts';
+import { type Holdings, isLacking, type Kept } from './holdings.ts';
 
 export interface PromotedShard {
   readonly shard: ShardId;
+  /** Whose copy it goes on from. */
+  readonly node: NodeId;
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** Time of the last change; 0: there was none. */
@@ -30,6 +27,8 @@ export interface PromotionPlan {
   readonly node: NodeId;
   /** Of the cluster, now. */
   readonly generation: number;
+  /** The other nodes that go on. */
+  readonly fellows: readonly NodeId[];
   /** Who is left behind. `lostMs`: when it was heard last; null: not in this node's life. */
   readonly others: readonly { readonly id: NodeId; readonly isWitness: boolean; readonly lostMs: number | null }[];
   /** The metadata's last. */
@@ -38,11 +37,17 @@ export interface PromotionPlan {
   readonly refusal: { readonly code: string; readonly text: string } | null;
 }
 
+/** In place of a plan: it was ordered already, and only has to be waited for. */
+export interface PromotionUnderWay extends Pick<PromotionPlan, 'node' | 'fellows'> {
+  readonly toGeneration: number;
+}
+
 export interface PromotionView {
   readonly self: NodeId;
   readonly map: ClusterMap | null;
-  readonly groups: readonly GroupStatus[];
-  readonly newestMs: (shard: ShardId) => number;
+  /** Of the nodes with mail that live, this one first. */
+  readonly holdings: readonly Holdings[];
+  readonly wish: Pick<PromotionWish, 'lacking'>;
   readonly isAlive: (node: NodeId) => boolean;
   readonly lostMs: (node: NodeId) => number | null;
 }
@@ -50,19 +55,22 @@ export interface PromotionView {
 const shardsNamedMax = 12;
 
 export function planOf(view: PromotionView): PromotionPlan {
-  const { self, map, groups, newestMs, lostMs } = view;
-  const others = (map?.nodes ?? []).filter(({ id, state }) => id !== self && state !== 'removed');
-  const shards = groups.map((group) => ({
-    shard: group.shard,
-    lastIndex: group.last,
-    lastTerm: group.lastTerm,
-    newestMs: newestMs(group.shard),
-    kept: keptOf(group, self),
-  }));
+  const { self, map, holdings, lostMs } = view;
+  const survivors = holdings.map(({ node }) => node);
+  const others = (map?.nodes ?? []).filter(({ id, state }) => !survivors.includes(id) && state !== 'removed');
+  const shards = holdings[0]!.copies.map((_, shard) => {
+    const { node, copy } = bestCopyOf(holdings, shard);
+    const { last, newestMs } = copy;
+    // What is newer than a whole copy lacks no more than that does.
+    const isWholeElsewhere = isLacking(copy) && holdings.some(({ copies }) => !isLacking(copies[shard]!));
+    const kept = isWholeElsewhere ? 'newest' : copy.kept;
+    return { shard: shardId(shard), node, lastIndex: last.index, lastTerm: last.term, newestMs, kept };
+  });
   const refusal = refusalOf(view, shards);
   return {
     node: self,
     generation: map?.generation ?? 1,
+    fellows: survivors.slice(1),
     others: others.map((node) => ({ id: node.id, isWitness: isWitness(node), lostMs: lostMs(node.id) })),
     shards,
     refusal: refusal === null ? null : { code: refusal.code, text: refusal.data.text },
@@ -70,58 +78,31 @@ export function planOf(view: PromotionView): PromotionPlan {
 }
 
 function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): OperationError | null {
-  const { self, map, isAlive } = view;
+  const { self, map, holdings, wish, isAlive } = view;
   if (map === null) return noMapYet();
   const members = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
   const own = members.find(({ id }) => id === self);
   if (own !== undefined && isWitness(own)) return isWitnessHere(self);
   const others = members.filter(({ id }) => id !== self);
   if (others.length === 0) return isLone(self);
-  const alive = others.filter(({ id }) => isAlive(id));
-  const isMajority = (alive.length + 1) * 2 > members.length;
-  if (isMajority && !isAnyStopped(view)) return majorityLives(alive.length + 1, members.length);
-  const lacking = shards.filter(({ kept }) => kept === 'none').map(({ shard }) => shard);
-  if (lacking.length > 0 && !others.some(({ id }) => hasAllShards(id, view.groups, map))) {
-    const dead = others.filter((node) => !alive.includes(node) && !isWitness(node));
-    return nobodyIsWhole(lacking.length, namedShards(lacking), idsOf(dead));
-  }
-  // A witness has nothing that could be missed.
-  const holding = alive.filter((node) => !isWitness(node));
-  if (holding.length > 0) return othersLive(idsOf(holding));
-  if (lacking.length === 0) return null;
-  return notWhole(lacking.length, namedShards(lacking));
-}
-
-const idsOf = (nodes: readonly { readonly id: NodeId }[]): NodeId[] => nodes.map(({ id }) => id);
-
-/** Whether the node should have a copy of each, dead or alive: by the replicas here, and by the map where there is none. */
-function hasAllShards(node: NodeId, groups: readonly GroupStatus[], map: ClusterMap): boolean {
-  const desired = new Desired(map);
-  return groups.every(({ shard, configuration: { voters }, isPurged }) => {
-    const isKnown = voters.length > 0 && !isPurged;
-    return shard === desired.metadataShard || (isKnown ? voters : desired.voters(shard)).includes(node);
-  });
+  const alive = others.filter(({ id }) => isAlive(id)).length + 1;
+  const isAnyStopped =
+    holdings.some(({ isHalted }) => isHalted) ||
+    shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
+  if (alive * 2 > members.length && !isAnyStopped) return majorityLives(alive, members.length);
+  const missing = new Set(holdings.flatMap(({ fellows }) => fellows));
+  for (const { node } of holdings) missing.delete(node);
+  if (missing.size > 0) return fellowsMissing([...missing]);
+  const lacking = shards.filter(isLacking).map(({ shard }) => shard);
+  // The map in memory may have outlived its copy, and nobody could make it anew.
+  if (shards[map.shardCount]?.kept === 'none') return noMapYet();
+  // By their number: the same command, repeated while one more node is down, must not give up more.
+  if (lacking.length === (wish.lacking ?? 0)) return null;
+  return lacking.length === 0 ? nothingLacks() : notWhole(lacking.length, namedShards(lacking));
 }
 
 /** The first dozen. */
 export function namedShards(shards: readonly ShardId[]): string {
   const named = shards.slice(0, shardsNamedMax).join(' ');
   return shards.length > shardsNamedMax ? `${named} …` : named;
-}
-
-/** While a cluster grows, shards have fewer voters than it has nodes: then some stop although most nodes live. */
-function isAnyStopped({ self, groups, isAlive }: PromotionView): boolean {
-  return groups.some(({ configuration: { voters } }) => {
-    const alive = voters.filter((node) => node === self || isAlive(node)).length;
-    return voters.includes(self) && alive * 2 <= voters.length;
-  });
-}
-
-export function keptOf({ configuration, isInstalling, damagedFrom, ledHere }: GroupStatus, self: NodeId): Kept {
-  const { voters, learners, witness } = configuration;
-  if (isInstalling || damagedFrom !== null || ![...voters, ...learners].includes(self)) return 'none';
-  if (!voters.includes(self)) return 'newest';
-  // Of two voters both had to have it. A learner may have become the third without this node.
-  if (voters.length <= 2 && learners.length === 0 && witness === null) return 'all';
-  return ledHere ? 'led' : 'newest';
 }

@@ -30,6 +30,7 @@ export const kind = {
   changed: 6,
   readBody: 7,
   inspect: 8,
+  promotion: 11,
 } as const;
 
 export const kindCharactersMax = 64;

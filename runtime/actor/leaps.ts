@@ -31,12 +31,13 @@ export async function* leapSteps(
   store: ReadableStore,
   shardCount: number,
   clock: Clock,
+  shards: ReadonlySet<ShardId>,
 ): AsyncGenerator<readonly ShardRows[]> {
   let step: ShardRows[] = [];
   let count = 0;
   for (const kind of kinds) {
     if (kind.leaps === undefined) continue;
-    for await (const key of actorsOf(kind, store, shardCount, clock)) {
+    for await (const key of actorsOf(kind, store, shardCount, clock, shards)) {
       const shard = shardOf(kind.kind, key, shardCount);
       for (const rows of leapsOf(kind, store, shard, key)) {
         step.push([shard, rows]);
@@ -55,10 +56,16 @@ async function* actorsOf(
   store: ReadableStore,
   shardCount: number,
   clock: Clock,
+  shards: ReadonlySet<ShardId>,
 ): AsyncGenerator<string> {
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   for (let last: string | null = null; ; ) {
-    const keys: string[] = await actorKeys(store, shardCount, { kind, after: last, limit: actorsAtOnce }, pause);
+    const keys: string[] = await actorKeys(
+      store,
+      shardCount,
+      { kind, after: last, limit: actorsAtOnce, shards },
+      pause,
+    );
     yield* keys;
     if (keys.length < actorsAtOnce) return;
     last = keys.at(-1)!;

@@ -51,9 +51,13 @@ export const memberOrder = adminRow({
 export const clusterPromote = adminRow({
   name: 'cluster-promote',
   permission: 'cluster.write',
-  summary: 'Let this node go on alone, where most nodes are gone for good',
-  args: z.strictObject({ isDryRun: z.boolean() }),
-  run: ({ core }, { isDryRun }) => core.inspect('promote', { isDryRun }),
+  summary: 'Let the nodes that are left go on, where most nodes are gone for good',
+  args: z.strictObject({
+    isDryRun: z.boolean(),
+    fellows: z.array(node).max(1_000).optional(),
+    lacking: z.int().min(0).optional(),
+  }),
+  run: ({ core }, wish) => core.inspect('promote', wish),
 });
 
 /** Begins it; how far it is stands in the report. */

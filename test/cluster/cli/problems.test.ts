@@ -105,21 +105,15 @@ void test('of two nodes the survivor says that its shards are stopped', () => {
   assert.doesNotMatch(cures(growing), /nothing is taken/, 'most shards still have one voter');
 });
 
-void test('stopped for good: promote is offered only where a node has all shards, and named is which', () => {
+void test('stopped for good: promote is offered also where no node has all shards', () => {
   const lost = { leader: () => null, dead: 'n3 n4' };
   assert.match(cures(sample({ nodes: 'n1 n3 n4', ...lost })), /gone for good: ringpost promote$/m);
-  const here = sample({ nodes: 'n1 n2 n3 n4', ...lost, voters: (shard) => (shard === 0 ? 'n2 n3 n4' : 'n1 n2 n3') });
-  assert.match(cures(here), /gone for good: ringpost promote, on n2$/m);
   const spread = sample({
     nodes: 'n1 n2 n3 n4',
     ...lost,
     voters: (shard) => (shard % 2 === 0 ? 'n2 n3 n4' : 'n1 n3 n4'),
   });
-  assert.match(
-    cures(spread),
-    /these shards stay stopped, since no node has copies of all: take along .*mailbox export/,
-  );
-  assert.doesNotMatch(cures(spread), /promote/);
+  assert.match(cures(spread), /gone for good: ringpost promote$/m);
 });
 
 void test('a node that reaches none of several others says what that means', () => {

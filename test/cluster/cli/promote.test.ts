@@ -7,13 +7,20 @@ import { emptyDirectory, say, serveInspections } from './cli-world.ts';
 import { ms, sample } from './sample-report.ts';
 
 const plan: PromotionPlan = {
-  ...{ node: nodeId('n1'), generation: 1, refusal: null },
+  ...{ node: nodeId('n1'), fellows: [], generation: 1, refusal: null },
   others: [
     { id: nodeId('n2'), isWitness: false, lostMs: ms('14:00:00') },
     { id: nodeId('w1'), isWitness: true, lostMs: null },
   ],
   shards: (['newest', 'newest', 'led', 'all'] as const).map((kept, shard) => {
-    return { shard: shardId(shard), lastIndex: logIndex(40 + shard), lastTerm: 2, newestMs: ms('13:59:00'), kept };
+    return {
+      shard: shardId(shard),
+      node: nodeId('n1'),
+      lastIndex: logIndex(40 + shard),
+      lastTerm: 2,
+      newestMs: ms('13:59:00'),
+      kept,
+    };
   }),
 };
 

@@ -24,6 +24,7 @@ import { GroupsWorld } from '../../support/groups-world.ts';
 import { MailboxBench } from '../../support/mailbox-bench.ts';
 
 const self = nodeId('n1');
+const place = { self, shardCount: 1 };
 const nodes = ['n1', 'n2', 'n3'].map((id) => ({ id: nodeId(id), address: `${id}:2580` }));
 const identity = {
   ...{ clusterId: 'c1', generation: 1, role: 'joined', nodes },
@@ -39,19 +40,19 @@ async function ordered(t: TestContext, order: PromotionOrder): Promise<string> {
 
 void test('promotion: an order that could not be deleted is not carried out again, when others have joined since', async (t) => {
   const path = await ordered(t, { generation: 7 });
-  const first = await readPromotionOf(path, identity, self);
-  assert.deepEqual(first.promotion, { generation: 7, isCarriedOut: false });
+  const first = await readPromotionOf(path, identity, place);
+  assert.deepEqual(first.promotion, { generation: 7, division: undefined, isCarriedOut: false });
   assert.deepEqual([first.identity.generation, first.identity.nodes.length], [7, 1]);
   const later = { ...first.identity, nodes };
-  assert.deepEqual(await readPromotionOf(path, later, self), {
-    promotion: { generation: 7, isCarriedOut: true },
+  assert.deepEqual(await readPromotionOf(path, later, place), {
+    promotion: { generation: 7, division: undefined, isCarriedOut: true },
     identity: later,
   });
 });
 
 void test('promotion: a copy that was found rotten since is a refusal with a cure, once, and no start is blocked by it', async (t) => {
   const path = await ordered(t, { generation: 7 });
-  const { promotion } = await readPromotionOf(path, identity, self);
+  const { promotion } = await readPromotionOf(path, identity, place);
   const configuration = { voters: nodes.map(({ id }) => id), learners: [], witness: null };
   const whole = { shard: 0, configuration, isInstalling: false, damagedFrom: null } as unknown as GroupStatus;
   const rotten = { ...whole, shard: 1, damagedFrom: logIndex(7) } as unknown as GroupStatus;
@@ -103,5 +104,5 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
 const promotionsOf = (path: string, order: Promotion | null, groups: readonly GroupStatus[]): Promotions =>
   new Promotions({
     ...{ order, identity: () => identity, parts: { self, directory: { path } } },
-    cluster: { host: { status: () => groups } },
+    cluster: { host: { status: () => groups }, calls: { serve: () => undefined } },
   } as unknown as PromotionsOptions);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GroupStatus } from '../../../cluster/groups/status.ts';
+import { copiesOf, type Holdings } from '../../../cluster/promotion/holdings.ts';
 import { planOf, type PromotionPlan } from '../../../cluster/promotion/plan.ts';
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
 import { mapOf, type NodeWords } from '../placement/maps.ts';
@@ -26,17 +27,31 @@ function group(shard: number, voters: string, more: Partial<GroupStatus> = {}): 
   };
 }
 
+const among = (alive: string) => (node: string) => alive.split(' ').includes(node);
+
+function holdingsOf(name: string, alive: string, groups: readonly GroupStatus[]): Holdings {
+  const host = {
+    ...{ status: () => groups, appliedTimeMs: () => 7, isWitness: () => false },
+    readableEnd: (shard: number) => ({ index: groups[shard]!.last, term: groups[shard]!.lastTerm }),
+  };
+  const node = nodeId(name);
+  return { node, fellows: [], isHalted: false, copies: copiesOf({ self: node, host, isAlive: among(alive) }) };
+}
+
 const planned = (
-  nodes: readonly (string | NodeWords)[],
+  nodes: readonly (string | NodeWords)[] | null,
   alive: string,
   groups: readonly GroupStatus[] = [group(0, 'n1 n2 n3')],
+  { others = [], lacking = 0 }: { readonly others?: readonly Holdings[]; readonly lacking?: number } = {},
 ): PromotionPlan =>
   planOf({
-    ...{ self, map: mapOf({ nodes }), groups },
-    newestMs: () => 7,
-    isAlive: (node) => alive.split(' ').includes(node),
+    ...{ self, map: nodes === null ? null : mapOf({ nodes }), wish: { lacking } },
+    holdings: [holdingsOf(self, alive, groups), ...others],
+    isAlive: among(alive),
     lostMs: () => 5,
   });
+
+const five = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
 const why = ({ refusal }: PromotionPlan): string => refusal?.text ?? 'nothing against it';
 
@@ -50,49 +65,49 @@ void test('promotion: while a majority lives there is nothing to be given up', (
 
 void test('promotion: while the cluster grows, shards may stand still although most nodes live', () => {
   assert.equal(why(planned(['n1', 'n2', w], 'w', [group(0, 'n1 n2')])), 'nothing against it');
-  assert.match(why(planned(['n1', 'n2', 'n3'], 'n3', [group(0, 'n1 n2')])), /^n3 is alive, too/);
 });
 
-void test('promotion: not of a lone node, a witness, one without a map, or beside others that live', () => {
+void test('promotion: not of a lone node, a witness, or one without a map', () => {
   assert.match(why(planned(['n1'], '')), /only node/);
   assert.match(why(planned([{ id: 'n1', role: 'witness' }, 'n2', 'n3'], '')), /is a witness/);
-  assert.match(why(planned(['n1', 'n2', 'n3', 'n4', 'n5'], 'n4')), /^n4 is alive, too/);
-  const blind = planOf({
-    ...{ self, map: null, groups: [], newestMs: () => 0 },
-    isAlive: () => false,
-    lostMs: () => null,
-  });
-  assert.match(why(blind), /does not know who is in the cluster/);
+  assert.match(why(planned(null, '')), /does not know who is in the cluster/);
 });
 
-void test('promotion: it needs a whole copy of each shard', () => {
+void test('promotion: shards without a whole copy are given up only by their very number', () => {
   const groups = [
     group(0, 'n1 n2 n3'),
-    group(1, 'n2 n3 n4'),
+    group(1, 'n2 n3 n4', { isPurged: true }),
     group(2, 'n1 n2 n3', { isInstalling: true }),
     group(3, 'n1 n2 n3', { damagedFrom: logIndex(7) }),
+    group(4, 'n2 n3 n4'),
   ];
-  const plan = planned(['n1', 'n2', 'n3', 'n4'], '', groups);
-  assert.match(why(plan), /no whole copy of 3 shards \(1 2 3\)\. Cure: promote the node that has them/);
-  assert.deepEqual(
-    plan.shards.map(({ kept }) => kept),
-    ['newest', 'none', 'none', 'none'],
-  );
+  for (const lacking of [0, 3, 5]) {
+    assert.match(why(planned(five, '', groups, { lacking })), /copy of 4 shards \(1 2 3 4\).*--accept-loss 4 /);
+  }
+  assert.match(why(planned(five, '', undefined, { lacking: 4 })), /not the loss that was accepted/);
+  const { shards, refusal } = planned(five, '', groups, { lacking: 4 });
+  assert.deepEqual([refusal, ...shards.map(({ kept }) => kept)], [null, 'newest', 'none', 'none', 'older', 'older']);
 });
 
-void test('promotion: where shards are spread over four nodes, nobody is sent to look for one that has all', () => {
-  const groups = [group(0, 'n1 n2 n3'), group(1, '', { isPurged: true }), group(2, 'n1 n3 n4')];
-  const four = ['n1', 'n2', 'n3', 'n4'];
-  const spread = [...groups, group(3, 'n1 n2 n4')];
-  for (const alive of ['n2', '']) {
-    const said = why(planned(four, alive, spread));
-    assert.match(
-      said,
-      /^no node has copies of all shards, so none can go on alone \(this one lacks 1: 1\)\. Cure: start /,
-    );
-    assert.match(said, alive === '' ? /start n2, n3, n4 again/ : /start n3, n4 again with their disks; one may do\./);
-    assert.doesNotMatch(said, /promote/);
-  }
+void test('promotion: the best copy has the later term, then the longer log, and is never half a copy', () => {
+  const at = (last: number, lastTerm: number, more: Partial<GroupStatus> = {}) => ({
+    last: logIndex(last),
+    lastTerm: term(lastTerm),
+    ...more,
+  });
+  const groupsOf = (...all: Partial<GroupStatus>[]) => all.map((more, shard) => group(shard, 'n1 n2 n3', more));
+  const own = groupsOf(at(9, 2), at(9, 2), at(9, 2), at(9, 2, { isInstalling: true }), at(9, 2));
+  const theirs = groupsOf(at(8, 3), at(10, 2), at(9, 2), at(1, 1), at(12, 1));
+  const { shards, others, refusal } = planned(five, 'n2', own, { others: [holdingsOf('n2', 'n1', theirs)] });
+  assert.equal(shards.map(({ node }) => node).join(' '), 'n2 n2 n1 n2 n1');
+  assert.deepEqual([refusal, ...others.map(({ id }) => id)], [null, 'n3', 'n4', 'n5']);
+});
+
+void test('promotion: one that was begun can be finished beside a majority, and not without a node that it was begun with', () => {
+  const halted = { ...holdingsOf('n2', 'n1', [group(0, 'n1 n2 n3')]), isHalted: true };
+  assert.equal(why(planned(['n1', 'n2', 'n3'], 'n2', undefined, { others: [halted] })), 'nothing against it');
+  const others = [{ ...halted, fellows: [self, nodeId('n3')] }];
+  assert.match(why(planned(five, 'n2', undefined, { others })), /^not heard here: n3,/);
 });
 
 void test('promotion: what may be lost is what was accepted without this node', () => {
