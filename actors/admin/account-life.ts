@@ -11,6 +11,8 @@
  * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, since
  * it alone knows the ids of what is still to be removed; a disabled account without a claim tells that a removal, not
  * an addition, was interrupted.
+ *
+ * A promotion may lose any of the four. An addition then makes again what is missing, as long as list or address knows the ids.
  */
 import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { type Credential, accounts } from '../account/protocol.ts';
@@ -56,10 +58,15 @@ export const passwordCredential = (hash: string): Omit<Credential, 'id' | 'creat
  */
 export async function addAccount(context: AdminContext, account: NewAccount): Promise<MadeAccount> {
   const { normalised: address, domain } = account.address;
-  const { entry, isNew } = await ask(context, localDomains.ref(domain), { kind: 'reserve', address, type: 'account' });
+  const there = await targetOf(context, account.address);
+  if (there !== null && (there.type !== 'mailbox' || !there.primary)) throw addressTaken(address);
+  const known = there === null ? {} : { ids: { accountId: there.accountId, mailboxId: there.mailboxId } };
+  const reserve = { kind: 'reserve', address, type: 'account', ...known } as const;
+  const { entry, isNew } = await ask(context, localDomains.ref(domain), reserve);
   if (entry.type !== 'account' || entry.accountId === null || entry.mailboxId === null) throw addressTaken(address);
   const { accountId, mailboxId } = entry;
-  if (!isNew) await refuseUnlessUnfinished(context, account.address, accountId);
+  const isMending = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
+  if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account.address, accountId);
 
   await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes });
   const { passwordHash, displayName } = account;
@@ -75,12 +82,23 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
   // Somebody else finished it meanwhile, and that one's password holds.
-  if (!claim.created) throw accountExists(address);
+  if (!claim.created && !isMending) throw accountExists(address);
   // The account is a rest of an interrupted addition, so it still has that one's password.
   if (!created && credential !== null) {
     await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
   }
   return { address, accountId, mailboxId };
+}
+
+async function hasLostPart(
+  context: AdminContext,
+  address: Address,
+  ids: Omit<MadeAccount, 'address'>,
+): Promise<boolean> {
+  const facts = await query(context, accounts.ref(ids.accountId), { kind: 'facts' });
+  const summary = await query(context, mailboxes.ref(ids.mailboxId), { kind: 'summary' });
+  // The address once more: a removal that took them meanwhile has released it first.
+  return !(facts.exists && summary.exists) && (await targetOf(context, address)) !== null;
 }
 
 async function refuseUnlessUnfinished(context: AdminContext, address: Address, accountId: string): Promise<void> {

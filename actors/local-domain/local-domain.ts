@@ -56,14 +56,16 @@ const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
     return { removed: true };
   },
 
-  reserve(turn, { address, type }) {
+  reserve(turn, { address, type, ids: known }) {
     const policy = policyOf(turn);
     const { normalised, domain } = parseAddress(address);
     if (domain !== turn.key) throw refused('wrongDomain', `${normalised} is not an address of ${turn.key}`);
     const there = turn.get<DomainAddress>(addressKey(normalised));
     if (there !== undefined) return { entry: there, isNew: false };
     const isAccount = type === 'account';
-    const ids = isAccount ? { accountId: turn.newId(), mailboxId: turn.newId() } : { accountId: null, mailboxId: null };
+    const ids = isAccount
+      ? (known ?? { accountId: turn.newId(), mailboxId: turn.newId() })
+      : { accountId: null, mailboxId: null };
     const entry: DomainAddress = { address: normalised, type, ...ids };
     turn.put(addressKey(normalised), entry);
     if (isAccount) turn.put(accountKey(normalised), true);

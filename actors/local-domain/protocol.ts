@@ -55,7 +55,13 @@ export type LocalDomainCommand =
   /** Refused with `domainInUse` while it has addresses. */
   | { readonly kind: 'remove' }
   /** Enters an address in the list, or answers the entry that is there; the first account becomes postmaster. */
-  | { readonly kind: 'reserve'; readonly address: string; readonly type: DomainAddress['type'] }
+  | {
+      readonly kind: 'reserve';
+      readonly address: string;
+      readonly type: DomainAddress['type'];
+      /** Of an account that has outlived this list. Left out: new ones. */
+      readonly ids?: { readonly accountId: string; readonly mailboxId: string };
+    }
   | { readonly kind: 'forget'; readonly address: string }
   /** A selector that is there already stays as it is. An active key retires the active one of its algorithm. */
   | { readonly kind: 'addKeys'; readonly keys: readonly NewDkimKey[]; readonly state: 'active' | 'published' }

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { accounts } from '../../../actors/account/protocol.ts';
 import { addresses } from '../../../actors/address/protocol.ts';
-import { type ListPage, listPage } from '../../../actors/admin/directory.ts';
+import { ask, type ListPage, listPage } from '../../../actors/admin/directory.ts';
 import { localDomains } from '../../../actors/local-domain/protocol.ts';
+import { mailboxes } from '../../../actors/mailbox/protocol.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
@@ -253,6 +254,27 @@ void test('account add: wherever it is cut off, repeating it finishes it', async
     return false;
   });
   assert.equal(steps, 5);
+});
+
+void test('account add: whichever part a promotion has lost, the account is whole again with the mailbox that it had', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  const { context } = world;
+  await world.json(['domain', 'add', 'x.example']);
+  const { address, accountId, mailboxId } = await world.json(['account', 'add', 'ann@x.example']);
+  const losses = {
+    list: () => ask(context, localDomains.ref('x.example'), { kind: 'forget', address }),
+    address: () => ask(context, addresses.ref(address), { kind: 'release' }),
+    account: () => ask(context, accounts.ref(accountId), { kind: 'remove' }),
+    mailbox: () => ask(context, mailboxes.ref(mailboxId), { kind: 'purge' }),
+  };
+  for (const [part, lose] of Object.entries(losses)) {
+    await lose();
+    assert.match((await world.cli(['account', 'add', address])).err, part === 'list' ? /accountExists/ : /^$/, part);
+    const [row] = await world.json(['account', 'list']);
+    assert.deepEqual([row.state, row.accountId, row.mailboxId], ['active', accountId, mailboxId], part);
+    assert.notDeepEqual(await world.json(['mailbox', 'folders', address]), []);
+  }
 });
 
 void test('account remove: wherever it is cut off, repeating it finishes it and the address is free', async () => {
