@@ -84,7 +84,8 @@ function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Opera
   const own = members.find(({ id }) => id === self);
   if (own !== undefined && isWitness(own)) return isWitnessHere(self);
   const others = members.filter(({ id }) => id !== self);
-  if (others.length === 0) return isLone(self);
+  // An heir may have been lost, and removed, before its shards were copied.
+  if (others.length === 0 && !shards.some(({ kept }) => kept === 'none')) return isLone(self);
   const alive = others.filter(({ id }) => isAlive(id)).length + 1;
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||

@@ -73,6 +73,11 @@ void test('promotion: not of a lone node, a witness, or one without a map', () =
   assert.match(why(planned(null, '')), /does not know who is in the cluster/);
 });
 
+void test('promotion: the last node can give up the shards that a removed one took along', () => {
+  const groups = [group(0, 'n1'), group(1, 'n2', { isPurged: true })];
+  assert.equal(why(planned(['n1'], '', groups, { lacking: 1 })), 'nothing against it');
+});
+
 void test('promotion: shards without a whole copy are given up only by their very number', () => {
   const groups = [
     group(0, 'n1 n2 n3'),
