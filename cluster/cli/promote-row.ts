@@ -8,7 +8,7 @@ import { wholeNumber } from '../../runtime/cli/input.ts';
 import { isConfirmed } from '../../runtime/cli/io.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../runtime/cli/units.ts';
 import { ordinalOf } from '../metadata/generation.ts';
-import { type Kept, keptKinds } from '../promotion/holdings.ts';
+import { isLacking, type Kept, keptKinds } from '../promotion/holdings.ts';
 import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../promotion/plan.ts';
 import type { ClusterReport } from '../report.ts';
 import { promotionSlow } from './codes.ts';
@@ -118,6 +118,17 @@ const keptWordsOfSeveral = {
   newest: 'may lack the newest: what the others accepted before these nodes had it, or without them',
 } as const;
 
+const risksOfSeveral = [
+  'Only the best copy of each shard is kept, on one disk until it is copied again: back up the data directories first.',
+  'Where that copy is behind, mail that has gone out already may go out again.',
+];
+
+const risksOfLoss = [
+  'Mail for a domain, address or mailbox that is lost is refused for good (5xx); lost settings are back at their defaults.',
+  'Cure: keep senders from port 25 until you have repeated every ringpost set, domain add, account add and address add.',
+  'Remove no account for that: account add finds the mail that is left, unless both its domain and its address are lost.',
+];
+
 /** Positions by shard are many; those that are alike stand in one line, and `--json` has each. */
 export function planScreen(plan: PromotionPlan): string {
   const { fellows, generation, others, shards, refusal } = plan;
@@ -135,6 +146,8 @@ export function planScreen(plan: PromotionPlan): string {
         words,
       ),
     ),
+    ...(fellows.length === 0 ? [] : risksOfSeveral),
+    ...(shards.some(isLacking) ? risksOfLoss : []),
     ...(refusal === null ? [] : ['', `! it is refused: ${refusal.text}`]),
   ]
     .map((line) => safeText(line))

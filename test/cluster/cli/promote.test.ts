@@ -1,6 +1,7 @@
 /** `ringpost promote`: says what would be, asks, and waits until the node serves alone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { planScreen } from '../../../cluster/cli/promote-row.ts';
 import type { PromotionPlan } from '../../../cluster/promotion/plan.ts';
 import { logIndex, nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { emptyDirectory, say, serveInspections } from './cli-world.ts';
@@ -41,6 +42,13 @@ void test('promote --dry-run: who is given up, what may be lost, and where each 
   assert.match(out, /w1 {2}not heard since this node started \(witness\)/);
   assert.match(out, /2 shards may lack the newest.* \(0-1\)\n {2}the furthest is shard 0, at entry 40 of term 2/);
   assert.match(out, /^ {2}0: 40\/2 {2}1: 41\/2 {2}2: 42\/2 {2}3: 43\/2$/m);
+});
+
+void test('promote: the plan says beforehand what senders will be told, and the cure', () => {
+  const shards = plan.shards.with(0, { ...plan.shards[0]!, kept: 'none' });
+  assert.match(planScreen({ ...plan, shards }), /\(5xx\).*\nCure: .*account add/);
+  assert.match(planScreen({ ...plan, fellows: [nodeId('n3')] }), /on one disk/);
+  assert.doesNotMatch(planScreen(plan), /5xx|on one disk/);
 });
 
 void test('promote: nothing is done without a word, nor where it is refused', async (t) => {
