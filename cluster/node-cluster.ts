@@ -30,6 +30,7 @@ import { AuthorityKeeper } from './identity/authority-keeper.ts';
 import { foundCluster, openIdentity, settleFounding } from './identity/founding.ts';
 import { type Identity, readLeft, writeLeft, writeMembers } from './identity/identity-files.ts';
 import { type Marks, openMarks } from './identity/marks.ts';
+import { rememberedOf } from './identity/remembered-map.ts';
 import { Joining } from './joining.ts';
 import { channel } from './mesh/channels.ts';
 import { WebSocketTransport } from './mesh/websocket-transport.ts';
@@ -133,7 +134,7 @@ export class NodeCluster {
     const left = await readLeft(directory.path);
     if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
     const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
-    const { promotion, identity } = await readPromotionOf(directory.path, there, self);
+    const { promotion, identity } = await readPromotionOf(directory.path, there, parts);
     const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
     if (unfit !== null) throw unfit;
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
@@ -160,7 +161,7 @@ export class NodeCluster {
       ['mailHosts', () => (this.#map === null ? [] : mailHostsOf(this.#map))],
       ['changeAuthority', () => this.#keeper.change(this.#map)],
       [memberOrderTopic, (order) => this.#operating.take(order as AskedOrder)],
-      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish, this.#map)],
+      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish)],
     ]);
   }
 
@@ -243,20 +244,9 @@ export class NodeCluster {
     this.#map = map;
     this.#reporting.mapChanged(map);
     this.#keeper.mapChanged(map);
-    const nodes = map.nodes.filter(({ state }) => state !== 'removed');
-    this.#gossip.membersAre(nodes.map(({ id }) => id));
+    const members = rememberedOf(map, this.#identity, this.#generation);
+    this.#gossip.membersAre(members.nodes.map(({ id }) => id));
     this.#findPeers();
-    const { clusterId, features = [] } = map;
-    const generation = this.#generation;
-    const { role, isWitness = false } = this.#identity;
-    const members = {
-      clusterId,
-      generation,
-      role,
-      isWitness,
-      features,
-      nodes: nodes.map(({ id, address }) => ({ id, address })),
-    };
     const { path } = this.#parts.directory;
     this.#writing = this.#writing
       .then(() => writeMembers(path, members))
@@ -334,7 +324,9 @@ export class NodeCluster {
       known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
       // One that is let in by a map of the older generation would be refused by this very node.
       join: () => (this.#map?.generation === this.#generation ? this.#joining.door : null),
-      refused: (refusal) => this.#disowning.refused(refusal),
+      refused: (refusal) => {
+        if (!this.#promotions.follows(refusal)) this.#disowning.refused(refusal);
+      },
     });
   }
 
