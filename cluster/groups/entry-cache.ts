@@ -1,5 +1,5 @@
 /**
- * What entries hold, in memory or read back: followers that are a little behind are served without the disk.
+ * What entries hold, in memory or read back: a leader keeps what it has still to send, and serves that without the disk.
  *
  * Promises: payloads of entries that are applied, or wait for the end of a copy, take `bytesMax` at most; what is read back passes
  * its checksum.

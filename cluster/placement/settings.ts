@@ -11,6 +11,11 @@ export interface MoverSettings {
   readonly copiesToNodeMax: number;
   /** Shards that change their leader at once: each of them serves nobody for a round trip or two. */
   readonly transfersMax: number;
+  /**
+   * The same of a node that is to lead nothing. All at once would each wait for the elections of all: up to 0.4 s for 170 on a busy
+   * machine. Fewer would not be gone within the second that the others give it (`handOverMs` of liveness).
+   */
+  readonly urgentTransfersMax: number;
   /** A node that has just come back is left alone for so long: it may go again, and has caches to fill. */
   readonly steadyMs: number;
   /** Who has just begun to lead keeps it for so long, so that two nodes with different maps cannot play ball. */
@@ -31,6 +36,7 @@ export const moverSettings: MoverSettings = {
   lookShareMax: 0.015,
   copiesToNodeMax: 2,
   transfersMax: 8,
+  urgentTransfersMax: 24,
   steadyMs: 3_000,
   settledMs: 1_000,
   transferAgainMs: 10_000,

@@ -50,6 +50,7 @@ export interface MoverStep {
 
 export function step(before: MoverMemory, view: MoverView): MoverStep {
   const { nowMs, desired, nodes, settings } = view;
+  const { transfersMax, urgentTransfersMax } = settings;
   const led = ledHere(view);
   const copies = new Copies(view);
   const memory = new Map<ShardId, ShardMemory>();
@@ -70,7 +71,7 @@ export function step(before: MoverMemory, view: MoverView): MoverStep {
     if (move.kind === 'change') {
       acts.push({ kind: 'change', shard, change: move.change });
       if (move.change.kind === 'addLearner') copies.begin(move.change.node);
-    } else if (move.kind === 'transfer' && (move.isUrgent || transfers < settings.transfersMax)) {
+    } else if (move.kind === 'transfer' && transfers < (move.isUrgent ? urgentTransfersMax : transfersMax)) {
       acts.push({ kind: 'transfer', shard, to: move.to });
       transfers++;
       transferAtMs = nowMs;

@@ -100,9 +100,9 @@ void test('eight leaders change at once; those under way count', () => {
   assert.equal(step(memory, { ...view, groups }).acts.length, 3);
 });
 
-void test('a node that should lead nothing hands all over at once', () => {
-  const scene = { shards: Array.from({ length: 12 }, () => '1 2 3'), want: '1 2 3', when: 'weak' };
-  assert.equal(step(none, viewOf(scene)).acts.length, 12);
+void test('a node that should lead nothing hands over 24 shards at a time', () => {
+  const scene = { shards: Array.from({ length: 30 }, () => '1 2 3'), want: '1 2 3', when: 'weak' };
+  assert.equal(step(none, viewOf(scene)).acts.length, 24);
 });
 
 void test('who has just begun to lead keeps the shard for a second, in each term anew', () => {

@@ -22,7 +22,7 @@ const tellMs = 10_000;
 /** Eight nodes on one machine need the heaps that an operator's have. */
 const asInstalled = join(repositoryRoot, 'bin/ringpost.mjs');
 /** What a client was told in a longer pause says whether a node was slow, or nobody led. */
-const pauseMsTold = 2_000;
+const pauseMsTold = 1_000;
 const wrongToldMax = 5;
 
 type Progress = (line: string) => void;
