@@ -23,7 +23,7 @@ export interface MeshSettings {
   readonly refusedRetryMs: number;
   /** A link that stood so long was sound: the next break is tried again at once. */
   readonly steadyMs: number;
-  /** How often a node that does not dial says where it is to a peer that does and cannot find it: first, and at most. */
+  /** How often a node that does not dial says where it is to a peer that does and cannot find it: the shortest wait, and the longest. */
   readonly knockMsMin: number;
   readonly knockMsMax: number;
   /**

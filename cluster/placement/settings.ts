@@ -13,7 +13,7 @@ export interface MoverSettings {
   readonly transfersMax: number;
   /**
    * The same of a node that is to lead nothing. All at once would each wait for the elections of all: up to 0.4 s for 170 on a busy
-   * machine. Fewer would not be gone within the second that the others give it (`handOverMs` of liveness).
+   * machine. With fewer, all may not be gone within the second that the others give it (`handOverMs` of liveness).
    */
   readonly urgentTransfersMax: number;
   /** A node that has just come back is left alone for so long: it may go again, and has caches to fill. */

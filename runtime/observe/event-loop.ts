@@ -11,8 +11,8 @@ export interface LoopDelay {
 }
 
 /**
- * The monitor is a timer of its own, and late by its resolution even when the loop is idle. With 10 ms it was three of four times that a
- * node at rest woke up.
+ * The monitor is a timer of its own, and late by its resolution even when the loop is idle. With 10 ms it woke a node at rest
+ * more often than its pings do. The price: a stall may be told as shorter by this much, or not at all.
  */
 const resolutionMs = 100;
 

@@ -99,6 +99,7 @@ void test('promote: two of five go on with all mail that either has, though both
   }
   assert.match((await showMail(n2.life, kept[0]!, 1)).toString('utf8'), /Subject: before\r\n\r\nhi/);
   const old = lost[0]!;
+  // It may end before it is ready.
   await old.start().catch(() => undefined);
   await until('an old disk stays out', () => old.life.exit !== undefined, msMax);
   assert.match(old.life.log, /belongs to a newer generation of this cluster/);
