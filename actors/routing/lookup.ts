@@ -5,6 +5,7 @@
  * Leaves to others: following aliases and forwards (`router.ts`), what an address is (`mail/address.ts`).
  */
 import type { AskOptions } from '../../runtime/actor/actor.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { addresses, type AddressTarget, type Resolution } from '../address/protocol.ts';
 import { type DomainPolicy, type LocalDomainAnswers, localDomains } from '../local-domain/protocol.ts';
@@ -50,6 +51,13 @@ export class AddressLookup {
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
     const plain = detail === null ? null : await this.#resolve(`${base}@${address.domain}`);
     return this.#fallBack(address, plain, base, policy);
+  }
+
+  /** Asks for the memory's sake alone. Where no answer comes, the next mail asks, and hears why. */
+  renew(normalised: string): void {
+    this.#resolve(normalised).catch((error: unknown) => {
+      if (!(error instanceof OperationError)) throw error;
+    });
   }
 
   /** `ann+lists@`: an address of exactly that name wins over `ann@`, and all is asked in one round trip. */

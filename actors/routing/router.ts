@@ -90,6 +90,11 @@ export class Router {
     return mailboxId === null ? null : { kind: 'taken', mailboxIds: [mailboxId], remote: nothingRemote };
   }
 
+  /** @see AddressLookup.renew */
+  renew(normalised: string): void {
+    this.#lookup.renew(normalised);
+  }
+
   /**
    * @param evenFull takes mailboxes over quota too: for asking whose an address is
    * @throws {OperationError} what the core answers when it cannot say

@@ -4,6 +4,9 @@
  *
  * Promises: an address that changed is forgotten once the core has said so, and that is said before whoever changed it
  * has his answer, and so is a domain; what no word came of is believed for `keptMs` and no longer. Never holds a refusal.
+ *
+ * Those that are in use are asked for again before their time is over, all together: a question alone costs six frames between
+ * nodes, and a hundred at once cost no more.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 
@@ -14,6 +17,10 @@ export const domainChangedTopic = 'domainChanged';
 
 const keptMs = 1_000;
 const keptMax = 10_000;
+/** Before the end of an address's time. */
+const renewAheadMs = 200;
+/** At once: they stand in the way of mail. */
+const renewedMax = 256;
 
 interface Known {
   readonly mailboxId: string;
@@ -25,9 +32,16 @@ export class KnownAddresses {
   readonly #known = new Map<string, Known>();
   /** Domain -> until when it is believed to be somebody else's. */
   readonly #foreign = new Map<string, number>();
+  readonly #renew: (address: string) => void;
+  /** Since they were asked for last. */
+  readonly #used = new Set<string>();
+  #usedSinceMs = 0;
+  #renewedMs = Number.NEGATIVE_INFINITY;
   #changes = 0;
 
-  constructor(clock: Clock) {
+  /** @param renew asks the core; what that answers comes to `keep` */
+  constructor(clock: Clock, renew: (address: string) => void) {
+    this.#renew = renew;
     this.#clock = clock;
   }
 
@@ -39,9 +53,24 @@ export class KnownAddresses {
   mailboxOf(address: string): string | null {
     const known = this.#known.get(address);
     if (known === undefined) return null;
-    if (this.#clock.monotonicMs() < known.untilMs) return known.mailboxId;
-    this.#known.delete(address);
-    return null;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= known.untilMs) {
+      this.#known.delete(address);
+      return null;
+    }
+    // Where nothing was renewed for so long, those of before have ended and would only take the room.
+    if (nowMs >= this.#usedSinceMs + keptMs) this.#used.clear();
+    if (this.#used.size === 0) this.#usedSinceMs = nowMs;
+    if (this.#used.size < renewedMax) this.#used.add(address);
+    if (nowMs >= known.untilMs - renewAheadMs) this.#renewUsed(nowMs);
+    return known.mailboxId;
+  }
+
+  #renewUsed(nowMs: number): void {
+    if (nowMs < this.#renewedMs + keptMs - renewAheadMs) return;
+    this.#renewedMs = nowMs;
+    for (const address of this.#used) this.#renew(address);
+    this.#used.clear();
   }
 
   /** @param changes what `changes` was when the core was asked */

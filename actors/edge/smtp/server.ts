@@ -62,7 +62,7 @@ export const closedTopic = 'closed';
 
 /** @throws {OperationError} `badCertificate`; or what the system says of a listener, and then none is open */
 export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge> {
-  const known = new KnownAddresses(options.clock);
+  const known: KnownAddresses = new KnownAddresses(options.clock, (address) => edge.router.renew(address));
   const edge = makeEdge(options, known);
   if (options.tls !== null) checkCertificate(options.tls);
   // smtp-server would otherwise show a certificate whose key everybody has.

@@ -1,7 +1,12 @@
 /** What the edge remembers of addresses, and that it never says of one what is no longer so. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
-import { addressChangedTopic, domainChangedTopic } from '../../../../actors/edge/smtp/known-addresses.ts';
+import {
+  addressChangedTopic,
+  domainChangedTopic,
+  KnownAddresses,
+} from '../../../../actors/edge/smtp/known-addresses.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
 import { formatAnswer } from '../../../support/smtp-answers.ts';
 import type { SmtpClient } from '../../../support/smtp-client.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
@@ -82,4 +87,31 @@ void test('known addresses: when any of them may have changed, none is believed'
   await rcpt('bob@remote.example');
   assert.equal(questions('ann@example.org'), 2);
   assert.ok(asked('remote.example') > before);
+});
+
+void test('known addresses: one that is in use is asked for before its time is over, and no mail waits for that', async () => {
+  await rcpt('ann@example.org');
+  world.clock.advance(900);
+  await rcpt('ann@example.org');
+  await rcpt('ann@example.org');
+  assert.equal(questions('ann@example.org'), 2);
+  world.clock.advance(500);
+  await rcpt('ann@example.org');
+  assert.equal(questions('ann@example.org'), 2);
+});
+
+void test('known addresses: those in use are renewed together and once, others not; without an answer their time ends', () => {
+  const clock = new FakeClock();
+  const renewed: string[] = [];
+  const known = new KnownAddresses(clock, (address) => renewed.push(address));
+  known.keep('long ago', 'm', 0);
+  known.mailboxOf('long ago');
+  clock.advance(5_000);
+  for (const address of ['ann', 'bob', 'unused']) known.keep(address, 'm', 0);
+  known.mailboxOf('ann');
+  clock.advance(900);
+  for (const address of ['bob', 'bob', 'ann']) assert.equal(known.mailboxOf(address), 'm');
+  assert.deepEqual(renewed, ['ann', 'bob']);
+  clock.advance(100);
+  assert.equal(known.mailboxOf('ann'), null);
 });
