@@ -38,6 +38,7 @@ import { AbsenceWatch } from './operating/absence.ts';
 import { Departure } from './operating/departure.ts';
 import { OwnCommands } from './own-commands.ts';
 import { asPlaced } from './metadata/duties.ts';
+import { candidatesOf } from './placement/candidates.ts';
 import { type Desired, desiredOf } from './placement/desired.ts';
 import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
@@ -171,7 +172,7 @@ export class Cluster implements CoreCluster {
     this.mover.stop();
     await handOver({
       ...{ self, clock, host: this.host },
-      candidates: (shard, configuration) => this.#candidates(shard, configuration),
+      candidates: (shard, configuration) => candidatesOf(this.#desired, shard, configuration),
       isAlive: (node) => this.liveness.isAlive(node),
     });
     if (this.#departure.isOff) await this.#o.events.gone?.(await this.#departure.finish());
@@ -184,18 +185,8 @@ export class Cluster implements CoreCluster {
 
   // ---- what ties the parts together ------------------------------------------------------------------------------
 
-  #candidates(shard: ShardId, configuration: Configuration): readonly NodeId[] {
-    const { voters, witness } = configuration;
-    const mayLead = voters.filter((node) => node !== witness);
-    if (this.#desired !== null) return this.#desired.candidates(shard, mayLead);
-    // As long as no map says more, each has its turn.
-    const sorted = mayLead.sort();
-    const first = sorted.length === 0 ? 0 : shard % sorted.length;
-    return [...sorted.slice(first), ...sorted.slice(0, first)];
-  }
-
   #tellCandidates(shard: ShardId, configuration: Configuration): void {
-    this.liveness.replicas(shard, this.#candidates(shard, configuration));
+    this.liveness.replicas(shard, candidatesOf(this.#desired, shard, configuration));
   }
 
   #mapChanged(map: ClusterMap): void {
@@ -234,6 +225,7 @@ export class Cluster implements CoreCluster {
       ...{ shardCount: groupCount(shardCount), transport: this.#channels.of(channel.groups) },
       configurationOf: configurationOf ?? (() => alone),
       // The metadata are no mail: each node reads the map from its own disk.
+      mayTrail: (shard) => shard !== metadataShard(shardCount),
       keepsPositions: (shard) => isWitness && shard !== metadataShard(shardCount),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
       watch: {

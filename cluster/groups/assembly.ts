@@ -96,7 +96,7 @@ export class HostParts {
       bodies.entryKept(hash);
       gathering.add(bodies.entryReleases(hash));
     }
-    const outgoing = new Outgoing(transport, limits);
+    const outgoing = new Outgoing(transport, clock, limits);
     this.outgoing = outgoing;
     this.shardBodies = new ShardBodies({ store, gathering, clock, event: calls.event });
     bodies.watchHolds((hash, owner) => this.shardBodies.held(hash, owner));
@@ -224,6 +224,7 @@ export class HostParts {
     const { clock, bodies, limits } = this.#o;
     return new Stepping({
       watch: this.#o.watch,
+      mayTrail: this.#o.mayTrail,
       clock,
       bodies,
       gathering: this.gathering,

@@ -44,6 +44,8 @@ export interface HostOptions {
    * their witness. Left out: it is a witness where the group's members say so.
    */
   readonly keepsPositions?: (shard: ShardId) => boolean;
+  /** Whether followers may hear a little later what is committed, which spares frames (`outgoing.ts`). Left out: no. */
+  readonly mayTrail?: (shard: ShardId) => boolean;
   readonly settings?: Partial<Settings>;
   /** Group commits kept behind the newest: what a follower that was away reads on from. */
   readonly batchesKept?: number;

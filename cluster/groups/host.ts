@@ -172,6 +172,7 @@ export class GroupHost implements ShardLog {
   /** Hears and says nothing any more; what is on its way to the disk gets there. */
   stop(): void {
     this.#isStopped = true;
+    this.#parts.outgoing.flushAll();
     this.#parts.wakes.stop();
     this.#parts.fetching.stop();
     this.#parts.copying.stop();

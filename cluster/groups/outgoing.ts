@@ -2,7 +2,11 @@
  * Msgs on their way out: those of one turn to one peer go in one frame a lane, and what promises something durable waits.
  *
  * Promises: msgs of one group to one peer leave in the order in which they came, unless their lanes differ.
+ *
+ * The word of what is committed *trails*: it rides with the next frame to its peer, and gets one of its own after `trailMs`. A frame
+ * costs both ends far more than a msg in it does.
  */
+import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import type { Lane, Transport } from '../mesh/transport.ts';
@@ -14,6 +18,8 @@ interface Queue {
   readonly lane: Lane;
   messages: WireMessage[];
   bytes: number;
+  /** Not all of its msgs trail. */
+  isDue: boolean;
 }
 
 interface Waiting {
@@ -23,6 +29,7 @@ interface Waiting {
   readonly message: WireMessage;
   readonly bytes: number;
   readonly order: number;
+  readonly trails: boolean;
 }
 
 export interface FrameBounds {
@@ -32,20 +39,21 @@ export interface FrameBounds {
 
 /** Of a msg beside the payloads in it. */
 const messageBytes = 64;
+/** A follower's state may be older by three times as much: a notice waits, then its answer, then the next notice. */
+export const trailMs = 25;
 
 export class Outgoing {
   readonly #transport: Transport;
   readonly #bounds: FrameBounds;
   readonly #queues = new Map<string, Queue>();
+  readonly #clock: Clock;
   #waiting: Waiting[] = [];
+  #cancelTrail: (() => void) | undefined;
 
-  constructor(transport: Transport, bounds: FrameBounds) {
+  constructor(transport: Transport, clock: Clock, bounds: FrameBounds) {
+    this.#clock = clock;
     this.#transport = transport;
     this.#bounds = bounds;
-  }
-
-  get hasWaiting(): boolean {
-    return this.#waiting.length > 0;
   }
 
   /** Gathered for it in this turn, or not taken by it yet. */
@@ -54,11 +62,11 @@ export class Outgoing {
   }
 
   /** @param bytes of the payloads in it */
-  send(to: NodeId, lane: Lane, message: WireMessage, bytes: number): void {
+  send(to: NodeId, lane: Lane, message: WireMessage, bytes: number, trails = false): void {
     const key = `${lane} ${to}`;
     let queue = this.#queues.get(key);
     if (queue === undefined) {
-      queue = { to, lane, messages: [], bytes: 0 };
+      queue = { to, lane, messages: [], bytes: 0, isDue: false };
       this.#queues.set(key, queue);
     }
     const grown = queue.bytes + messageBytes + bytes;
@@ -66,6 +74,7 @@ export class Outgoing {
     if (isFull && queue.messages.length > 0) this.#flushQueue(queue);
     queue.messages.push(message);
     queue.bytes += messageBytes + bytes;
+    if (!trails) queue.isDue = true;
   }
 
   /** Leaves when all that was gathered up to `order` is durable. */
@@ -76,28 +85,41 @@ export class Outgoing {
     lane: Lane,
     message: WireMessage,
     bytes: number,
+    trails = false,
   ): void {
     if (group !== null) group.waitingMessages++;
-    this.#waiting.push({ group, to, lane, message, bytes, order });
+    this.#waiting.push({ group, to, lane, message, bytes, order, trails });
   }
 
   /** All that was gathered up to `order` is durable. */
   durable(order: number): void {
     let count = 0;
-    for (const { group, to, lane, message, bytes, order: at } of this.#waiting) {
+    for (const { group, to, lane, message, bytes, trails, order: at } of this.#waiting) {
       if (at > order) break;
       count++;
       if (group !== null) {
         group.waitingMessages--;
         invariant(group.waitingMessages >= 0, 'a msg leaves once');
       }
-      this.send(to, lane, message, bytes);
+      this.send(to, lane, message, bytes, trails);
     }
     this.#waiting = count === this.#waiting.length ? [] : this.#waiting.slice(count);
   }
 
   /** The turn is over. */
   flush(): void {
+    for (const queue of this.#queues.values()) {
+      if (queue.isDue) this.#flushQueue(queue);
+      else if (queue.messages.length > 0) {
+        this.#cancelTrail ??= this.#clock.after(trailMs, () => this.flushAll());
+      }
+    }
+  }
+
+  /** Also what trails. */
+  flushAll(): void {
+    this.#cancelTrail?.();
+    this.#cancelTrail = undefined;
     for (const queue of this.#queues.values()) this.#flushQueue(queue);
   }
 
@@ -106,6 +128,7 @@ export class Outgoing {
     if (messages.length === 0) return;
     queue.messages = [];
     queue.bytes = 0;
+    queue.isDue = false;
     this.#transport.send(to, lane, [frameVersion, messages]);
   }
 }

@@ -53,6 +53,7 @@ export interface GroupWatch {
 
 export interface SteppingOptions {
   readonly watch: GroupWatch | undefined;
+  readonly mayTrail: ((shard: ShardId) => boolean) | undefined;
   readonly clock: Clock;
   readonly bodies: BodyTracker;
   readonly gathering: Gathering;
@@ -216,8 +217,8 @@ export class Stepping {
     copies().begin(group, from);
   }
 
-  #send(group: HostedGroup, { to, message, waits }: OutgoingMessage): void {
-    const { outgoing, gathering } = this.#o;
+  #send(group: HostedGroup, { to, message, waits, isNotice }: OutgoingMessage): void {
+    const { outgoing, gathering, mayTrail } = this.#o;
     let packed: PackedEntries = noEntries;
     if (message.kind === 'append' && message.entries.length > 0) {
       if (this.#isOnDiskAlone(group, to, message.entries[0]!) && this.#o.catchingUp().mustWait(group, to)) return;
@@ -228,9 +229,10 @@ export class Stepping {
     }
     const wire = encodeRaft(group.shard, message, packed.entries);
     const lane: Lane = controlKinds.has(message.kind) ? 'control' : 'log';
+    const trails = isNotice && mayTrail?.(group.shard) === true;
     if (waits || group.waitingMessages > 0) {
-      outgoing.sendAfter(gathering.order, group, to, lane, wire, packed.bytes);
-    } else outgoing.send(to, lane, wire, packed.bytes);
+      outgoing.sendAfter(gathering.order, group, to, lane, wire, packed.bytes, trails);
+    } else outgoing.send(to, lane, wire, packed.bytes, trails);
   }
 
   #isOnDiskAlone(group: HostedGroup, to: NodeId, { kind, index }: Entry): boolean {

@@ -24,11 +24,13 @@ export function onAppend(group: RaftGroup, out: Draft, from: NodeId, message: Ap
   }
   for (const entry of entries) take(group, out, entry);
   const equalUpTo = previous.index + entries.length;
+  // The leader's word of what is committed, and no more. A probe behind a notice that was lost looks the same.
+  const isNotice = entries.length === 0 && equalUpTo === group.equalUpTo && message.committed > group.committedIndex;
   group.equalUpTo = Math.max(group.equalUpTo, equalUpTo);
   // [R §3.5] Only as far as this msg has shown the logs to be equal: what is behind may be another leader's.
   const committed = Math.min(message.committed, equalUpTo);
   if (committed > group.committedIndex) commitUpTo(group, out, committed);
-  answerTaken(group, out, from);
+  answerTaken(group, out, from, isNotice);
 }
 
 /** Without being asked: what is acked has changed by a repair or by the end of a copy. */
@@ -37,31 +39,23 @@ export function tellLeader(group: RaftGroup, out: Draft): void {
 }
 
 /** Up to where the leader's log is known to be here. What is committed is equal everywhere [R §3.6.3]. */
-export function answerTaken(group: RaftGroup, out: Draft, to: NodeId): void {
+export function answerTaken(group: RaftGroup, out: Draft, to: NodeId, isNotice = false): void {
   let index = Math.max(group.equalUpTo, group.committedIndex);
   if (group.damagedFrom !== null) index = Math.min(index, group.damagedFrom - 1);
-  answer(group, out, to, true, group.log.positionAt(index), null);
+  out.send(to, answerOf(group, group.log.positionAt(index), null), true, isNotice);
 }
 
 export function answerRefused(group: RaftGroup, out: Draft, to: NodeId, refused: LogIndex, at: Position): void {
-  answer(group, out, to, false, at, refused);
+  out.send(to, answerOf(group, at, refused), true);
 }
 
 /** The leader of an older term is told the newer one, and nothing else of it matters. */
 export function answerOldTerm(group: RaftGroup, out: Draft, to: NodeId, refused: LogIndex): void {
-  answer(group, out, to, false, group.log.positionAt(group.committedIndex), refused);
+  answerRefused(group, out, to, refused, group.log.positionAt(group.committedIndex));
 }
 
-function answer(
-  group: RaftGroup,
-  out: Draft,
-  to: NodeId,
-  isTaken: boolean,
-  at: Position,
-  refused: LogIndex | null,
-): void {
-  const { term, isInstalling } = group;
-  out.send(to, { kind: 'appendAnswer', term, isTaken, at, refused, isInstalling }, true);
+function answerOf({ term, isInstalling }: RaftGroup, at: Position, refused: LogIndex | null): RaftMessage {
+  return { kind: 'appendAnswer', term, isTaken: refused === null, at, refused, isInstalling };
 }
 
 function isEqualAt(group: RaftGroup, place: Position): boolean {

@@ -29,9 +29,9 @@ export class Draft implements Effects {
     else this.append.push(entry);
   }
 
-  /** `waits`: it promises something that must be durable first. */
-  send(to: NodeId, message: RaftMessage, waits: boolean): void {
-    const outgoing = { to, message, waits };
+  /** @see Outgoing */
+  send(to: NodeId, message: RaftMessage, waits: boolean, isNotice = false): void {
+    const outgoing = { to, message, waits, isNotice };
     if (this.messages === none) this.messages = [outgoing];
     else this.messages.push(outgoing);
   }

@@ -185,6 +185,8 @@ export interface Outgoing {
   readonly message: RaftMessage;
   /** It says something of this step's or an earlier step's durable state: it leaves after the transaction. */
   readonly waits: boolean;
+  /** It only says what is committed, or answers that. The host may let it wait for other msgs to that node. */
+  readonly isNotice: boolean;
 }
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';

@@ -163,17 +163,17 @@ function sendTo(group: RaftGroup, out: Draft, progress: Progress): void {
   const isQuiet = progress.next - 1 === progress.match && !progress.hasNotice;
   if (!isQuiet || progress.toldCommitted >= Math.min(group.committedIndex, progress.match)) return;
   progress.hasNotice = true;
-  sendAppend(group, out, progress, progress.next - 1);
+  sendAppend(group, out, progress, progress.next - 1, true);
 }
 
 /** [R §10.2.1] It leaves before the entries are durable here: the leader's disk and the followers' work side by side. */
-function sendAppend(group: RaftGroup, out: Draft, progress: Progress, end: number): void {
+function sendAppend(group: RaftGroup, out: Draft, progress: Progress, end: number, isNotice = false): void {
   const message = appendFrom(group, progress.next, end);
   const lastSent = message.previous.index + message.entries.length;
   progress.next = lastSent + 1;
   progress.toldCommitted = Math.min(group.committedIndex, lastSent);
   progress.expectAnswer(group.nowMs, group.settings.retryMs);
-  out.send(progress.node, message, group.mustWait);
+  out.send(progress.node, message, group.mustWait, isNotice);
 }
 
 /** The same msg object for all followers that need the same, so that the host packs it once. */

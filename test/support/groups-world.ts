@@ -41,6 +41,8 @@ export interface GroupsWorldOptions {
   readonly copyBytesPerSecond?: number;
   readonly isRoomLow?: (name: string) => boolean;
   readonly mayTellRemoved?: HostOptions['mayTellRemoved'];
+  /** Shards whose followers may hear later what is committed. */
+  readonly trailing?: readonly number[];
   /** Names of nodes that keep positions alone. */
   readonly witnesses?: readonly string[];
   /** Of the first node. */
@@ -158,6 +160,7 @@ export class GroupsWorld {
         },
         membersChanged: () => undefined,
       },
+      mayTrail: (shard) => this.#o.trailing?.includes(shard) === true,
       keepsPositions: () => this.#o.witnesses?.includes(name) === true,
       configurationOf: (shard) => this.#o.configurations?.get(shard) ?? this.configuration,
       ...(this.#o.settings === undefined ? {} : { settings: this.#o.settings }),
