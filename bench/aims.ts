@@ -55,8 +55,8 @@ export const aims = {
   othersShareMax: 0.15,
   /** Scaling scenarios: how much dearer or slower the largest case may be than the smallest. */
   growthMax: 0.2,
-  /** Scaling scenarios: RssAnon under load in the largest case. */
-  rssAnonMibMax: 400,
+  /** Scaling scenarios: RssAnon under load in the largest case, behind each round: 400 MB. */
+  rssAnonMibMax: 381,
   /** restart: from the start of the process until it is ready. */
   startMsMax: 3000,
   /** smtp-out: ours over Postfix, in the same rounds. */

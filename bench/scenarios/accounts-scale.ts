@@ -43,7 +43,7 @@ export const accountsScale: Scenario = {
           ],
           verdicts: [
             ...growthVerdicts(`${settings.accounts} accounts against ${active}`, small, large),
-            memoryVerdict(`${settings.accounts} accounts`, large),
+            memoryVerdict(`${settings.accounts} accounts`, among),
           ],
           data: { alone, among },
         };

@@ -19,9 +19,13 @@ export function growthVerdicts(what: string, small: Round, large: Round): Verdic
 }
 
 /** @param what names the largest case */
-export function memoryVerdict(what: string, { rssAnonMib }: Round): Verdict {
+export function memoryVerdict(what: string, rounds: readonly Round[]): Verdict {
+  const rssAnonMib = Math.max(...rounds.map((round) => round.rssAnonMib));
   const aim = aims.rssAnonMibMax;
-  return { holds: rssAnonMib < aim, text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon (aim: less than ${aim})` };
+  return {
+    holds: rssAnonMib < aim,
+    text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon at most (aim: less than ${aim})`,
+  };
 }
 
 export const roundHeads = ['mails/s', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/mail', 'RssAnon MiB', 'others %'];

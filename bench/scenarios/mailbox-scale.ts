@@ -1,8 +1,8 @@
 /**
  * `mailbox-scale`: what a mail costs when its mailbox holds none, and when it holds a million.
  *
- * One mailbox is filled in ten slices (the table shows where a cost begins to grow). Then the full one and an empty one
- * are loaded in alternating rounds, which tells the mailbox's size apart from what else changed meanwhile.
+ * One mailbox is filled in ten slices (the table shows where a cost begins to grow). Then its node and a new one are loaded
+ * in alternating rounds. Only those are judged: slices lie minutes apart, and a shared machine changes by a quarter in that time.
  */
 import { benchAddress } from '../load/recipients.ts';
 import type { RunningServer } from '../peers/server.ts';
@@ -16,18 +16,20 @@ import { serverLabel, withServer } from './servers.ts';
 const sliceCount = 10;
 /** Twice as fast as 10 sessions: a million mails are to be there within minutes. */
 const fillSessions = 50;
-/** Accounts: the mailbox that grows, one for the warm-up, one that stays empty until the end. */
+/** Accounts: the mailbox that grows, and one for the warm-up. */
 const grows = benchAddress(0);
 const warms = benchAddress(1);
-const stays = benchAddress(2);
+const accounts = 2;
+/** Until V8 has compiled what a mail needs: a new node that is still at it would flatter the full one. */
+const warmRounds = 4;
 
 export const mailboxScale: Scenario = {
   what: 'cost of a mail with 0 to --messages mails in its mailbox',
   defaults: { sessions: [10], sizesKib: [1], modes: ['open'] },
   run: (settings, progress) =>
-    withServer(settings, 'ringpost', 3, async (server) => {
+    withServer(settings, 'ringpost', accounts, async (server) => {
       progress('warm-up');
-      await runRound(server, { ...loadOf(settings, warms), seconds: 5, warmupSeconds: 0 });
+      await warm(settings, server);
       const slices: Round[] = [];
       const sliceMails = Math.ceil(settings.messages / sliceCount);
       for (let slice = 0; slice < sliceCount; slice++) {
@@ -35,11 +37,18 @@ export const mailboxScale: Scenario = {
         slices.push(await runRound(server, { ...loadOf(settings, grows), sessions: fillSessions, mails: sliceMails }));
       }
       progress('alternating: the empty and the full mailbox');
-      const load = (recipient: string) => () => runRound(server, loadOf(settings, recipient));
-      const [empty = [], full = []] = await alternate(settings.rounds, [load(stays), load(grows)]);
-      return report(server, sliceMails, slices, empty, full);
+      return withServer(settings, 'ringpost', accounts, async (fresh) => {
+        await warm(settings, fresh);
+        const loads = [fresh, server].map((each) => () => runRound(each, loadOf(settings, grows)));
+        const [empty = [], full = []] = await alternate(settings.rounds, loads);
+        return report(server, sliceMails, slices, empty, full);
+      });
     }),
 };
+
+function warm(settings: Settings, server: RunningServer): Promise<Round> {
+  return runRound(server, { ...loadOf(settings, warms), seconds: warmRounds * settings.seconds, warmupSeconds: 0 });
+}
 
 function loadOf(settings: Settings, recipient: string) {
   return {
@@ -63,7 +72,6 @@ function report(
   const rows = slices.map((slice, index) => [index * sliceMails, ...roundCells(slice)]);
   const [small, large] = [medianRound(empty), medianRound(full)];
   const mails = sliceMails * sliceCount;
-  const [first, last] = [slices[0], slices.at(-1)];
   return {
     servers: [serverLabel(server)],
     tables: [
@@ -78,9 +86,8 @@ function report(
       },
     ],
     verdicts: [
-      ...(first && last ? growthVerdicts('last slice against the first', first, last) : []),
-      ...growthVerdicts(`a mailbox of ${mails} mails against an empty one`, small, large),
-      memoryVerdict(`a mailbox of ${mails} mails`, large),
+      ...growthVerdicts(`a mailbox of ${mails} mails against an empty one on a new node`, small, large),
+      memoryVerdict(`a mailbox of ${mails} mails`, [...slices, ...full]),
     ],
     data: { slices, empty, full },
   };
