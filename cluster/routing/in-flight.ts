@@ -6,6 +6,7 @@
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { PassingMap } from '../../runtime/base/passing-map.ts';
 
 export type Ending<T> = { readonly kind: 'answered'; readonly value: T } | { readonly kind: 'lost' | 'late' };
 
@@ -28,7 +29,7 @@ const late = { kind: 'late' } as const;
 
 export class InFlight<T> {
   readonly #o: InFlightOptions;
-  readonly #waiting = new Map<number, Waiting<T>>();
+  readonly #waiting = new PassingMap<number, Waiting<T>>();
   readonly #perPeer = new Map<NodeId, number>();
   #lastId = 0;
   #sweepAtMs = Number.POSITIVE_INFINITY;
@@ -49,7 +50,7 @@ export class InFlight<T> {
     if (this.#waiting.size >= max || ofPeer >= perPeerMax) return null;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const id = ++this.#lastId;
-    this.#waiting.set(id, { to, deadlineMs, end });
+    this.#waiting.add(id, { to, deadlineMs, end });
     this.#perPeer.set(to, ofPeer + 1);
     if (deadlineMs < this.#sweepAtMs) this.#sweepAt(deadlineMs);
     return id;
@@ -70,9 +71,8 @@ export class InFlight<T> {
 
   /** Nobody is told. */
   forget(id: number): void {
-    const waiting = this.#waiting.get(id);
+    const waiting = this.#waiting.take(id);
     if (waiting === undefined) return;
-    this.#waiting.delete(id);
     const ofPeer = (this.#perPeer.get(waiting.to) ?? 1) - 1;
     if (ofPeer === 0) this.#perPeer.delete(waiting.to);
     else this.#perPeer.set(waiting.to, ofPeer);
@@ -81,7 +81,7 @@ export class InFlight<T> {
   unlinked(peer: NodeId): void {
     if (!this.#perPeer.has(peer)) return;
     this.#endAll(
-      [...this.#waiting].filter(([, { to }]) => to === peer),
+      this.#waiting.entries().filter(([, { to }]) => to === peer),
       lost,
     );
   }
@@ -89,7 +89,7 @@ export class InFlight<T> {
   /** All that wait are told that they are lost. */
   stop(): void {
     this.#stopSweep();
-    this.#endAll([...this.#waiting], lost);
+    this.#endAll(this.#waiting.entries(), lost);
   }
 
   /** All are forgotten before the first is told, since who is told may ask again at once. */
@@ -116,7 +116,7 @@ export class InFlight<T> {
     const nowMs = this.#o.clock.monotonicMs();
     const over: [number, Waiting<T>][] = [];
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const [id, waiting] of this.#waiting) {
+    for (const [id, waiting] of this.#waiting.entries()) {
       if (waiting.deadlineMs <= nowMs) over.push([id, waiting]);
       else earliestMs = Math.min(earliestMs, waiting.deadlineMs);
     }

@@ -15,9 +15,11 @@ const gapsMax = 8;
 
 export interface CachedRow {
   /** undefined: there is no such row. */
-  readonly value: unknown;
+  value: unknown;
   /** The entry that wrote it; 0 when it was only read. */
   readonly index: LogIndex;
+  /** Written once and not read before, as the rows of a new mail are: the next turn will hardly want it. */
+  readonly isNew: boolean;
 }
 
 export class Activation {
@@ -54,8 +56,15 @@ export class Activation {
 
   remember(key: RowKey, value: unknown, index: LogIndex): void {
     // Taken out first, so that the map's order is the order of use and the oldest is forgotten first.
+    const before = this.rows.get(key);
+    if (before !== undefined) this.#forget(key, before);
+    this.rows.set(key, { value, index, isNew: before === undefined && index > 0 });
+  }
+
+  #forget(key: RowKey, row: CachedRow): void {
     this.rows.delete(key);
-    this.rows.set(key, { value, index });
+    // A dead table of the Map may still hold it (`../base/passing-map.ts`).
+    row.value = undefined;
   }
 
   /** The first place from `start` on where a row may be stored. */
@@ -84,13 +93,11 @@ export class Activation {
 
   /** Everything up to `committed` is in the store: the cache may forget it. */
   trim(committed: LogIndex): void {
-    let surplus = this.rows.size - cachedRowsMax;
-    if (surplus <= 0) return;
     for (const [key, row] of this.rows) {
+      const hasRoom = this.rows.size <= cachedRowsMax;
       if (row.index <= committed) {
-        this.rows.delete(key);
-        if (--surplus === 0) return;
-      }
+        if (row.isNew || !hasRoom) this.#forget(key, row);
+      } else if (hasRoom) return;
     }
   }
 

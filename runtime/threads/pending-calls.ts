@@ -8,6 +8,7 @@
 import type { Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, OperationError } from '../base/errors.ts';
+import { PassingMap } from '../base/passing-map.ts';
 import { callsBusy, deadlinePassed } from './codes.ts';
 
 interface PendingCall {
@@ -21,7 +22,7 @@ const sweepMsMin = 10;
 export class PendingCalls {
   readonly #clock: Clock;
   readonly #callsMax: number;
-  readonly #calls = new Map<number, PendingCall>();
+  readonly #calls = new PassingMap<number, PendingCall>();
   #lastId = 0;
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #cancelSweep: (() => void) | undefined;
@@ -43,24 +44,21 @@ export class PendingCalls {
     if (this.#calls.size >= this.#callsMax) throw callsBusy();
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     const id = ++this.#lastId;
-    this.#calls.set(id, { settle, deadlineMs });
+    this.#calls.add(id, { settle, deadlineMs });
     if (deadlineMs < this.#sweepAtMs) this.#sweepAt(deadlineMs);
     return id;
   }
 
   /** Does nothing for a call that was settled before: an answer may come after its deadline. */
   settle(id: number, outcome: Outcome): void {
-    const call = this.#calls.get(id);
-    if (call === undefined) return;
-    this.#calls.delete(id);
-    call.settle(outcome);
+this.#calls.take(id)?.settle(outcome);
   }
 
   failAll(error: ErrorData): void {
     this.#stopSweep();
-    const calls = [...this.#calls.values()];
-    this.#calls.clear();
-    for (const call of calls) call.settle({ ok: false, error });
+    const calls = this.#calls.entries();
+ for (const [id] of calls) this.#calls.take(id);
+    for (const [, call] of calls) call.settle({ ok: false, error });
   }
 
   #sweepAt(atMs: number): void {
@@ -81,7 +79,7 @@ export class PendingCalls {
     const nowMs = this.#clock.monotonicMs();
     const late: number[] = [];
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const [id, call] of this.#calls) {
+    for (const [id, call] of this.#calls.entries()) {
       if (call.deadlineMs <= nowMs) late.push(id);
       else if (call.deadlineMs < earliestMs) earliestMs = call.deadlineMs;
     }
@@ -92,7 +90,6 @@ export class PendingCalls {
   }
 }
 
-/** A promise of the answer; what `call` throws is what it is rejected with. */
 /** A local query's answer: its age is told before it is. */
 export function tellingAge(tell: ((asOfMs: number) => void) | undefined, settle: Settle): Settle {
   if (tell === undefined) return settle;
@@ -102,6 +99,7 @@ export function tellingAge(tell: ((asOfMs: number) => void) | undefined, settle:
   };
 }
 
+/** A promise of the answer; what `call` throws is what it is rejected with. */
 export function promised<T>(call: (settle: Settle) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     const settle = (outcome: Outcome): void => {
