@@ -51,6 +51,7 @@ export const mailboxExportCli: readonly CliRow[] = [
       let written = 0;
       const unread: string[] = [];
       for (const folder of folders) {
+        await target.begin(folder.name);
         for await (const { head, bytes } of folderMail(cli, address, folder.name, input.flag('as-received'))) {
           const { uid, uidValidity, flags, dateMs, reversePath: sender, error } = head;
           if (error !== null) {
@@ -80,7 +81,10 @@ export const mailboxExportCli: readonly CliRow[] = [
 
 /** One that is named, though empty; else all that hold mail, INBOX at least. */
 function chosenFolders(folders: readonly Folder[], name: string | null): readonly Folder[] {
-  if (name === null) return folders.filter((folder) => folder.messages > 0);
+  if (name === null) {
+    const filled = folders.filter((folder) => folder.messages > 0);
+    return filled.length > 0 ? filled : chosenFolders(folders, 'INBOX');
+  }
   const wanted = name.toUpperCase() === 'INBOX' ? 'INBOX' : name;
   const chosen = folders.filter((folder) => folder.name === wanted);
   if (chosen.length === 0)

@@ -23,6 +23,8 @@ export interface ExportedMessage {
 }
 
 export interface MailTarget {
+  /** Before the messages of a folder: it is there afterwards also if none comes. */
+  begin(folder: string): Promise<void>;
   add(message: ExportedMessage): Promise<void>;
   /** Nothing is sure to be there before this has settled. */
   end(): Promise<void>;
@@ -50,6 +52,7 @@ export async function openTarget(path: string, format: MailFormat): Promise<Mail
         ? maildirTarget(path)
         : emlTarget(path);
   return {
+    begin: (folder) => named(path, target.begin(folder)),
     add: (message) => named(path, target.add(message)),
     end: () => named(path, target.end()),
   };
@@ -73,6 +76,10 @@ class MboxTarget implements MailTarget {
 
   constructor(pathOf: (folder: string) => string) {
     this.#pathOf = pathOf;
+  }
+
+  async begin(folder: string): Promise<void> {
+    await this.#streamOf(folder);
   }
 
   async add(message: ExportedMessage): Promise<void> {
@@ -102,17 +109,16 @@ class MboxTarget implements MailTarget {
 }
 
 function maildirTarget(path: string): MailTarget {
-  const made = new Set<string>();
   return {
+    async begin(folder) {
+      const directory = join(path, maildirFolder(folder));
+      for (const state of ['tmp', 'new', 'cur'])
+        await files.mkdir(join(directory, state), { recursive: true, mode: 0o700 });
+      // Maildir++ marks a folder by this empty file.
+      if (folder !== 'INBOX') await files.writeFile(join(directory, 'maildirfolder'), '');
+    },
     async add({ folder, uid, uidValidity, dateMs, flags, bytes }) {
       const directory = join(path, maildirFolder(folder));
-      if (!made.has(directory)) {
-        for (const state of ['tmp', 'new', 'cur'])
-          await files.mkdir(join(directory, state), { recursive: true, mode: 0o700 });
-        // Maildir++ marks a folder by this empty file.
-        if (folder !== 'INBOX') await files.writeFile(join(directory, 'maildirfolder'), '');
-        made.add(directory);
-      }
       const name = `${Math.floor(dateMs / 1000)}.U${uid}V${uidValidity}.ringpost`;
       await files.writeFile(join(directory, 'tmp', name), bytes, { mode: 0o600 });
       await files.utimes(join(directory, 'tmp', name), dateMs / 1000, dateMs / 1000);
@@ -126,15 +132,14 @@ function maildirTarget(path: string): MailTarget {
 
 function emlTarget(path: string): MailTarget {
   return {
+    async begin(folder) {
+      await files.mkdir(directoryOf(path, folder), { recursive: true, mode: 0o700 });
+    },
     async add({ folder, uid, dateMs, bytes }) {
-      const directory = directoryOf(path, folder);
-      await files.mkdir(directory, { recursive: true, mode: 0o700 });
-      const file = join(directory, `${uid}.eml`);
+      const file = join(directoryOf(path, folder), `${uid}.eml`);
       await files.writeFile(file, bytes, { mode: 0o600 });
       await files.utimes(file, dateMs / 1000, dateMs / 1000);
     },
-    async end() {
-      await files.mkdir(path, { recursive: true, mode: 0o700 });
-    },
+    end: () => Promise.resolve(),
   };
 }

@@ -189,6 +189,26 @@ void describe('mailbox list, show, import, export', () => {
     }
   });
 
+  void test('export makes what it names also of a mailbox or folder without mail', async () => {
+    await world.json(['account', 'add', 'empty@x.example']);
+    const exported = async (name: string, ...words: string[]): Promise<string> => {
+      const path = join(world.directory, 'empty', name);
+      assert.equal((await world.json(['mailbox', 'export', 'empty@x.example', path, ...words])).written, 0);
+      return path;
+    };
+    assert.equal(await readFile(await exported('all.mbox'), 'utf8'), '');
+    assert.equal(await readFile(await exported('sent.mbox', '--folder', 'Sent'), 'utf8'), '');
+    for (const [format, ofAll, ofSent] of [
+      ['mbox', 'INBOX.mbox', 'Sent.mbox'],
+      ['maildir', 'cur new tmp', '.Sent cur new tmp'],
+      ['eml', 'INBOX', 'Sent'],
+    ] as const) {
+      const all = await readdir(await exported(`all-${format}/`, '--format', format));
+      const sent = await readdir(await exported(`sent-${format}/`, '--format', format, '--folder', 'Sent'));
+      assert.deepEqual([all.sort().join(' '), sent.sort().join(' ')], [ofAll, ofSent]);
+    }
+  });
+
   void test('export names a large mail that is damaged near its end, and goes on with the others', async () => {
     const bytes = new Uint8Array(2 * 1024 * 1024 + 5).fill(120);
     await deliver('dan@x.example', bytes, '');
