@@ -19,9 +19,19 @@ const detach: OptionSpec = { flags: '--detach', summary: 'order it, and do not w
 const force: OptionSpec = { flags: '--force', summary: 'also where something is lost with it; what, is named' };
 const goesOn = 'The nodes do it by themselves: this command can be interrupted and repeated at any time.';
 
-/** Seen for a moment also when all is well: another node takes over, or this one has just started and hears nobody yet. */
-const passingCodes: ReadonlySet<string> = new Set(['mapUnknown', 'metadataStopped', 'belowQuorum']);
 const electionMsMax = 5_000;
+const startMsMax = 30_000;
+/**
+ * Refusals that are seen for a moment also when all is well, and how long each is waited out: another node takes over, or one has
+ * just started and neither hears nor is heard yet.
+ */
+const passingMsMax: ReadonlyMap<string, number> = new Map([
+  ['mapUnknown', electionMsMax],
+  ['metadataStopped', electionMsMax],
+  ['belowQuorum', electionMsMax],
+  ['notStarted', electionMsMax],
+  ['nodeStarting', startMsMax],
+]);
 const nothingToDo: MemberPlan = { copies: 0, bytes: 0, tookMs: 0, leaders: 0, warnings: [] };
 
 interface Told {
@@ -53,7 +63,8 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
       if (!(error instanceof OperationError)) throw error;
       const gone = order.kind === 'leave' && awayCodes.has(error.code) ? await whoLeft(cli) : null;
       if (gone !== null) return { node: nodeId(gone), plan: nothingToDo, isOrdered: false, mapVersion: null };
-      if (!passingCodes.has(error.code) || cli.clock.monotonicMs() - beganMs > electionMsMax) throw error;
+      const waitMsMax = passingMsMax.get(error.code);
+      if (waitMsMax === undefined || cli.clock.monotonicMs() - beganMs > waitMsMax) throw error;
       await pause(cli, lookMs);
     }
   }

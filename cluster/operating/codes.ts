@@ -48,6 +48,12 @@ export const copyThere = (shard: number, node: string): OperationError =>
 export const nodeDead = (node: string): OperationError =>
   tryLater('nodeDead', `${node} does not answer, so nothing can be copied to it. Cure: start it, or name another node`);
 
+export const nodeStarting = (node: string): OperationError =>
+  tryLater(
+    'nodeStarting',
+    `${node} runs, but the cluster has not noted its start yet. Cure: repeat this in a moment; if it stays so, read the log of ${node}`,
+  );
+
 export const hasLeft = (directory: string, node: string, at: string): OperationError =>
   refused(
     'nodeLeft',

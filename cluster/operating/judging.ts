@@ -15,6 +15,7 @@ import {
   metadataStopped,
   nodeDead,
   nodeLives,
+  nodeStarting,
   noSuchCopy,
   removeSelf,
 } from './codes.ts';
@@ -46,6 +47,19 @@ export function judgeOrder(order: MemberOrder, facts: ClusterFacts): readonly st
     case 'move':
       return ofMove(order, facts);
   }
+}
+
+/**
+ * A new node is ready a moment before the map has its start, and the rules of the map would take it for one that never ran.
+ * @throws {OperationError} `nodeStarting`, which is worth waiting for; `metadataStopped` where nobody can note the start
+ */
+export function refuseWhileStarting(order: MemberOrder, facts: ClusterFacts): void {
+  const { members, metadata, report } = facts;
+  if (order.kind !== 'replace' && order.kind !== 'move') return;
+  const taker = order.kind === 'replace' ? order.by : order.to;
+  const isUnnoted = report.map?.nodes.find(({ id }) => id === taker)?.started === null;
+  if (!isUnnoted || !members.some(({ id, alive }) => id === taker && alive)) return;
+  throw isStopped(metadata, facts) ? metadataStopped(listOf(metadata.voters ?? [])) : nodeStarting(taker);
 }
 
 function ofDrain({ members, report }: ClusterFacts): string[] {

@@ -15,7 +15,7 @@ import type { OwnCommands } from '../own-commands.ts';
 import type { ClusterReport } from '../report.ts';
 import { mapUnknown } from './codes.ts';
 import { forecast, forecastJoin, type Measures, type Newcomer } from './forecast.ts';
-import { judgeOrder } from './judging.ts';
+import { judgeOrder, refuseWhileStarting } from './judging.ts';
 import type { MemberAnswer, MemberOrder, MemberPlan } from './orders.ts';
 
 export interface OperatingOptions {
@@ -65,7 +65,8 @@ export class Operating {
 
   #plan(order: MemberOrder, command: MemberCommand | null, report: ClusterReport, map: ClusterMap): MemberPlan {
     const facts = factsOf(report);
-    // First whether there is such a node or shard at all.
+    refuseWhileStarting(order, facts);
+    // Before it is judged: whether there is such a node or shard at all.
     const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
     const warnings = judgeOrder(order, facts);
     if (command !== null) return { ...forecast(facts.shards, next, this.#o.measures()), warnings };

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { type AskedOrder, Operating } from '../../../cluster/operating/operating.ts';
 import type { MemberAnswer } from '../../../cluster/operating/orders.ts';
 import type { ClusterReport } from '../../../cluster/report.ts';
-import { systemClock } from '../../../runtime/base/clock.ts';
+import { type Clock, systemClock } from '../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { emptyDirectory, say, serveInspections } from './cli-world.ts';
 import { id, sample } from './sample-report.ts';
@@ -20,6 +21,12 @@ const report = (version: number, voters: string): ClusterReport => {
   const whole = sample({ nodes: four, voters: (shard) => (shard === 0 ? voters : 'n4 n1 n2') });
   return { ...whole, map: { ...whole.map!, version } };
 };
+
+/** Each look at it is a second later. */
+function hastyClock(): Clock {
+  let nowMs = 0;
+  return { ...systemClock, monotonicMs: () => (nowMs += 1_000), after: (_delayMs, wake) => systemClock.after(0, wake) };
+}
 
 void test('an order shows its plan and its warnings, and ends when all copies are where the map wants them', async (t) => {
   const data = emptyDirectory(t);
@@ -92,13 +99,7 @@ void test('an order that meets an election is given again for some seconds; what
     refusals += 1;
     throw tryLater('metadataStopped', 'nobody leads the metadata. Cure: bring back enough of n1, n2');
   });
-  // Each look at it is a second later.
-  let nowMs = 0;
-  const clock = {
-    ...systemClock,
-    monotonicMs: () => (nowMs += 1_000),
-    after: (_delayMs: number, wake: () => void) => systemClock.after(0, wake),
-  };
+  const clock = hastyClock();
   const taken = await say(['leave', '--detach', '--data', data], { clock });
   assert.deepEqual([taken.status, refusals], [0, 2], taken.err);
   refusalsMax = Infinity;
@@ -106,4 +107,30 @@ void test('an order that meets an election is given again for some seconds; what
   assert.equal(lasting.status, 1);
   assert.match(lasting.err, /bring back enough of n1, n2 \[metadataStopped\]/);
   assert.equal(refusals, 2 + 6);
+});
+
+void test('replace and move wait for a node that lives until the map has its start, but not for ever', async (t) => {
+  const data = emptyDirectory(t);
+  const unheard = sample({ nodes: 'n1 n2 n3', dead: 'n3', admitted: 'n4' });
+  const started = sample({ nodes: 'n1 n2 n3 n4', dead: 'n3' });
+  const heard = { ...started, map: unheard.map };
+  const operating = new Operating({
+    ...{ self: id('n1'), clock: systemClock, stepAside: () => undefined },
+    commands: { ask: () => assert.fail('a plan changes nothing') },
+    measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 0 }),
+  });
+  let reports: ClusterReport[] = [];
+  await serveInspections(t, data, (_, asked) =>
+    operating.take({ ...(asked as AskedOrder), report: reports.length > 1 ? reports.shift()! : reports[0]! }),
+  );
+  for (const order of ['replace n3 --with n4', 'move 0 --from n1 --to n4']) {
+    const given = (...seen: ClusterReport[]) => {
+      reports = seen;
+      return say([...order.split(' '), '--dry-run', '--data', data], { clock: hastyClock() });
+    };
+    const late = await given(unheard, ...Array.from({ length: 10 }, () => heard), started);
+    assert.equal(late.status, 0, late.err);
+    assert.match((await given(heard)).err, /n4 runs.*\[nodeStarting\]/);
+    assert.match((await given(unheard)).err, /ringpost start.*\[notStarted\]/);
+  }
 });

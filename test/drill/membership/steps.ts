@@ -83,10 +83,6 @@ async function replaceDead(stage: Stage): Promise<void> {
   await stage.watch.allServed();
   await stage.missed('n3');
   await stage.join('n6');
-  // A node may be ready a moment before the map has its start, and cannot replace another until then.
-  const hasStarted = async (): Promise<boolean> =>
-    (await stage.node('n1').report())?.map?.nodes.find(({ id }) => id === 'n6')?.started != null;
-  await until('the map has the start of n6', hasStarted, copiesMsMax, lookMs);
   stage.forget('n3');
   await orderCutOff(stage, 'n6', 'replace', 'n3', '--with', 'n6');
 }
