@@ -31,6 +31,7 @@ export const accountAdd = adminRow({
     password,
     displayName: z.string().max(200),
     quotaBytes: z.int().min(0).nullable(),
+    keepsOldMail: z.boolean().optional(),
   }),
   async run(context, args) {
     const address = parseAddress(args.address);
@@ -38,7 +39,8 @@ export const accountAdd = adminRow({
     const { plain, isGenerated } = chosenPassword(context, args.password);
     const passwordHash = await context.hashPassword(plain);
     const quotaBytes = args.quotaBytes ?? (await defaultQuotaBytes(context));
-    const made = await addAccount(context, { address, displayName: args.displayName, passwordHash, quotaBytes });
+    const { displayName, keepsOldMail = false } = args;
+    const made = await addAccount(context, { address, displayName, passwordHash, quotaBytes, keepsOldMail });
     return { ...made, generatedPassword: isGenerated ? plain : null };
   },
 });

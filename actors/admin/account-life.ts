@@ -13,6 +13,8 @@
  * an addition, was interrupted.
  *
  * A promotion may lose any of the four. An addition then makes again what is missing, as long as list or address knows the ids.
+ * A disabled account that lost its address looks just like an interrupted removal, and a new owner of the address must not get the
+ * mail of the old one: so the operator has to say which it is.
  */
 import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { type Credential, accounts } from '../account/protocol.ts';
@@ -31,6 +33,8 @@ export interface NewAccount {
   readonly passwordHash: string | null;
   /** 0: no limit. */
   readonly quotaBytes: number;
+  /** What looks like the rest of a removal is taken over with its mail, and stays disabled. */
+  readonly keepsOldMail?: boolean;
 }
 
 export interface MadeAccount {
@@ -66,7 +70,7 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   if (entry.type !== 'account' || entry.accountId === null || entry.mailboxId === null) throw addressTaken(address);
   const { accountId, mailboxId } = entry;
   const isMending = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
-  if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account.address, accountId);
+  if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
 
   await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes });
   const { passwordHash, displayName } = account;
@@ -101,10 +105,11 @@ async function hasLostPart(
   return !(facts.exists && summary.exists) && (await targetOf(context, address)) !== null;
 }
 
-async function refuseUnlessUnfinished(context: AdminContext, address: Address, accountId: string): Promise<void> {
+async function refuseUnlessUnfinished(context: AdminContext, account: NewAccount, accountId: string): Promise<void> {
+  const { address, keepsOldMail = false } = account;
   if ((await targetOf(context, address)) !== null) throw accountExists(address.normalised);
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
-  if (facts.exists && !facts.enabled) throw removalUnfinished(address.normalised);
+  if (facts.exists && !facts.enabled && !keepsOldMail) throw removalUnfinished(address.normalised);
 }
 
 export interface RemovedAccount {

@@ -65,6 +65,7 @@ const add: CliRow = {
     ...passwordOptions,
     { flags: '--name <text>', summary: 'name to show beside the address' },
     { flags: '--quota <size>', summary: 'largest size of the mailbox, e.g. 2G, or none' },
+    { flags: '--keep-mail', summary: 'bring back a disabled account that has lost its address, with its mail' },
   ],
   examples: [
     'ringpost account add ann@example.org',
@@ -72,12 +73,16 @@ const add: CliRow = {
   ],
   needs: 'node',
   async run(cli, input) {
+    const keepsOldMail = input.flag('keep-mail');
     const answer = await cli.node.call(accountAdd, {
       address: input.argument('address'),
       password: await givenPassword(cli, input),
       displayName: input.option('name') ?? '',
       quotaBytes: quotaOption(input.option('quota')),
+      // A node of an earlier version refuses a field that it does not know.
+      ...(keepsOldMail ? { keepsOldMail } : {}),
     });
+    if (keepsOldMail) cli.note(`If it was disabled, it stays so until: ringpost account enable ${answer.address}`);
     await cli.print(answer, (made) => `${made.address} has an account.${passwordLine(made.generatedPassword)}`);
   },
 };

@@ -20,7 +20,9 @@ export const noSuchAccount = (address: string): OperationError =>
 export const removalUnfinished = (address: string): OperationError =>
   refused(
     'removalUnfinished',
-    `the account ${address} was being removed and that was interrupted. Cure: ringpost account remove ${address}, then add it`,
+    `the account ${address} is disabled and has no address: its removal was interrupted, or a promotion lost the address. Cure: ` +
+      `ringpost account add ${address} --keep-mail brings it back with the mail that it has; or ringpost account remove ${address}, ` +
+      'which deletes its mail for good, then add it',
   );
 
 export const addressTaken = (address: string): OperationError =>

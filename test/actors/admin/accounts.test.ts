@@ -277,6 +277,25 @@ void test('account add: whichever part a promotion has lost, the account is whol
   }
 });
 
+void test('account add --keep-mail: a disabled account whose address was lost has its mail again, and stays disabled', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  await world.json(['domain', 'add', 'x.example']);
+  const { address } = await world.json(['account', 'add', 'ann@x.example']);
+  await world.json(['send', '--from', address, '--to', address], 'kept');
+  while ((await world.json(['mailbox', 'list', address])).length === 0) await new Promise(setImmediate);
+  await world.json(['account', 'disable', address]);
+  const whole = await world.json(['account', 'list']);
+  await ask(world.context, addresses.ref(address), { kind: 'release' });
+  const { err } = await world.cli(['account', 'add', address]);
+  assert.match(err, /account add ann@x\.example --keep-mail.*account remove ann@x\.example, which deletes its mail/);
+  const kept = await world.cli(['account', 'add', address, '--keep-mail']);
+  assert.match(kept.err, /ringpost account enable ann@x\.example/);
+  assert.deepEqual(await world.json(['account', 'list']), whole);
+  assert.equal((await world.json(['mailbox', 'list', address])).length, 1);
+  assert.match((await world.cli(['account', 'add', address, '--keep-mail'])).err, /\[accountExists\]/);
+});
+
 void test('account remove: wherever it is cut off, repeating it finishes it and the address is free', async () => {
   const steps = await cutAnywhere(async (world, cut) => {
     await world.json(['domain', 'add', 'x.example']);
