@@ -18,6 +18,8 @@ import { rangesOf } from './problems.ts';
 /** Its logs are read, and all shards elect themselves. */
 const servedMsMax = 120_000;
 const lookEveryMs = 300;
+/** For so long after a promotion, the command is taken for a repetition of the one that ordered it. */
+const repeatedMsMax = 3_600_000;
 
 export const promoteRow: CliRow = {
   name: 'promote',
@@ -45,6 +47,13 @@ export const promoteRow: CliRow = {
       if (input.flag('dry-run')) return cli.print(plan, () => `The promotion of ${namesOf(plan)} is under way.`);
       return finish(cli, plan);
     }
+    const promotedMs = await justPromotedMs(cli, plan);
+    if (promotedMs !== null) {
+      const done = `The promotion of ${namesOf(plan)} was done at ${formatTime(promotedMs)}; nothing is changed now.`;
+      if (input.flag('dry-run')) return cli.print({ ...plan, promotedMs }, () => done);
+      cli.note(done);
+      return finish(cli, { ...plan, toGeneration: plan.generation });
+    }
     if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan)}`);
     // Who is asked for that word is shown what it gives up.
     const isShown = plan.refusal === null || plan.refusal.text.includes('--accept-loss');
@@ -58,6 +67,17 @@ export const promoteRow: CliRow = {
 
 const namesOf = ({ node, fellows }: Pick<PromotionPlan, 'node' | 'fellows'>): string =>
   safeText([node, ...fellows].join(', '));
+
+/** When the promotion ended that the operator seems to repeat. Null: there was none of late, or the cluster has changed since. */
+async function justPromotedMs({ node }: Cli, { refusal, others, shards }: PromotionPlan): Promise<number | null> {
+  // Where a node or a shard is missing again, a new promotion is meant, and "done" would be a lie.
+  if (refusal === null || others.length > 0 || shards.some(isLacking)) return null;
+  const { map, nowMs } = (await node.call(clusterReport, {})) as ClusterReport;
+  if (map?.promotedMs === undefined) return null;
+  const { nodes, promotedMs } = map;
+  const hasGrown = nodes.some(({ admittedMs }) => admittedMs > promotedMs);
+  return hasGrown || nowMs - promotedMs > repeatedMsMax ? null : promotedMs;
+}
 
 async function finish(cli: Cli, promotion: PromotionUnderWay): Promise<void> {
   const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'goes on alone' : 'go on together'}`;

@@ -215,7 +215,7 @@ function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'
     node.id === self || survivors.includes(node.id) ? staying(node) : { ...node, state: 'removed' as const },
   );
   for (const node of nodes) turn.put(nodeKey(node.id), node);
-  return writeMap(turn, map, { ...map, generation, nodes });
+  return writeMap(turn, map, { ...map, generation, promotedMs: turn.nowMs, nodes });
 }
 
 /** It may have been on its way out, or given up by the others. */

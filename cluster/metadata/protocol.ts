@@ -86,6 +86,8 @@ export interface ClusterMap {
   readonly clusterId: string;
   /** 1; grows with unsafe recovery. */
   readonly generation: number;
+  /** When this generation began. Left out: it is the first, or a version that did not say began it. */
+  readonly promotedMs?: number;
   readonly shardCount: number;
   /** Copies of a shard that are wanted, where there are nodes enough. */
   readonly replicas: number;

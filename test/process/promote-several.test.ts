@@ -90,6 +90,9 @@ void test('promote: two of five go on with all mail that either has, though both
   );
   assert.ok(kept.length > 1);
   await cluster.waitServed({ through: [n1, n2], isAtGoal: true });
+  const repeated = await n2.cli(['promote', '--yes', '--accept-loss', `${lacking.length}`]);
+  assert.match(expectDone(repeated, 'promote after its end').toString('utf8'), /go on together, as generation 2 /);
+  assert.match(repeated.stderr, /was done at/);
   await send(n2, kept, 'after');
   for (const address of kept) {
     const listed = await untilListed(n2.life, address, 2 * mails, msMax);

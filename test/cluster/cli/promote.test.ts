@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { planScreen } from '../../../cluster/cli/promote-row.ts';
+import type { ClusterMap } from '../../../cluster/metadata/protocol.ts';
 import type { PromotionPlan } from '../../../cluster/promotion/plan.ts';
 import { logIndex, nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { emptyDirectory, say, serveInspections } from './cli-world.ts';
@@ -81,4 +82,36 @@ void test('promote --yes: it waits until the node serves all shards in the next 
   assert.equal(status, 0);
   assert.equal(looks, 2);
   assert.match(out, /n1 goes on alone, as generation 2 of the cluster: 6 shards served\./);
+});
+
+void test('promote, repeated after its end: it is done, unless that is long ago or the cluster has changed since', async (t) => {
+  const data = emptyDirectory(t);
+  const refusal = { code: 'promotionRefused', text: '2 of 2 nodes are alive' };
+  const ended = { ...plan, generation: 2, fellows: [nodeId('n3')], others: [], refusal };
+  const whole = sample({ nodes: 'n1 n3', rest: { generation: 2 } });
+  const map = { ...whole.map!, generation: 2, promotedMs: ms('14:00:00') };
+  let now: { plan: PromotionPlan; map: ClusterMap } = { plan: ended, map };
+  await serveInspections(t, data, (topic, argument) => {
+    if (topic !== 'promote') return { ...whole, map: now.map };
+    assert.equal((argument as { isDryRun: boolean }).isDryRun, true);
+    return now.plan;
+  });
+  for (const words of [[], ['--yes', '--accept-loss', '3'], ['--dry-run']]) {
+    const { status, out, err } = await say(['promote', ...words, '--data', data]);
+    assert.equal(status, 0, err);
+    assert.match(`${err}${out}`, /^The promotion of n1, n3 was done at 2026-11-28T14:00/);
+  }
+  const changes = {
+    'never promoted': { map: whole.map! },
+    'long ago': { map: { ...map, promotedMs: ms('12:30:00') } },
+    'a node has joined': {
+      map: { ...map, nodes: map.nodes.with(1, { ...map.nodes[1]!, admittedMs: ms('14:01:00') }) },
+    },
+    'a node has died': { plan: { ...ended, others: plan.others } },
+    'a shard is lost': { plan: { ...ended, shards: plan.shards.with(0, { ...plan.shards[0]!, kept: 'none' }) } },
+  };
+  for (const [what, change] of Object.entries(changes)) {
+    now = { plan: ended, map, ...change };
+    assert.match((await say(['promote', '--yes', '--data', data])).err, /\[promotionRefused\]/, what);
+  }
 });

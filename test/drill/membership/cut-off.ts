@@ -64,7 +64,7 @@ export async function promoteCutOff(stage: Stage, id: string): Promise<void> {
     stage.order(id, 'promote', '--yes').catch(unless(/\[nodeWentAway\]/)),
     written(stage.node(id).dir, 'promotion.json').then(() => crash(stage, id)),
   ]);
-  await stage.order(id, 'promote', '--yes').catch(unless(/is the only node of its cluster/));
+  await stage.order(id, 'promote', '--yes');
   await stage.whole();
 }
 
