@@ -154,5 +154,13 @@ function parseProxy(
   }
   // Without it anybody could claim to be anybody.
   if (proxyProtocol && trusted.length === 0) throw new Misfit(`${address} has proxyProtocol, so it needs trusted`);
-  return { proxyProtocol, trusted: trusted as string[] };
+  return { proxyProtocol, trusted: (trusted as string[]).map(usualSpelling) };
+}
+
+/** Doors compare it as text with where a connection comes from: IPv4 bare, IPv6 in its shortest form (RFC 5952 §4). */
+function usualSpelling(address: string): string {
+  const bare = address.replace(/^::ffff:/i, '');
+  if (isIP(bare) === 4) return bare;
+  // A URL has no room for the name of an interface, which stays as it is.
+  return address.replace(/^[^%]+/, (ip) => new URL(`http://[${ip}]`).hostname.slice(1, -1));
 }

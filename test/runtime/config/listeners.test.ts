@@ -40,3 +40,9 @@ void test('what is no listener is refused, and so is a proxy that nobody vouches
   }
   assert.throws(() => parseListeners([{ address: ':443', tls: 'starttls' }], 'http'), Misfit);
 });
+
+void test('a trusted proxy is known however its address is spelt', () => {
+  const trusted = ['2001:DB8:0:0::07', '::FFFF:10.0.0.7', 'FE80::01%eth0', '10.0.0.8'];
+  const [listener] = parseListeners([{ address: ':993', proxyProtocol: true, trusted }], 'imaps');
+  assert.deepEqual(listener?.trusted, ['2001:db8::7', '10.0.0.7', 'fe80::1%eth0', '10.0.0.8']);
+});
