@@ -24,7 +24,7 @@ export interface ClusterNodeFacts {
   readonly morePorts: ReadonlyMap<string, number>;
   /** It joins as one, and opens no port for mail or HTTP. */
   readonly isWitness: boolean;
-  /** All node keys but SMTP and HTTP, as `key=value`. */
+  /** Node keys, as `key=value`. SMTP and HTTP listen on their ports unless these say otherwise. */
   readonly sets: readonly string[];
   readonly spec: Pick<NodeSpec, 'program' | 'wrapper' | 'nodeOptions' | 'environment'>;
   /** Told just before the process is ended, and when the next one was started. */
@@ -96,7 +96,7 @@ export class ClusterNode {
   /** The words of `init` or `join`, after which `start` is possible. */
   async make(words: readonly string[]): Promise<void> {
     const { id, dir, smtpPort, httpPort, sets } = this.#o;
-    const all = [...sets, `smtp.listen=127.0.0.1:${smtpPort}`, `http.listen=127.0.0.1:${httpPort}`];
+    const all = [`smtp.listen=127.0.0.1:${smtpPort}`, `http.listen=127.0.0.1:${httpPort}`, ...sets];
     const line = [...words, '--data', dir, '--node', id, ...all.flatMap((set) => ['--set', set])];
     expectDone(await runCommand(nodeProgram(), [this.program, ...line]), line.join(' '));
   }
@@ -107,7 +107,8 @@ export class ClusterNode {
     const { program } = this;
     this.#life = await RingpostNode.spawn({ ...spec, program, dataDir, sets, smtpPort, httpPort, words: ['start'] });
     this.#o.begins();
-    if (this.isWitness) await until(`${this.id} answers`, () => this.#answers(), readyMsMax);
+    const hasNoProbe = this.isWitness || sets.includes('http.listen=off');
+    if (hasNoProbe) await until(`${this.id} answers`, () => this.#answers(), readyMsMax);
     else await this.#life.ready(readyMsMax);
   }
 

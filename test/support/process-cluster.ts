@@ -36,6 +36,8 @@ export interface ClusterSpec {
   readonly witness?: string;
   /** Further node keys of every node. */
   readonly sets?: readonly string[];
+  /** Those of single nodes, by name; they override all others. */
+  readonly setsOf?: Readonly<Record<string, readonly string[]>>;
   readonly spec?: Pick<NodeSpec, 'program' | 'wrapper' | 'nodeOptions' | 'environment'>;
 }
 
@@ -97,6 +99,7 @@ export class ProcessCluster {
     proxies,
     witness,
     sets = [],
+    setsOf = {},
     doors = [],
     spec = {},
   }: ClusterSpec): Promise<ProcessCluster> {
@@ -133,6 +136,7 @@ export class ProcessCluster {
           ...[...more].map(([door, port]) => `${door}.listen=127.0.0.1:${port}`),
           ...(dials.length === 0 ? [] : [`mesh.dial=${dials.join(',')}`]),
           ...sets,
+          ...(setsOf[id] ?? []),
         ],
         ends: () => toIt.forEach(({ proxy }) => proxy.targetDies()),
         begins: () => toIt.forEach(({ proxy }) => proxy.targetLives()),

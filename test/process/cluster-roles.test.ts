@@ -1,0 +1,70 @@
+/** Unlike nodes: one that only takes mail, in front of one that only keeps it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ImapFlow } from 'imapflow';
+import { until } from '../../bench/measure/wait.ts';
+import { ProcessCluster } from '../support/process-cluster.ts';
+import type { ClusterNode } from '../support/process-cluster-node.ts';
+import { expectDone } from '../support/process-command.ts';
+import { addAccount, listMailbox, testPassword, untilListed } from '../support/process-mailboxes.ts';
+import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { names, sendUntilAccepted } from '../support/process-senders.ts';
+import { SmtpClient } from '../support/smtp-client.ts';
+
+const mails = 20;
+
+/** From the mails' own bytes, which the node has to get from another one. */
+async function subjectsByImap(node: ClusterNode): Promise<string[]> {
+  const client = new ImapFlow({
+    ...{ host: '127.0.0.1', port: node.portOf('imaps'), secure: true, tls: { rejectUnauthorized: false } },
+    auth: { user: ann, pass: testPassword },
+    logger: false,
+  });
+  await client.connect();
+  await client.mailboxOpen('INBOX');
+  const fetched = await client.fetchAll('1:*', { source: true });
+  await client.logout();
+  return fetched.map(({ source }) => /^Subject: (.*)/m.exec(String(source))?.[1] ?? '');
+}
+
+void test('roles: mail comes in and is read through an edge that holds no shard, and outlives it on the store', async (t) => {
+  const setsOf = {
+    n1: ['smtp', 'submission', 'imaps', 'http'].map((door) => `${door}.listen=off`),
+    n2: ['node.keepsMail=false'],
+  };
+  const cluster = await ProcessCluster.lay({
+    nodes: 2,
+    directory: tempDir(t),
+    proxies: false,
+    doors: ['imaps'],
+    setsOf,
+  });
+  atEnd(t, () => cluster.close());
+  const [store, edge] = cluster.nodes as [ClusterNode, ClusterNode];
+  await cluster.form(1);
+  await cluster.join(edge, store);
+  await cluster.waitServed();
+  for (const port of [store.smtpPort, store.submissionPort, store.portOf('imaps'), store.httpPort]) {
+    assert.match(await new SmtpClient({ port }).over(), /ECONNREFUSED/);
+  }
+
+  expectDone(await edge.cli(['domain', 'add', 'example.org']), 'domain add');
+  await addAccount(edge.life, ann);
+  const subjects = names('edge', (count) => count < mails);
+  const accepted = (await sendUntilAccepted(t, [edge.smtpPort], subjects)).sort();
+  await untilListed(edge.life, ann, mails);
+  assert.deepEqual((await subjectsByImap(edge)).sort(), accepted);
+
+  // Before the map has its start, no node has copies.
+  const hasStarted = async (): Promise<boolean> =>
+    (await store.report())!.map!.nodes.every(({ started }) => started !== null);
+  await until('the map has the start of the edge', hasStarted, 30_000);
+  const { groups, placement, shardCount } = (await store.report())!;
+  // The last group is the map, which every node learns.
+  const ofMail = groups.filter(({ shard }) => shard < shardCount);
+  assert.deepEqual(new Set(placement!.voters.flat()), new Set([store.id]));
+  assert.deepEqual(new Set(ofMail.flatMap(({ voters, learners }) => [...voters, ...learners])), new Set([store.id]));
+
+  await edge.kill();
+  assert.deepEqual((await listMailbox(store.life, ann)).map(({ subject }) => subject).sort(), accepted);
+});
