@@ -51,13 +51,13 @@ export class PendingCalls {
 
   /** Does nothing for a call that was settled before: an answer may come after its deadline. */
   settle(id: number, outcome: Outcome): void {
-this.#calls.take(id)?.settle(outcome);
+    this.#calls.take(id)?.settle(outcome);
   }
 
   failAll(error: ErrorData): void {
     this.#stopSweep();
     const calls = this.#calls.entries();
- for (const [id] of calls) this.#calls.take(id);
+    for (const [id] of calls) this.#calls.take(id);
     for (const [, call] of calls) call.settle({ ok: false, error });
   }
 
