@@ -24,6 +24,14 @@ export const majorityLives = (alive: number, all: number): OperationError =>
       'Cure: ringpost cluster status says what is wrong',
   );
 
+export const majorityByWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>
+  refused(
+    'promotionRefused',
+    `${alive} of ${all} nodes are alive, which is a majority with the witness: mail goes on, except in shards whose newest changes ` +
+      'only the missing node has. Cure: bring that node back. If it is gone for good, and ringpost cluster status keeps showing ' +
+      `shards that are not served: stop the witness (${list(witnesses)}) and repeat this, which gives those changes up`,
+  );
+
 export const fellowsMissing = (nodes: readonly NodeId[]): OperationError =>
   refused(
     'promotionRefused',

@@ -8,7 +8,16 @@ import type { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, isWitness } from '../metadata/protocol.ts';
 import type { PromotionWish } from '../report.ts';
-import { fellowsMissing, isLone, isWitnessHere, majorityLives, noMapYet, nothingLacks, notWhole } from './codes.ts';
+import {
+  fellowsMissing,
+  isLone,
+  isWitnessHere,
+  majorityByWitness,
+  majorityLives,
+  noMapYet,
+  nothingLacks,
+  notWhole,
+} from './codes.ts';
 import { bestCopyOf } from './division.ts';
 import { type Holdings, isLacking, type Kept } from './holdings.ts';
 
@@ -90,7 +99,13 @@ function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Opera
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||
     shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
-  if (alive * 2 > members.length && !isAnyStopped) return majorityLives(alive, members.length);
+  if (alive * 2 > members.length && !isAnyStopped) {
+    // A witness that is ahead refuses its vote for ever. From here that looks the same as a cut behind which the missing node serves
+    // with it, so it has to be stopped: that ends both.
+    const witnesses = others.filter((node) => isWitness(node) && isAlive(node.id)).map(({ id }) => id);
+    const restsOnWitness = (alive - witnesses.length) * 2 <= members.length;
+    return restsOnWitness ? majorityByWitness(alive, members.length, witnesses) : majorityLives(alive, members.length);
+  }
   const missing = new Set(holdings.flatMap(({ fellows }) => fellows));
   for (const { node } of holdings) missing.delete(node);
   if (missing.size > 0) return fellowsMissing([...missing]);

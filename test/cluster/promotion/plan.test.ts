@@ -63,6 +63,13 @@ void test('promotion: while a majority lives there is nothing to be given up', (
   assert.equal(why(planned(['n1', 'n2', w], '')), 'nothing against it');
 });
 
+void test('promotion: a node whose witness may be ahead of it for ever is told the way out', () => {
+  const refusal = (alive: string): string => why(planned(['n1', 'n2', w], alive, [group(0, 'n1 n2 w')]));
+  assert.match(refusal('w'), /gone for good.*stop the witness \(w\) and repeat this/);
+  assert.equal(refusal(''), 'nothing against it');
+  for (const alive of ['n2', 'n2 w']) assert.doesNotMatch(refusal(alive), /witness/);
+});
+
 void test('promotion: while the cluster grows, shards may stand still although most nodes live', () => {
   assert.equal(why(planned(['n1', 'n2', w], 'w', [group(0, 'n1 n2')])), 'nothing against it');
 });
