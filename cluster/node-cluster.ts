@@ -44,6 +44,7 @@ import { memberOrderTopic } from './operating/orders.ts';
 import { SpareCopies } from './operating/spare-copies.ts';
 import { OwnCommands } from './own-commands.ts';
 import { type Promotion, readPromotionOf } from './promotion/carrying-out.ts';
+import { promotionFiles } from './promotion/promotion-files.ts';
 import { Promotions } from './promotion/promotions.ts';
 import type { JoinTokenOrder, PromotionWish } from './report.ts';
 import { Reporting } from './reporting.ts';
@@ -119,7 +120,7 @@ export class NodeCluster {
     this.#promotions = new Promotions({
       ...{ parts, order: promotion, cluster: this.cluster, log: o.log, restart: o.restart, kinds: o.kinds },
       lostMs: (peer) => this.#reporting.lostMs(peer),
-      ...{ generation: () => this.#generation, identity: () => this.#identity },
+      ...{ generation: () => this.#generation, identity: () => this.#identity, files: promotionFiles(directory.path) },
     });
     this.#operating = new Operating({
       ...{ self, clock, commands: this.#commands, stepAside: (reason) => this.stepAside(reason) },
@@ -134,7 +135,7 @@ export class NodeCluster {
     const left = await readLeft(directory.path);
     if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
     const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
-    const { promotion, identity } = await readPromotionOf(directory.path, there, parts);
+    const { promotion, identity } = await readPromotionOf(promotionFiles(directory.path), there, parts);
     const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
     if (unfit !== null) throw unfit;
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);

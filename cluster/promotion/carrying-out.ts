@@ -20,8 +20,9 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import type { ReadableStore } from '../../runtime/store/layered-store.ts';
 import type { GroupHost } from '../groups/host.ts';
-import { type Identity, type PromotionOrder, promotionDamaged, readPromotion } from '../identity/identity-files.ts';
+import type { Identity, PromotionOrder } from '../identity/identity-files.ts';
 import type { Division } from './division.ts';
+import type { PromotionFiles } from './promotion-files.ts';
 import { decodeDivision } from './wire.ts';
 
 export interface Promotion extends PromotionOrder {
@@ -31,25 +32,25 @@ export interface Promotion extends PromotionOrder {
 
 /** @returns what this start has to do of it, and who the node is from now on */
 export async function readPromotionOf(
-  directory: string,
+  files: PromotionFiles,
   identity: Identity,
   { self, shardCount }: { readonly self: NodeId; readonly shardCount: number },
 ): Promise<{ readonly promotion: Promotion | null; readonly identity: Identity }> {
-  const order = await readPromotion(directory);
+  const order = await files.readOrder();
   if (order === null) return { promotion: null, identity };
   const { generation } = order;
-  const survivors = order.division === undefined ? [self] : survivorsOf(order, directory, shardCount);
+  const survivors = order.division === undefined ? [self] : survivorsOf(order, files, shardCount);
   const promotion = { ...order, isCarriedOut: identity.generation >= generation };
   if (promotion.isCarriedOut || order.isPrepared) return { promotion, identity };
   const nodes = identity.nodes.filter(({ id }) => survivors.includes(id));
   return { promotion, identity: { ...identity, generation, nodes } };
 }
 
-function survivorsOf({ division }: PromotionOrder, directory: string, shardCount: number): readonly NodeId[] {
+function survivorsOf({ division }: PromotionOrder, files: PromotionFiles, shardCount: number): readonly NodeId[] {
   try {
     return decodeDivision(division, shardCount).survivors;
   } catch (error) {
-    throw error instanceof OperationError ? promotionDamaged(directory) : error;
+    throw error instanceof OperationError ? files.orderDamaged() : error;
   }
 }
 

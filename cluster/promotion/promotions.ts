@@ -5,18 +5,12 @@
  * the new beginning (the program).
  */
 import type { ActorKind } from '../../runtime/actor/actor.ts';
+import type { LogParts } from '../../runtime/actor/log.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { Cluster } from '../cluster.ts';
-import {
-  type Identity,
-  type PromotionOrder,
-  removePromotion,
-  writeMembers,
-  writePromotion,
-} from '../identity/identity-files.ts';
+import type { Identity, PromotionOrder } from '../identity/identity-files.ts';
 import type { LinkRefusal } from '../mesh/codes.ts';
 import { nextGeneration, ordinalOf } from '../metadata/generation.ts';
 import { isWitness, theCluster } from '../metadata/protocol.ts';
@@ -27,10 +21,12 @@ import { type Promotion, standAlone, takeShare } from './carrying-out.ts';
 import { notWholeAnyMore, planChanged } from './codes.ts';
 import { type Holdings, isLacking, keptOf } from './holdings.ts';
 import { namedShards, planOf, type PromotionPlan, type PromotionUnderWay } from './plan.ts';
+import type { PromotionFiles } from './promotion-files.ts';
 import { decodeDivision } from './wire.ts';
 
 export interface PromotionsOptions {
-  readonly parts: CoreParts;
+  readonly parts: LogParts;
+  readonly files: PromotionFiles;
   /** What this start has found on disk; null: nothing. */
   readonly order: Promotion | null;
   readonly identity: () => Identity;
@@ -40,7 +36,7 @@ export interface PromotionsOptions {
   /** Of the cluster, now. */
   readonly generation: () => number;
   readonly restart: () => void;
-  readonly log: Logger;
+  readonly log: Pick<Logger, 'warn'>;
 }
 
 /** The answer to whoever asked leaves first. */
@@ -57,7 +53,7 @@ export class Promotions {
 
   constructor(options: PromotionsOptions) {
     this.#o = options;
-    const { parts, order, cluster, restart, log } = options;
+    const { parts, files, order, cluster, restart, log } = options;
     const prepared = order?.isPrepared ? order : null;
     this.#order = prepared === null ? order : null;
     this.#agreement = new Agreement({
@@ -67,7 +63,7 @@ export class Promotions {
       write: (written) => {
         // Closing the one before would delete this one.
         this.#order = null;
-        return writePromotion(parts.directory.path, written);
+        return files.writeOrder(written);
       },
       halted: () =>
         log.warn({}, 'no shard is served here until ringpost promote is done; if it was cut off, repeat it'),
@@ -107,7 +103,7 @@ export class Promotions {
 
   /** Before the node hears anybody. @throws {OperationError} `promotionRefused`: a copy is not whole any more */
   async carryOut(): Promise<void> {
-    const { parts, cluster, identity, kinds, log } = this.#o;
+    const { parts, files, cluster, identity, kinds, log } = this.#o;
     const order = this.#order;
     if (order === null || order.isCarriedOut) return;
     const generation = ordinalOf(order.generation);
@@ -123,12 +119,12 @@ export class Promotions {
       log.warn({ generation, survivors, empty }, 'these nodes go on: the others were given up by ringpost promote');
       await takeShare(standing, parts.self, division);
     }
-    await writeMembers(parts.directory.path, identity());
+    await files.writeMembers(identity());
   }
 
   /** The shards are served: the map is told, and when all who go on have come, the order is done with. */
   async close(commands: Pick<OwnCommands, 'ask'>): Promise<void> {
-    const { parts, cluster, log } = this.#o;
+    const { parts, files, cluster, log } = this.#o;
     const order = this.#order;
     if (order === null) return;
     const { generation } = order;
@@ -147,7 +143,7 @@ export class Promotions {
       this.#cancel = parts.clock.after(againMs, () => void this.close(commands));
       return;
     }
-    await removePromotion(parts.directory.path).catch((err: unknown) => {
+    await files.removeOrder().catch((err: unknown) => {
       // The next start sees that it is carried out, and tries again.
       log.warn(
         { err },
@@ -183,10 +179,10 @@ export class Promotions {
 
   /** What was whole when the operator asked may be found rotten by this start. */
   async #requireWhole(): Promise<void> {
-    const { self, directory } = this.#o.parts;
+    const { self } = this.#o.parts;
     const lacking = this.#o.cluster.host.status().filter((group) => isLacking({ kept: keptOf(group, self) }));
     if (lacking.length === 0) return;
-    await removePromotion(directory.path);
+    await this.#o.files.removeOrder();
     throw notWholeAnyMore(lacking.length, namedShards(lacking.map(({ shard }) => shard)));
   }
 }

@@ -66,7 +66,7 @@ async function checkLists({ machines, plan, oracle }: SimWorld): Promise<void> {
   }
 }
 
-async function checkBodies(world: SimWorld, edge: Edge, messages: readonly Message[]): Promise<void> {
+export async function checkBodies(world: SimWorld, edge: Edge, messages: readonly Message[]): Promise<void> {
   for (const { body, mailId } of messages) {
     try {
       const bytes = await edge.core.readBody(body.hash);

@@ -6,6 +6,8 @@ import { SeedPool } from './seed-pool.ts';
 import { carryOut, catchRejections } from './seed-worker.ts';
 
 const failuresShownMax = 5;
+/** For so many seeds there is one promotion. */
+const seedsOfPromotion = 10;
 const progressMs = 5_000;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -22,7 +24,15 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(`sim: ${(error as Error).message}\n\n${usage}\n`);
     return 2;
   }
-  return options.seed === null ? await many(options) : await one(options, options.seed);
+  if (options.seed !== null) return await one(options, options.seed);
+  const { nodes, profile, forming } = options.given;
+  if (nodes !== null || profile !== undefined || forming !== undefined) return await many(options);
+  // On top and not among them, so that each seed stays what it is: planted bugs are caught by those.
+  const seeds = Math.ceil(options.seeds / seedsOfPromotion);
+  const promoted = await many({ ...options, seeds, given: { nodes, profile: 'promotion' } });
+  const drawn = await many(options);
+  if (promoted !== 0) print('sim: seeds of the mix "promotion" are broken, see above');
+  return Math.max(promoted, drawn);
 }
 
 async function one({ given, without, isVerbose }: SimOptions, seed: number): Promise<number> {
@@ -37,7 +47,8 @@ async function one({ given, without, isVerbose }: SimOptions, seed: number): Pro
 }
 
 async function many({ seeds, from, given, workers }: SimOptions): Promise<number> {
-  print(`sim: seeds ${from} to ${from + seeds - 1} on ${workers} processes`);
+  const mix = given.profile === undefined ? '' : ` of the mix "${given.profile}"`;
+  print(`sim: seeds ${from} to ${from + seeds - 1}${mix} on ${workers} processes`);
   const pool = new SeedPool(workers, null);
   const batch = new Batch(pool, given);
   const { summary, failed, differing } = batch;

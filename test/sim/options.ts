@@ -20,11 +20,11 @@ SEED=k npm run sim -- [--verbose]   one seed, to the byte; its last line is "tra
 Runs the real code over virtual time, network and disks, with faults drawn from a seed, and holds what is there against a
 ledger of all answers. Exit status 0: nothing found; 1: something was, or a kind of fault was too rare; 2: wrong usage.
 
-  --seeds N      how many (100)
+  --seeds N      how many (100); without --nodes, --mix and --forming a tenth as many promotions come on top
   --from K       the first one (1)
   --fresh        the first one is drawn by chance, and printed
   --nodes N      nodes of each cluster, 1 to 7 (each seed draws its own)
-  --mix NAME     usual, quiet, elections or long (each seed draws its own)
+  --mix NAME     usual, quiet, elections or long (each seed draws its own); or promotion
   --forming NAME founded, configured or mapless (each seed draws its own)
   --workers N    processes (2)
   --verbose      prints what happens (of one seed)
@@ -45,6 +45,8 @@ export function parseOptions(
       ...{ fresh: { type: 'boolean' }, verbose: { type: 'boolean' } },
     },
   });
+  if (values.mix === 'promotion' && (Number(values.nodes) === 1 || (values.forming ?? 'founded') !== 'founded'))
+    throw new TypeError('--mix promotion is of clusters that were founded, with 2 nodes or more');
   const without = environment['WITHOUT'] ?? '';
   return {
     seeds: wholeNumber('--seeds', values.seeds, 1) ?? 100,

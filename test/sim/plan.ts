@@ -80,9 +80,9 @@ export interface Mix {
 /**
  * Some seeds are of one kind, for bugs that need much of the same: of `quiet` ones little is asked, and nodes are back before
  * anybody misses them; in `elections` leaders and voters fall one after another; `long` ones show that shards come back while
- * faults go on.
+ * faults go on. `promotion` is never drawn: it is a story of its own (`promotion/`).
  */
-export const profiles = ['usual', 'quiet', 'elections', 'long'] as const;
+export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion'] as const;
 export type Profile = (typeof profiles)[number];
 
 /**
@@ -134,6 +134,8 @@ export interface Given {
 const kibibyte = 1024;
 /** Three nodes are what most have, and the smallest number that survives anything. */
 const nodeCounts = [1, 1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 6, 7];
+/** Only of four or five can several be left that are no majority. */
+const promotedNodeCounts = [2, 3, 3, 4, 4, 4, 5, 5, 5];
 const votersMax = 5;
 const checkpointRows: readonly CheckpointRows[] = [
   { layer: 30, slice: 4 },
@@ -151,12 +153,13 @@ const upgradedPart = 0.2;
 export function drawPlan(seed: number, given: Given): Plan {
   const dice = new Dice(`seed ${seed}`).split('plan');
   const drawn = dice.split('cluster');
-  const count = given.nodes ?? drawn.pick(nodeCounts);
   const profile = given.profile ?? drawProfile(dice.split('profile'));
+  const isPromoted = profile === 'promotion';
+  const count = given.nodes ?? drawn.pick(isPromoted ? promotedNodeCounts : nodeCounts);
   const activeMs = Math.round(
     dice.spread(2_000, 7_000) * (profile === 'long' ? 4 : 1) * (count > 3 ? manyNodesShare : 1),
   );
-  const forming = count === 1 ? 'founded' : (given.forming ?? drawForming(dice.split('forming'), count));
+  const forming = count === 1 || isPromoted ? 'founded' : (given.forming ?? drawForming(dice.split('forming'), count));
   const witness = hasWitness(dice.split('witness'), forming, count) ? 2 : null;
   // Nobody is let in as a witness before all can bear it.
   const mayUpgrade = forming !== 'mapless' && ofProfile[profile] === null && witness === null;
@@ -240,7 +243,7 @@ function drawMix(dice: Dice, profile: Profile): Mix {
 }
 
 /** By how much clients are slower. */
-const slowdown: Readonly<Record<Profile, number>> = { usual: 1, quiet: 12, elections: 1, long: 4 };
+const slowdown: Readonly<Record<Profile, number>> = { usual: 1, quiet: 12, elections: 1, long: 4, promotion: 1 };
 
 /** What there is in a seed of one kind, and how often at most; null: some of everything. */
 const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | null>> = {
@@ -248,6 +251,7 @@ const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | n
   long: null,
   quiet: { blink: 6 },
   elections: { lostVote: 4, nap: 3, powerLoss: 3, kill: 3, partial: 3, pause: 2 },
+  promotion: { kill: 4, powerLoss: 3 },
 };
 
 type Frame = Pick<Plan, 'profile' | 'forming' | 'activeMs' | 'isUpgraded'> & { readonly nodes: number };

@@ -20,7 +20,9 @@ import { replace } from './old-disk.ts';
 import { Availability } from './oracle/availability.ts';
 import { whatIsMisplaced } from './oracle/placement-check.ts';
 import { whatIsUnsettled } from './oracle/replica-check.ts';
+import { runPhase } from './phase.ts';
 import type { Plan } from './plan.ts';
+import { PromotionRun } from './promotion/promotion-run.ts';
 import type { Machine } from './world/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
 
@@ -42,9 +44,26 @@ const lookMs = 500;
 const clockNoticedMs = 62_000;
 
 export async function runSeed(plan: Plan, print: ((line: string) => void) | null): Promise<SeedResult> {
-  const run = new SeedRun(plan, print);
-  await run.toTheEnd();
-  return run.result();
+  const world = new SimWorld(plan, print);
+  await (plan.profile === 'promotion' ? new PromotionRun(world) : new SeedRun(world)).toTheEnd();
+  return resultOf(world);
+}
+
+function resultOf(world: SimWorld): SeedResult {
+  const { plan, trace, oracle, story, happened, counts } = world;
+  for (const machine of world.machines) world.countWays(machine);
+  world.count('maps', oracle.maps.size);
+  world.count('mails accepted', oracle.mails.accepted);
+  world.count('mails', oracle.mails.size);
+  world.count('commits', oracle.shards.commits);
+  world.count('mails taken elsewhere', oracle.outbound.takes);
+  world.count('doubles in doubt', oracle.outbound.doubles);
+  world.count('events', world.timeline.events);
+  world.count('virtual seconds', Math.round(world.nowMs / 1_000));
+  return {
+    ...{ seed: plan.seed, hash: trace.hash, broken: oracle.broken, story, faultKinds: [...happened] },
+    counts: Object.fromEntries(counts),
+  };
 }
 
 class SeedRun {
@@ -55,8 +74,8 @@ class SeedRun {
   /** Why it is not at rest yet. */
   #restless: string | null = null;
 
-  constructor(plan: Plan, print: ((line: string) => void) | null) {
-    this.#world = new SimWorld(plan, print);
+  constructor(world: SimWorld) {
+    this.#world = world;
     this.#remote = new Remote(this.#world);
   }
 
@@ -83,44 +102,12 @@ class SeedRun {
     await this.#phase('the last check', checkAtTheEnd(world, this.#newEdge('check')), checkMsMax);
   }
 
-  result(): SeedResult {
-    const { plan, trace, oracle, story, happened, counts } = this.#world;
-    for (const machine of this.#world.machines) this.#world.countWays(machine);
-    this.#world.count('maps', oracle.maps.size);
-    this.#world.count('mails accepted', oracle.mails.accepted);
-    this.#world.count('mails', oracle.mails.size);
-    this.#world.count('commits', oracle.shards.commits);
-    this.#world.count('mails taken elsewhere', oracle.outbound.takes);
-    this.#world.count('doubles in doubt', oracle.outbound.doubles);
-    this.#world.count('events', this.#world.timeline.events);
-    this.#world.count('virtual seconds', Math.round(this.#world.nowMs / 1_000));
-    return {
-      ...{ seed: plan.seed, hash: trace.hash, broken: oracle.broken, story, faultKinds: [...happened] },
-      counts: Object.fromEntries(counts),
-    };
-  }
-
   get #isBroken(): boolean {
     return this.#world.oracle.broken !== null;
   }
 
-  /** Lets the world go on until that is done; not being done in time is a finding. */
-  async #phase(name: string, work: Promise<unknown>, msMax: number): Promise<void> {
-    const world = this.#world;
-    if (this.#isBroken) return;
-    let isDone = false;
-    work.then(
-      () => {
-        isDone = true;
-      },
-      (error: unknown) => {
-        isDone = true;
-        world.oracle.fail(`${name}: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
-      },
-    );
-    await world.timeline.run(world.nowMs + msMax, () => isDone || this.#isBroken);
-    const why = this.#restless === null ? '' : `; ${this.#restless}`;
-    if (!isDone) world.oracle.fail(`${name}: not done ${msMax / 1_000} s after all was healed${why}`);
+  #phase(name: string, work: Promise<unknown>, msMax: number): Promise<void> {
+    return runPhase(this.#world, name, work, msMax, () => this.#restless);
   }
 
   #startClients(): Promise<unknown> {

@@ -1,6 +1,6 @@
 /**
  * The share of the simulator that runs with all other tests: 100 seeds that are the same each time, and 20 that nobody has seen.
- * `.ci/run` runs more.
+ * A few promotions come on top. `.ci/run` runs more.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -12,6 +12,8 @@ import { SeedPool } from './seed-pool.ts';
 const firstSeed = 101;
 const fixedSeeds = 100;
 const freshSeeds = 20;
+/** In seed 26 the witness is ahead of the one node that is left. */
+const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
 const storiesMax = 2;
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
@@ -35,4 +37,14 @@ void test('fixed and fresh seeds are sound, and no kind of fault was rare', { ti
   assert.equal(await stories(fresh), '', `fresh seeds began at ${from}`);
   // Of so few, chance would decide, were they not the same each time.
   assert.deepEqual(fixed.summary.tooRare(null), []);
+});
+
+void test('promote, cut off at each of its steps and repeated, ends in one generation that has the mail', async () => {
+  const batch = new Batch(pool, { nodes: null, profile: 'promotion' });
+  await batch.run(promotionSeeds);
+  assert.equal(await stories(batch), '');
+  const happened = batch.summary.lines().join('\n');
+  const cuts = ['prepares', 'orders', 'carries out', 'notes it', 'closes'].map((moment) => `cut off: ${moment}`);
+  for (const what of [...cuts, 'promotions of 1', 'promotions of 2', 'witnesses stopped', 'copies owed'])
+    assert.ok(happened.includes(what), `in none of these seeds: ${what}`);
 });

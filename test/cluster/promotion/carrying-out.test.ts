@@ -12,6 +12,7 @@ import {
   writePromotion,
 } from '../../../cluster/identity/identity-files.ts';
 import { type Promotion, readPromotionOf, standAlone } from '../../../cluster/promotion/carrying-out.ts';
+import { promotionFiles } from '../../../cluster/promotion/promotion-files.ts';
 import { Promotions, type PromotionsOptions } from '../../../cluster/promotion/promotions.ts';
 import { mailbox } from '../../../actors/mailbox/mailbox.ts';
 import type { FolderRow, HeadRow } from '../../../actors/mailbox/rows.ts';
@@ -40,11 +41,11 @@ async function ordered(t: TestContext, order: PromotionOrder): Promise<string> {
 
 void test('promotion: an order that could not be deleted is not carried out again, when others have joined since', async (t) => {
   const path = await ordered(t, { generation: 7 });
-  const first = await readPromotionOf(path, identity, place);
+  const first = await readPromotionOf(promotionFiles(path), identity, place);
   assert.deepEqual(first.promotion, { generation: 7, division: undefined, isCarriedOut: false });
   assert.deepEqual([first.identity.generation, first.identity.nodes.length], [7, 1]);
   const later = { ...first.identity, nodes };
-  assert.deepEqual(await readPromotionOf(path, later, place), {
+  assert.deepEqual(await readPromotionOf(promotionFiles(path), later, place), {
     promotion: { generation: 7, division: undefined, isCarriedOut: true },
     identity: later,
   });
@@ -52,7 +53,7 @@ void test('promotion: an order that could not be deleted is not carried out agai
 
 void test('promotion: a copy that was found rotten since is a refusal with a cure, once, and no start is blocked by it', async (t) => {
   const path = await ordered(t, { generation: 7 });
-  const { promotion } = await readPromotionOf(path, identity, place);
+  const { promotion } = await readPromotionOf(promotionFiles(path), identity, place);
   const configuration = { voters: nodes.map(({ id }) => id), learners: [], witness: null };
   const whole = { shard: 0, configuration, isInstalling: false, damagedFrom: null } as unknown as GroupStatus;
   const rotten = { ...whole, shard: 1, damagedFrom: logIndex(7) } as unknown as GroupStatus;
@@ -103,6 +104,6 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
 /** Of a node whose host says this of its replicas, and can do no more. */
 const promotionsOf = (path: string, order: Promotion | null, groups: readonly GroupStatus[]): Promotions =>
   new Promotions({
-    ...{ order, identity: () => identity, parts: { self, directory: { path } } },
+    ...{ order, identity: () => identity, parts: { self }, files: promotionFiles(path) },
     cluster: { host: { status: () => groups }, calls: { serve: () => undefined } },
   } as unknown as PromotionsOptions);

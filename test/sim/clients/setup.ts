@@ -25,8 +25,9 @@ export const mailboxIdOf = (index: number): string => `box${index}`;
 export const addressOf = (index: number): string => `user${index}@${hereDomain}`;
 export const indexOfAddress = (address: string): number => Number(/^user(\d+)@/.exec(address)?.[1] ?? -1);
 
-export async function setUp(world: SimWorld): Promise<void> {
-  const core: CoreApi = world.newCore('setup');
+/** @param name of the caller: under one that was used before, its commands would pass for repetitions */
+export async function setUp(world: SimWorld, name = 'setup'): Promise<void> {
+  const core: CoreApi = world.newCore(name);
   const { mailboxes: count } = world.plan.mix;
   await core.ask(clusterSettings, { kind: 'addDomain', domain: hereDomain }, asOperator);
   const policy = { catchAll: null, postmaster: null, detailSeparator: '+', tenant: null };

@@ -51,7 +51,8 @@ async function hunt({ name, given, seenAs }: Mutant, clean: SeedPool): Promise<b
 /** What the seeds have in common that was not drawn. */
 function mixOf({ nodes, profile, forming }: Given): string {
   const mix = profile === undefined ? '' : `, only the mix "${profile}"`;
-  return ` (${nodes === 1 ? '1 node' : `${nodes ?? '1 to 7'} nodes`}${forming === undefined ? '' : `, ${forming}`}${mix})`;
+  const drawn = profile === 'promotion' ? '2 to 5' : '1 to 7';
+  return ` (${nodes === 1 ? '1 node' : `${nodes ?? drawn} nodes`}${forming === undefined ? '' : `, ${forming}`}${mix})`;
 }
 
 const wanted = process.argv.slice(2);

@@ -4,6 +4,7 @@
  */
 import type { Given } from '../plan.ts';
 import { membershipMutants } from './membership-mutants.ts';
+import { promotionMutants } from './promotion-mutants.ts';
 
 export interface Edit {
   readonly file: string;
@@ -378,4 +379,5 @@ export const mutants: readonly Mutant[] = [
     ],
   },
   ...membershipMutants,
+  ...promotionMutants,
 ];

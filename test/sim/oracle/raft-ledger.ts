@@ -54,6 +54,11 @@ export class RaftLedger {
     this.#fail = fail;
   }
 
+  /** The group begins anew by an operator's word: none of these counts in it until a leader says so. */
+  promoted(shard: number, nodes: readonly NodeId[]): void {
+    this.#removed.set(shard, new Map(nodes.map((node) => [node, Number.POSITIVE_INFINITY])));
+  }
+
   /** A life of the node begins with this on its disk. @param disk what was done to it before */
   started(
     node: NodeId,

@@ -13,6 +13,7 @@ import { Cluster } from '../../../cluster/cluster.ts';
 import { clusterActor } from '../../../cluster/metadata/cluster-actor.ts';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
+import type { LogParts } from '../../../runtime/actor/log.ts';
 import { coreTarget } from '../../../runtime/node/core-target.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
@@ -30,23 +31,39 @@ const mailKinds = [...kinds, [clusterActor.kind, clusterActor as ActorKind]] as 
 /** As `runtime/main.ts` has them. */
 const hintedKinds = [clusterSettings.kind, addresses.kind, accounts.kind, localDomains.kind];
 
-export function assembleNode(place: NodePlace): SimNode {
-  const { id, tree, marks, clock, random, shardCount, limits, freeBytesMin, events } = place;
+/** A node whose logs are read. It hears and serves nobody yet: this is when a promotion is carried out. */
+export interface OpenedNode {
+  readonly parts: LogParts;
+  readonly cluster: Cluster;
+  readonly guard: SpaceGuard;
+  readonly watch: RoleWatch;
+}
+
+export function openNode(place: NodePlace): OpenedNode {
+  const { id, tree, clock, random, shardCount, limits, freeBytesMin, events } = place;
   const store = new LayeredStore(tree);
   const guard = new SpaceGuard({ store, clock, freeBytesMin });
   const bodies = new BodyTracker(store);
   const fatal = (error: unknown): void => events.fatal(error);
   const watch = new RoleWatch(place.cluster);
-  const cluster = new Cluster({
-    parts: {
-      ...{ self: id, tree, store, bodies, shardCount, clock, random, limits, fatal },
-      writing: (bytes) => guard.noteWrite(bytes),
-      isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
-      observe: () => undefined,
-    },
+  const parts: LogParts = {
+    ...{ self: id, tree, store, bodies, shardCount, clock, random, limits, fatal },
+    writing: (bytes) => guard.noteWrite(bytes),
+    isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
+    observe: () => undefined,
+  };
+  const cluster: Cluster = new Cluster({
+    parts,
     ...aboutCluster(place, () => cluster),
     ...{ transport: watch.transport(), hintedKinds },
   });
+  return { parts, cluster, guard, watch };
+}
+
+/** @param generation of the cluster, as this node says it in its hello */
+export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }: OpenedNode, generation = 1): SimNode {
+  const { id, marks, events } = place;
+  const { store, bodies, shardCount, clock, random, limits, fatal } = parts;
   const { host } = cluster;
   place.cluster.started(host.status());
   watch.begin(host);
@@ -71,7 +88,13 @@ export function assembleNode(place: NodePlace): SimNode {
   engine.start();
   return {
     ...{ store, log, host, cluster, marks },
-    greeter: new Greeter({ self: id, about: place.cluster.about, marks, map: () => cluster.membership.map }),
+    greeter: new Greeter({
+      self: id,
+      about: place.cluster.about,
+      marks,
+      generation,
+      map: () => cluster.membership.map,
+    }),
     ask: (request, settle) => target.ask(request, settle),
     query: (request, settle) => target.query(request, settle),
     readBody: (hash) => target.readBody(hash, undefined),

@@ -18,6 +18,7 @@ export interface GreeterOptions {
   readonly self: NodeId;
   readonly about: AboutNode;
   readonly marks: Marks;
+  readonly generation: number;
   /** The newest that this node has applied. */
   readonly map: () => ClusterMap | null;
 }
@@ -31,11 +32,11 @@ export class Greeter {
   }
 
   hello(): Hello {
-    const { self, about, marks, map } = this.#o;
+    const { self, about, marks, generation } = this.#o;
     const { address, version } = about;
     return {
       ...{ protocol: ownProtocol, features: ownFeatures, clusterId: simClusterId, node: self, address, version },
-      ...{ generation: map()?.generation ?? 1, incarnation: marks.incarnation },
+      ...{ generation, incarnation: marks.incarnation },
       ...{ marks: marks.marks().slice(0, meshSettings.helloMarksMax), linkId: '', lane: 'control' },
     };
   }

@@ -17,13 +17,13 @@ import { isTooLate, misread } from '../earlier-program.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import type { Plan } from '../plan.ts';
 import { aboutOf, beginFormed, configuring, foundingOf, isWitness } from '../forming.ts';
-import { assembleNode } from './assemble-node.ts';
+import { assembleNode, openNode } from './assemble-node.ts';
 import { SimDisk } from './disk.ts';
 import { type Life, Machine } from './machine.ts';
 import { Network } from './network.ts';
 import { Hardware } from './node-clock.ts';
 import { Dice } from './random.ts';
-import type { ClusterPlace, NodePlace } from './sim-node.ts';
+import type { ClusterPlace, NodePlace, SimNode } from './sim-node.ts';
 import { nature, type Owner, Timeline } from './timeline.ts';
 import { Trace } from './trace.ts';
 
@@ -61,6 +61,8 @@ export class SimWorld {
   turnedAway: (machine: Machine) => void = () => undefined;
   /** A node that leaves has stopped, and the others know that it has gone, or it goes on at its next start. */
   gone: (machine: Machine, isKnown: boolean) => void = () => undefined;
+  /** Another way to put a node together, which may take its time and says which oracle watches the node's logs. */
+  assembling: ((machine: Machine, placeFor: (oracle: Oracle) => NodePlace) => Promise<SimNode>) | null = null;
 
   constructor(plan: Plan, print: ((line: string) => void) | null) {
     this.plan = plan;
@@ -125,17 +127,19 @@ export class SimWorld {
       .catch((error: unknown) => this.#stopped(machine, life, error));
   }
 
-  #run(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }): void {
+  async #run(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }): Promise<void> {
     if (life.isOver) return;
-    const node = assembleNode(this.#place(machine, life, own));
+    const placeFor = (oracle: Oracle): NodePlace => this.#place(machine, life, own, oracle);
+    const atOnce = (place: NodePlace): SimNode => assembleNode(place, openNode(place));
+    const node = this.assembling === null ? atOnce(placeFor(this.oracle)) : await this.assembling(machine, placeFor);
     // It may have found something wrong on the way.
     if (life.isOver as boolean) return;
     machine.node = node;
     this.started(machine);
   }
 
-  #place(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }): NodePlace {
-    const { plan, oracle } = this;
+  #place(machine: Machine, life: Life, own: { tree: Store; random: Dice; marks: Marks }, oracle: Oracle): NodePlace {
+    const { plan } = this;
     return {
       ...own,
       id: machine.id,
@@ -143,7 +147,7 @@ export class SimWorld {
       shardCount: plan.shardCount,
       limits: { ...usualLimits, ...plan.limits },
       freeBytesMin,
-      cluster: this.#cluster(machine, life),
+      cluster: this.#cluster(machine, life, oracle),
       events: {
         fatal: (error) => this.#stopped(machine, life, error),
         bug: (what, error) => this.#bug(machine, what, error),
@@ -223,9 +227,8 @@ export class SimWorld {
     });
   }
 
-  #cluster(machine: Machine, life: Life): ClusterPlace {
+  #cluster(machine: Machine, life: Life, { raft, maps }: Oracle): ClusterPlace {
     const { forming, batchesKept, awayTimes, checkpointRows } = this.plan;
-    const { raft, maps } = this.oracle;
     return {
       transport: this.network.transportOf(machine, life),
       ...{ about: aboutOf(this, machine), known: machine.nodesKnown, found: foundingOf(this, machine) },

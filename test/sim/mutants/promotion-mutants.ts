@@ -1,0 +1,44 @@
+/** Bugs in how the nodes that are left go on without the others. */
+import type { Given } from '../plan.ts';
+import type { Mutant } from './mutants.ts';
+
+const given: Given = { nodes: null, profile: 'promotion' };
+
+export const promotionMutants: readonly Mutant[] = [
+  {
+    name: 'promotion from the worse copy',
+    given,
+    seenAs: /was accepted, .* and is not there/,
+    edits: [
+      {
+        file: 'cluster/promotion/division.ts',
+        find: 'if (isNewer(other.last, one.last)) return false;',
+        put: 'return isNewer(other.last, one.last);',
+      },
+    ],
+  },
+  {
+    name: 'promotion prepared in memory only',
+    given,
+    seenAs: /belongs to a newer generation/,
+    edits: [{ file: 'cluster/promotion/agreement.ts', find: 'await this.#o.write(this.#prepared);', put: '' }],
+  },
+  {
+    name: 'promotion noted as done before it is',
+    given,
+    seenAs: /not done|was given twice/,
+    edits: [
+      {
+        file: 'cluster/promotion/promotions.ts',
+        find: 'const standing = {',
+        put: 'await files.writeMembers(identity());\n    const standing = {',
+      },
+    ],
+  },
+  {
+    name: 'promotion without mending channels',
+    given,
+    seenAs: /has work|notice from shard/,
+    edits: [{ file: 'cluster/promotion/carrying-out.ts', find: 'await commit(channels());', put: '' }],
+  },
+];
