@@ -85,6 +85,15 @@ export class KeptLedger {
     }
   }
 
+  /** A survivor has a delivery of a deposed leader, whose UID a later leader may have given to another mail. */
+  isForked(mailboxId: string): boolean {
+    const all = [...this.#carriers.values()].flat().filter((carrier) => carrier.mailboxId === mailboxId);
+    const lost = all.filter(({ isCommitted, keptBy }) => isCommitted && keptBy === null);
+    return all.some(
+      ({ isCommitted, keptBy, term }) => !isCommitted && keptBy !== null && lost.some((other) => other.term > term),
+    );
+  }
+
   /** Why the accepted mail must be in that mailbox; null: it may be lost. */
   whyOwed(mail: SentMail, mailboxId: string): string | null {
     if (!this.isWhole(mailboxId)) return null;
