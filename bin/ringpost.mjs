@@ -19,7 +19,7 @@ const nodeMajorMin = 24;
  * milliseconds. Left alone, each edge marks its whole heap thrice a second, and semi-spaces of 16 MB fill with the dead.
  * With the first three a mail costs a fifth less CPU and a third less memory (50 sessions, 10 KiB: 484 -> 381 us, 312 -> 205 MB).
  * That was with 128 MB and 150 %, with which a node of 100,000 accounts held more than 400 MB. With 64 and 80 three nodes held a third less,
- * and a mail cost them a tenth more CPU or so: the values here lie between.
+ * and a mail cost them a tenth more CPU or so: so a small heap has a little more room than that.
  *
  * The fourth is about buffers, which lie outside the heap: V8 else marks all of it for each 64 MB of them, dead ones included. Nodes that
  * pass mails of 100 KiB to each other did so twice a second: 8.2 -> 6.1 ms of CPU a mail on all three, 213 -> 274 mails a second.
@@ -30,7 +30,7 @@ const nodeMajorMin = 24;
 const v8Flags = [
   '--initial-heap-size=80',
   '--max-semi-space-size=8',
-  '--heap-growing-percent=100',
+  '--heap-growing-percent=80',
   '--external-memory-accounted-in-global-limit',
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];

@@ -55,9 +55,9 @@ const restShare = 0.05;
 const gainBytesMin = 8 * mebibyte;
 /** `--initial-heap-size` and `--heap-growing-percent` of `bin/ringpost.mjs`. */
 const freshBytes = 80 * mebibyte;
-const growPercentUsual = 100;
+const growPercentUsual = 80;
 /**
- * While a heap is small, it may double: with a fifth V8 marked it each second under load, a tenth of what a mail costs.
+ * While a heap is small, it may nearly double: with a fifth V8 marked it each second under load, a tenth of what a mail costs.
  * One that holds a long queue would take some hundred megabytes for that.
  */
 const growPercentLarge = 20;

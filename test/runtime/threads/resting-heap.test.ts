@@ -128,13 +128,13 @@ void test('a heap so large that its pause would be felt is left alone', () => {
 void test('heaps may more than double, and grow by a fifth while the one that decides is large', () => {
   const { is, pass } = world({ isCore: true });
   pass(1, 0);
-  assert.equal(is.growPercent, 100);
+  assert.equal(is.growPercent, 80);
   is.used = 170 * mebibyte;
   pass(1, 0);
   assert.equal(is.growPercent, 20);
   is.used = 60 * mebibyte;
   pass(1, 0);
-  assert.equal(is.growPercent, 100);
+  assert.equal(is.growPercent, 80);
   const other = world();
   other.pass(1, 0);
   assert.equal(other.is.growPercent, 0);
