@@ -21,7 +21,8 @@ export const majorityLives = (alive: number, all: number): OperationError =>
   refused(
     'promotionRefused',
     `${alive} of ${all} nodes are alive, which is a majority: mail goes on, or will in a moment, and nothing has to be given up. ` +
-      'Cure: ringpost cluster status says what is wrong',
+      'Cure: ringpost cluster status says what is wrong. If it keeps showing shards that are not served, a node whose log was ' +
+      'damaged may give no vote: stop that one and repeat this',
   );
 
 export const majorityByWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>

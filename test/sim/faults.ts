@@ -331,6 +331,8 @@ function someRow(world: SimWorld, machine: Machine, { number }: Fault): RowKey |
   // Of two that hold mail one that has lost its log stops the other, as it must: it cannot say what it had acked. And one
   // whose state rots may have the only whole copy of it: the other may lag so far that it takes one.
   if (world.machines.length > 1 && (world.plan.witness !== null || !hasThirds(world))) return null;
+  // Under its old name and its new one it would be two of four voters that have lost their logs: no majority is left then.
+  if (hasLostVoter(world)) return null;
   const spaces = Object.values(keyspace);
   if (!machine.isUp) {
     const { start, end } = below(rowKey([keyspace.log]));
@@ -345,11 +347,17 @@ function someRow(world: SimWorld, machine: Machine, { number }: Fault): RowKey |
   return null;
 }
 
-/** Every shard has three voters, as far as that is known. */
-function hasThirds(world: SimWorld): boolean {
-  const shards = Array.from({ length: groupCount(world.plan.shardCount) }, (_, shard) => shard as ShardId);
-  return shards.every((shard) => (world.configurationOf(shard)?.voters.length ?? 0) >= 3);
+/** Of each shard, as far as they are known. */
+function votersOf(world: SimWorld): (readonly NodeId[])[] {
+  const length = groupCount(world.plan.shardCount);
+  return Array.from({ length }, (_, shard) => world.configurationOf(shard as ShardId)?.voters ?? []);
 }
+
+const hasThirds = (world: SimWorld): boolean => votersOf(world).every(({ length }) => length >= 3);
+
+/** One whose disk was replaced still votes somewhere. */
+const hasLostVoter = (world: SimWorld): boolean =>
+  votersOf(world).some((voters) => voters.some((voter) => !world.machines.some(({ id }) => id === voter)));
 
 function repair(world: SimWorld, machine: Machine, flip: Flip): void {
   const isUndone = machine.disk.unflip(flip);

@@ -144,3 +144,9 @@ void test('promotion: what may be lost is what was accepted without this node', 
     ],
   );
 });
+
+void test('promotion: where the successor of a lost voter has lost its log, too, the way out is to stop it', () => {
+  const refusal = (alive: string): string => why(planned(['n1', 'n2', 'n4'], alive, [group(0, 'n1 n2 n3 n4')]));
+  assert.match(refusal('n2 n4'), /log was damaged.*stop that one and repeat this/);
+  assert.equal(refusal('n2'), 'nothing against it');
+});
