@@ -11,8 +11,13 @@ import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
 import { runCommand } from '../support/process-command.ts';
 import { tempDir } from '../support/process-place.ts';
 
-/** What `OutputGate.after` decides by. */
+/** What `OutputGate` decides by. */
 const gateDecision = 'if (index <= this.#committed && this.#waiting.length === 0) {';
+/**
+ * Open for answers alone. What else waits there drops the overlay: if that ran early too, an actor would miss the rows of its
+ * last turn, and the node would fail before the drill has begun.
+ */
+const openForAnswers = 'if (isTold || (index <= this.#committed && this.#waiting.length === 0)) {';
 
 const drillMsMax = 300_000;
 
@@ -28,7 +33,7 @@ function brokenProgram(directory: string): string {
   const path = join(directory, 'runtime/actor/gate.ts');
   const source = readFileSync(path, 'utf8');
   ok(source.includes(gateDecision), `${path} decides otherwise now: adapt this test`);
-  writeFileSync(path, source.replace(gateDecision, 'if (index !== undefined) {'));
+  writeFileSync(path, source.replace(gateDecision, openForAnswers));
   return join(directory, 'runtime/main.ts');
 }
 
@@ -39,12 +44,13 @@ void test('drill: our own program with an open output gate is seen to lose ackno
   const environment = { NODE_COMPILE_CACHE: join(directory, 'compiled') };
   // An answer is ahead of its write by a millisecond or so: now and then all six kills come at other moments.
   let said = '';
-  for (const seed of ['3', '4', '5']) {
+  for (const seed of ['3', '4', '5', '6', '7', '8', '9', '10']) {
     const words = [...`test/drill/main.ts --kills 6 --seed ${seed} --sample 0 --json --program`.split(' '), program];
     const result = await runCommand(nodeProgram(), words, '', { environment, timeoutMs: drillMsMax });
     said = `${result.stderr}${result.stdout.toString('utf8')}`;
     if (result.status === 0) continue;
     equal(result.status, 1, said);
+    ok(result.stdout.length > 0, said);
     const { lost, accepted } = JSON.parse(result.stdout.toString('utf8')) as Record<string, number>;
     t.diagnostic(`${lost} of ${accepted} acknowledged mails were lost in 6 kills`);
     ok(Number(lost) > 0, said);
