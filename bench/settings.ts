@@ -44,7 +44,7 @@ export interface Settings {
 
 export const usage = `npm run bench -- <scenario> [flags]
   --sessions 1,10,50        concurrent SMTP sessions
-  --size 1,10,100           KiB of each mail, headers and all
+  --size 1,10,100           KiB of each mail, headers and all; rebalance: of those held, and of the other mail
   --mode open|one-per-connection   (twice for both; the default is both in smtp-in, open elsewhere)
   --peer postfix|bare       same load against a peer in alternating rounds (may be given twice); imap: dovecot
   --rounds 5                rounds of each server; medians are printed

@@ -4,6 +4,8 @@
  * Bytes moved are what came to all nodes over the mesh until copies and leaders were in their places, less what the mails of that
  * time cost, by what they cost before. The ideal is the new node's share of all copies that are there when their shard moves: not a byte
  * more has to move. Shards move one after another, so on average that is half of the mails which come in meanwhile.
+ *
+ * `--size 100,10` gives the other mail a size of its own: at 100 KiB it brings, while the node joins, more than the cluster held.
  */
 import { statfsSync } from 'node:fs';
 import { systemClock } from '../../runtime/base/clock.ts';
@@ -24,15 +26,18 @@ import { serverLabel, withServer } from './servers.ts';
 const fillSessions = 50;
 const copiesMax = 3;
 const mib = 2 ** 20;
-/** Disk that is needed, over that of all copies of the mails that it is filled with: more mails come until the new node has its share. */
-const diskShare = 2.7;
+/** Disk over the bytes of all copies: the files of those who gave a shard away do not shrink. */
+const diskShare = 1.4;
+/** Other mails that come until the new node has its share, over those that it was filled with. */
+const otherShare = 1.7;
 
 type When = 'before' | 'while it joins' | 'afterwards';
 
 export interface Measured {
   readonly nodes: number;
   /** That the average shard holds when it moves, times the shards. */
-  readonly mails: number;
+  readonly heldBytes: number;
+  /** Of the other mail. */
   readonly sizeBytes: number;
   readonly perSecond: number;
   /** From the start of the new node until all was in its place. */
@@ -52,9 +57,16 @@ export const rebalance: Scenario = {
   },
 };
 
+/** Of the mails that it is filled with, and of the other ones. */
+function sizesOf([heldKib = 20, otherKib = heldKib]: readonly number[]): { fillBytes: number; sizeBytes: number } {
+  return { fillBytes: heldKib * 1024, sizeBytes: otherKib * 1024 };
+}
+
 /** @throws {Error} a full disk would be told of only after half an hour */
 function requireDisk({ root, mails, sizesKib, nodes }: Settings): void {
-  const neededMib = (mails * (sizesKib[0] ?? 20) * Math.min(copiesMax, nodes[0] ?? 1) * diskShare) / 1024;
+  const { fillBytes, sizeBytes } = sizesOf(sizesKib);
+  const copyBytes = mails * (fillBytes + otherShare * sizeBytes);
+  const neededMib = (copyBytes * Math.min(copiesMax, nodes[0] ?? 1) * diskShare) / mib;
   const { bavail, bsize } = statfsSync(root);
   const freeMib = (bavail * bsize) / mib;
   if (freeMib >= neededMib) return;
@@ -66,7 +78,7 @@ function requireDisk({ root, mails, sizesKib, nodes }: Settings): void {
 
 async function measure(settings: Settings, server: RunningServer, progress: (text: string) => void): Promise<Measured> {
   const { mails, accounts, seconds } = settings;
-  const sizeBytes = (settings.sizesKib[0] ?? 20) * 1024;
+  const { fillBytes, sizeBytes } = sizesOf(settings.sizesKib);
   const load = (of: RunningServer, options: object): Promise<LoadResult> =>
     spawnLoad({
       ...{ host: '127.0.0.1', port: of.smtpPort, ports: of.nodes?.map(({ smtpPort }) => smtpPort) ?? [of.smtpPort] },
@@ -74,8 +86,8 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
       ...options,
     }).then((result) => mustBeClean('ringpost', result));
 
-  progress(`${mails} mails of ${sizeBytes / 1024} KiB for ${accounts} mailboxes`);
-  const filled = await load(server, { sessions: fillSessions, mails });
+  progress(`${mails} mails of ${fillBytes / 1024} KiB for ${accounts} mailboxes`);
+  const filled = await load(server, { sessions: fillSessions, mails, sizeBytes: fillBytes });
   await server.settle();
   const perSecond = Math.ceil(filled.mailsPerSecond * aims.rebalance.loadShare);
   const pace = { sessions: settings.sessions[0] ?? 10, seconds, perSecond, makesUp: true };
@@ -104,8 +116,9 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
   const tookMs = systemClock.monotonicMs() - joinedMs;
   const movedBytes = (await bytesIn(grown.server)) - bytesBefore - mailBytes * mailsOf(rounds, 'while it joins');
   for (let round = 0; round < settings.rounds; round++) await paced('afterwards', grown.server);
-  const held = mails + mailsOf(rounds, 'before') + Math.round(mailsOf(rounds, 'while it joins') / 2);
-  return { nodes: server.nodes?.length ?? 1, mails: held, sizeBytes, perSecond, tookMs, movedBytes, rounds };
+  const others = mailsOf(rounds, 'before') + mailsOf(rounds, 'while it joins') / 2;
+  const heldBytes = mails * fillBytes + others * sizeBytes;
+  return { nodes: server.nodes?.length ?? 1, heldBytes, sizeBytes, perSecond, tookMs, movedBytes, rounds };
 }
 
 /** Of all nodes, over the mesh, since each of them started. */
@@ -119,9 +132,9 @@ function mailsOf(rounds: Measured['rounds'], wanted: When): number {
 }
 
 export function rebalanceReport(server: Pick<RunningServer, 'name' | 'version'>, measured: Measured): Report {
-  const { nodes, mails, sizeBytes, perSecond, tookMs, movedBytes, rounds } = measured;
+  const { nodes, heldBytes, sizeBytes, perSecond, tookMs, movedBytes, rounds } = measured;
   const copies = Math.min(copiesMax, nodes);
-  const idealBytes = (mails * sizeBytes * copies) / (nodes + 1);
+  const idealBytes = (heldBytes * copies) / (nodes + 1);
   const moved = movedBytes / idealBytes;
   const p99 = (wanted: When): number =>
     median(rounds.filter(({ when }) => when === wanted).map(({ result }) => result.latency.p99Ms));
@@ -131,12 +144,12 @@ export function rebalanceReport(server: Pick<RunningServer, 'name' | 'version'>,
     servers: [serverLabel(server)],
     tables: [
       {
-        title: `a node joins ${nodes} that hold ${mails} mails of ${sizeBytes / 1024} KiB`,
+        title: `a node joins ${nodes} that hold ${(heldBytes / mib).toFixed(0)} MiB of mail`,
         heads: ['whole after s', 'moved MiB', 'ideal MiB', 'moved / ideal'],
         rows: [[tookMs / 1000, movedBytes / mib, idealBytes / mib, moved]],
       },
       {
-        title: `other mail meanwhile, at ${perSecond} mails/s, round by round`,
+        title: `other mail meanwhile, ${sizeBytes / 1024} KiB at ${perSecond} mails/s, round by round`,
         heads: ['when', 'mails/s', 'p50 ms', 'p99 ms', 'max ms', 'p99 since due'],
         rows: rounds.map(({ when, result: { mailsPerSecond, latency, sinceDue } }): Cell[] => [
           ...[when, mailsPerSecond, latency.p50Ms, latency.p99Ms, latency.maxMs, sinceDue.p99Ms],

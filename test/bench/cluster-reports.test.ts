@@ -120,7 +120,7 @@ void test('rebalance: a new node takes a quarter of three copies; more bytes tha
   });
   const of = (movedBytes: number, p99Ms: number): Report =>
     rebalanceReport(server, {
-      ...{ nodes: 3, mails: 1_000, sizeBytes: 10_000, perSecond: 100, tookMs: 9_000, movedBytes },
+      ...{ nodes: 3, heldBytes: 10_000_000, sizeBytes: 10_000, perSecond: 100, tookMs: 9_000, movedBytes },
       rounds: [
         { when: 'before', result: result(20) },
         { when: 'while it joins', result: result(p99Ms) },
