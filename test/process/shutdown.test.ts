@@ -1,15 +1,20 @@
 /** SIGTERM: the node ends by itself, soon, and nobody who got a 250 is betrayed. */
 import { equal, ok } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { test } from 'node:test';
+import { until } from '../../bench/measure/wait.ts';
+import { repositoryRoot } from '../../bench/peers/child.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { addAccount, listMailbox, untilListed } from '../support/process-mailboxes.ts';
-import { ann, nodeFor, ownedBy } from '../support/process-place.ts';
+import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
+import { steadyPort } from '../support/process-ports.ts';
 import { expectReply, formatAnswer, isReply } from '../support/smtp-answers.ts';
 import { SmtpClient } from '../support/smtp-client.ts';
 import { deliver } from '../support/smtp-delivery.ts';
 
 /** The aim is 5 s. */
 const stopMsMax = 25_000;
+const startMsMax = 120_000;
 
 const numbered = (n: number): Buffer =>
   Buffer.from(`Subject: no. ${n}\r\nMessage-ID: <${n}@client.example>\r\n\r\n${'text '.repeat(2000)}\r\n`);
@@ -25,6 +30,29 @@ void test('shutdown: SIGTERM ends an idle node with status 0', async (t) => {
   equal(exit.code, 0, node.lastWords);
   const farewell = await silent.read();
   ok(farewell.kind === 'lost' || farewell.code === 421, formatAnswer(farewell));
+});
+
+void test('shutdown: SIGTERM to `npm start` ends the node, not npm alone', async (t) => {
+  const sets = [`smtp.listen=127.0.0.1:${await steadyPort()}`, 'imap.listen=off', 'http.listen=off'];
+  const words = ['start', '--', '--data', tempDir(t), ...sets.flatMap((set) => ['--set', set])];
+  // In a group of its own, so that a node which npm has left behind can be ended.
+  const npm = spawn('npm', words, { cwd: repositoryRoot, stdio: ['ignore', 'pipe', 'ignore'], detached: true });
+  let said = '';
+  let isOver = false;
+  npm.stdout.setEncoding('utf8').on('data', (text: string) => {
+    said += text;
+  });
+  // Only when all who hold its output have ended.
+  npm.once('close', () => {
+    isOver = true;
+  });
+  atEnd(t, () => {
+    if (!isOver) process.kill(-npm.pid!, 'SIGKILL');
+  });
+  await until('the quick start serves', () => said.includes('Send it a mail'), startMsMax);
+  npm.kill('SIGTERM');
+  await until('npm and the node end', () => isOver, stopMsMax);
+  equal(npm.exitCode, 0);
 });
 
 void test('shutdown: a DATA in progress is finished or refused for now, never cut off after its 250', async (t) => {
