@@ -142,6 +142,7 @@ export class AppendIntake {
   }
 
   #pass(group: HostedGroup, { from, message }: Passed): void {
+    if (message.entries.every(bringsItsBodies)) return this.#o.step(group, from, message);
     const { hashes, before } = this.#lacking(message);
     if (hashes.size === 0) {
       this.#o.step(group, from, message);
@@ -179,6 +180,10 @@ export class AppendIntake {
   }
 }
 
+/** As nearly all do. */
+const bringsItsBodies = ({ payload }: Append['entries'][number]): boolean =>
+  !(payload instanceof Payload) || payload.hashes.every((hash) => payload.bodies.some((body) => body.hash === hash));
+
 /** Whether it goes on somewhere behind all that waits. */
 const isPast = ({ messages }: Parked, { term, previous }: Append): boolean =>
   messages[0]!.message.term === term && endOf(messages.at(-1)!.message).index < previous.index;
@@ -198,7 +203,8 @@ function hasPrevious({ raft }: HostedGroup, previous: Append['previous']): boole
 }
 
 /** Whether this node is the witness by all that it was sent: what is parked is not in its log yet. */
-function isWitnessBehind(group: HostedGroup, parked: readonly Passed[] = []): boolean {
+function isWitnessBehind(group: HostedGroup, parked: readonly Passed[] | undefined): boolean {
+  if (parked === undefined) return group.isWitness;
   const entry = parked
     .flatMap(({ message }) => message.entries)
     .findLast(({ configuration }) => configuration !== null);

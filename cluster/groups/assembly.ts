@@ -252,10 +252,8 @@ export class HostParts {
     return new AppendIntake({
       bodies: this.#o.bodies,
       staging: this.staging,
-      step: (group, from, message) => {
-        const hearsLeader = this.#o.hearsLeader(group.shard);
-        this.stepping.step(group, { kind: 'message', from, message, hearsLeader });
-      },
+      // An append is of no campaign.
+      step: (group, from, message) => this.stepping.step(group, { kind: 'message', from, message, hearsLeader: false }),
       want: (group, from, wanted) => this.#want(group, from, wanted, 'entry'),
       refused: (from, error) => this.#refused(from, error),
     });

@@ -2,6 +2,7 @@
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Frame, Lane, TransportEvents } from '../mesh/transport.ts';
+import { isOfCampaign } from '../raft/step.ts';
 import type { AppendIntake } from './append-intake.ts';
 import type { BodyFetching } from './body-fetching.ts';
 import type { BodyGiving } from './body-giving.ts';
@@ -80,7 +81,8 @@ export class Incoming implements TransportEvents {
     // It does not know where its log ended, so it cannot say whose is as long.
     const isPoll = message.kind === 'vote' || message.kind === 'preVote';
     if (isPoll && group.mark.installing?.isMute === true) return;
-    stepping.step(group, { kind: 'message', from, message, hearsLeader: hearsLeader(group.shard) });
+    const isHeard = isOfCampaign(message) && hearsLeader(group.shard);
+    stepping.step(group, { kind: 'message', from, message, hearsLeader: isHeard });
   }
 
   #takeHost(group: HostedGroup, from: NodeId, message: HostMessage): void {

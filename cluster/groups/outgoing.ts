@@ -45,7 +45,9 @@ export const trailMs = 25;
 export class Outgoing {
   readonly #transport: Transport;
   readonly #bounds: FrameBounds;
-  readonly #queues = new Map<string, Queue>();
+  /** In the order in which they were first used, and by where they lead. */
+  readonly #queues: Queue[] = [];
+  readonly #queueOf: Record<Lane, Map<NodeId, Queue>> = { control: new Map(), log: new Map(), bulk: new Map() };
   readonly #clock: Clock;
   #waiting: Waiting[] = [];
   #cancelTrail: (() => void) | undefined;
@@ -58,16 +60,16 @@ export class Outgoing {
 
   /** Gathered for it in this turn, or not taken by it yet. */
   bytesUnderWay(to: NodeId, lane: Lane): number {
-    return (this.#queues.get(`${lane} ${to}`)?.bytes ?? 0) + this.#transport.bytesInFlight(to, lane);
+    return (this.#queueOf[lane].get(to)?.bytes ?? 0) + this.#transport.bytesInFlight(to, lane);
   }
 
   /** @param bytes of the payloads in it */
   send(to: NodeId, lane: Lane, message: WireMessage, bytes: number, trails = false): void {
-    const key = `${lane} ${to}`;
-    let queue = this.#queues.get(key);
+    let queue = this.#queueOf[lane].get(to);
     if (queue === undefined) {
       queue = { to, lane, messages: [], bytes: 0, isDue: false };
-      this.#queues.set(key, queue);
+      this.#queueOf[lane].set(to, queue);
+      this.#queues.push(queue);
     }
     const grown = queue.bytes + messageBytes + bytes;
     const isFull = queue.messages.length >= this.#bounds.frameMessagesMax || grown > this.#bounds.frameBytesMax;
@@ -108,7 +110,7 @@ export class Outgoing {
 
   /** The turn is over. */
   flush(): void {
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#queues) {
       if (queue.isDue) this.#flushQueue(queue);
       else if (queue.messages.length > 0) {
         this.#cancelTrail ??= this.#clock.after(trailMs, () => this.flushAll());
@@ -120,7 +122,7 @@ export class Outgoing {
   flushAll(): void {
     this.#cancelTrail?.();
     this.#cancelTrail = undefined;
-    for (const queue of this.#queues.values()) this.#flushQueue(queue);
+    for (const queue of this.#queues) this.#flushQueue(queue);
   }
 
   #flushQueue(queue: Queue): void {

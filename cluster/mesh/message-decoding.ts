@@ -49,7 +49,7 @@ function checkPacked(bytes: Uint8Array, bounds: { readonly depthMax: number; rea
   let at = 0;
   let values = 0;
   for (;;) {
-    while (left[left.length - 1] === 0) left.pop();
+    while (left.length > 0 && left[left.length - 1] === 0) left.pop();
     if (left.length === 0) break;
     left[left.length - 1]!--;
     if (at >= length) throw messageRefused('it ends too early');

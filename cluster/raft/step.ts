@@ -41,6 +41,10 @@ export function step(group: RaftGroup, event: RaftEvent, nowMs: number): Effects
   return out;
 }
 
+/** Whether `hearsLeader` counts for such a msg: it is dear to find out, and all but a few msgs of a group have no use for it. */
+export const isOfCampaign = ({ kind }: RaftMessage): boolean =>
+  kind === 'preVote' || kind === 'vote' || kind === 'wake';
+
 /**
  * Liveness claims what is told here, and a claim waits for no disk. A term that was won by the own vote alone could be lost
  * with the power, and then be led by another (a node that this voter had not yet seen removed): two leaders in one term.
