@@ -1,7 +1,7 @@
 /**
  * Answers whoever lacks bodies: pieces of them, read where they lie.
  *
- *     bodiesWanted ──> heads, then bytes from the disk beside the loop ──> up to 1 MiB of bodies, or one piece of a large one
+ *     bodiesWanted ──> heads, then bytes from the disk beside the loop ──> some 256 KiB of bodies, or one piece of a large one
  *
  * Why beside the loop: what a new node asks for was not read for long. LMDB brings it page by page, and mail would wait for all
  * pages of an answer.
@@ -27,8 +27,8 @@ import type { Outgoing } from './outgoing.ts';
 import { type BodyPiece, damagedHere, encodeHost, notHere } from './wire.ts';
 
 /** Of several bodies in one answer. A large one alone may take more; mail waits behind what both ends do with it. */
-const togetherBytesMax = 1024 * 1024;
-/** Heads that are looked up for one answer. Of bodies smaller than 8 KiB more may fit into it, and are read in the loop. */
+const togetherBytesMax = 256 * 1024;
+/** Heads that are looked up for one answer. Of bodies smaller than 2 KiB more may fit into it, and are read in the loop. */
 const headsMax = 128;
 
 type Wanted = readonly (readonly [hash: string, offset: number])[];

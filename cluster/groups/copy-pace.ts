@@ -14,7 +14,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
  * less. So copies give way by themselves where processors or disks are busy. With twice, four nodes on two cores have a copy of 0.9 GB in
  * 45 s, and others' p99 rises from 24 to 52 ms (89 mails of 100 KiB a second).
  */
-const largeBytes = 256 * 1024;
+const largeBytes = 64 * 1024;
 const restShare = 3;
 const restMsMax = 1_000;
 /** A node with too little room looks again after this: it would else end on a full disk when it takes over what another one had. */

@@ -15,7 +15,8 @@ import { shardIn, type ShardBodies } from './shard-bodies.ts';
 const letters = 'abcdefghij';
 const referencePhase = entryKeyspaces.length;
 const partBytesMax = 512 * 1024;
-const partRowsMax = 500;
+/** They are read in the loop, from pages that nobody has read for long: 500 kept it for 10 to 25 ms in a store of 10 GB. */
+export const partRowsMax = 100;
 /** References of a body that are read at once: most have a few. */
 const ownersAtOnce = 64;
 

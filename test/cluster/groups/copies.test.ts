@@ -1,6 +1,7 @@
 /** The whole state of a shard on its way to a node that needs it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { partRowsMax } from '../../../cluster/groups/copy-parts.ts';
 import { appliedWith } from '../../../cluster/groups/applying.ts';
 import type { KeptEntry } from '../../../cluster/groups/hosted-group.ts';
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
@@ -76,7 +77,7 @@ void test('copies: one that is broken off goes on from its last part, after a cu
   assert.ok(!world.host('n2').status()[0]!.isInstalling);
   sameAs(world, 'n2', 'n1');
   const rows = 1_200 * 5 + 81;
-  assert.ok(copied() < rows / 500 + 30, `${copied()} frames for ${rows} rows: nothing was begun anew`);
+  assert.ok(copied() < rows / partRowsMax + 18, `${copied()} frames for ${rows} rows: nothing was begun anew`);
 });
 
 void test('copies: one that is cut off among the bodies for more than a minute still brings all of them', async () => {
