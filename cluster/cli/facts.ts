@@ -212,7 +212,7 @@ function sumOf(shards: readonly ShardFact[]): ShardSum {
   };
 }
 
-const isAtGoal = ({ voters, desired }: ShardFact): boolean =>
+export const isAtGoal = ({ voters, desired }: ShardFact): boolean =>
   voters !== null && desired !== null && isSameSet(voters, desired);
 
 function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: ReadonlySet<NodeId>): MemberFact[] {

@@ -155,7 +155,8 @@ export const memberRows: readonly CliRow[] = [
       const order = { kind: 'remove', node, isForced: input.flag('force') } as const;
       return give(cli, input, order, {
         begun: `${node} is removed`,
-        done: () => `${node} is removed, and all shards have their copies.`,
+        done: (_, left) =>
+          left > 0 ? stoppedWords(node, left) : `${node} is removed, and all shards have their copies.`,
       });
     },
   },
@@ -174,7 +175,7 @@ export const memberRows: readonly CliRow[] = [
       const order = { kind: 'replace', node: nodeId(node), by: nodeId(by), isForced: input.flag('force') } as const;
       return give(cli, input, order, {
         begun: `${by} takes the place of ${node}`,
-        done: () => `${by} has all that ${node} had, which is removed.`,
+        done: (_, left) => (left > 0 ? stoppedWords(node, left) : `${by} has all that ${node} had, which is removed.`),
       });
     },
   },
@@ -224,6 +225,9 @@ export const memberRows: readonly CliRow[] = [
       ),
   },
 ];
+
+const stoppedWords = (node: string, left: number): string =>
+  `${node} is removed, and ${formatPlural(left, 'shard')} cannot go on: start the nodes that are dead, or ringpost promote.`;
 
 const drainedWords = (node: string, left: number): string =>
   left === 0

@@ -7,19 +7,20 @@
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Cli } from '../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../runtime/cli/progress.ts';
+import { isStopped } from '../operating/judging.ts';
 import type { MemberAnswer, MemberOrder } from '../operating/orders.ts';
 import type { ClusterReport } from '../report.ts';
 import { leaveUnfinished } from './codes.ts';
 import { awayCodes } from './watch.ts';
-import { type ClusterFacts, factsOf } from './facts.ts';
+import { type ClusterFacts, factsOf, isAtGoal } from './facts.ts';
 
 export const lookMs = 300;
-/** Leaders go within a second; what is left then is led by a node that nobody else can relieve. */
-const drainMsMax = 5_000;
+/** Leaders go, and are elected, within a second: what is left after so long stays. */
+const stuckMsMax = 5_000;
 /** From the last copy to the end of the process: sessions get some seconds. */
 const goneMsMax = 15_000;
 
-/** @returns what is left of it: more than 0 only of leaders that nobody takes */
+/** @returns what is left of it: more than 0 only of leaders that nobody takes, and of shards that `--force` has left stopped */
 export async function watchOrder(
   cli: Cli,
   order: MemberOrder,
@@ -28,15 +29,18 @@ export async function watchOrder(
 ): Promise<number> {
   const isDrain = order.kind === 'drain';
   const progress = startProgress(cli.io, cli.clock, isDrain ? 'leaders moved' : 'shards done', false);
-  const beganMs = cli.clock.monotonicMs();
+  let hopedMs = cli.clock.monotonicMs();
   let most = 0;
   for (;;) {
     const report = await readOrGone(cli, order, read);
     if (report === null) break;
-    const left = leftOf(order, answer, factsOf(report));
+    const facts = factsOf(report);
+    const left = leftOf(order, answer, facts);
     most = Math.max(most, left ?? 0);
     if (left !== null) progress.report(most - left, most === 0 ? 1 : (most - left) / most);
-    const isOver = isDrain && cli.clock.monotonicMs() - beganMs > drainMsMax;
+    const nowMs = cli.clock.monotonicMs();
+    if (!isDrain && !isStuck(order, facts)) hopedMs = nowMs;
+    const isOver = nowMs - hopedMs > stuckMsMax;
     if (order.kind !== 'leave' && left !== null && (left === 0 || isOver)) {
       progress.end();
       return left;
@@ -55,6 +59,11 @@ function leftOf(order: MemberOrder, { node, mapVersion }: MemberAnswer, facts: C
   if (order.kind === 'drain') return own?.leads ?? 0;
   if (order.kind === 'leave') return own?.replicas ?? 0;
   return sum.total - sum.atGoal;
+}
+
+/** All that a forced removal has still to do is in shards that cannot go on. */
+function isStuck(order: MemberOrder, facts: ClusterFacts): boolean {
+  return 'isForced' in order && order.isForced && facts.shards.every((of) => isAtGoal(of) || isStopped(of, facts));
 }
 
 /** Null: the node that leaves has gone. */

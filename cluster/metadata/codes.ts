@@ -82,6 +82,12 @@ export const notStarted = (node: string): OperationError =>
     `node ${node} cannot take copies: it is no member, or it was never started. On its machine: ringpost start --data DIR`,
   );
 
+export const keepsNoMail = (node: string): OperationError =>
+  refused(
+    'keepsNoMail',
+    `node ${node} is an edge and takes no copies. Name another node, or start it with node.keepsMail = true`,
+  );
+
 export const noSuchShard = (shard: number, count: number): OperationError =>
   refused('noSuchShard', `there is no shard ${shard}: they are 0 to ${count - 1}. See: ringpost cluster shards --all`);
 

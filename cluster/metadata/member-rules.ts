@@ -8,7 +8,17 @@
  * Leaves to others: whether a majority lives and has the copies (`../operating/`), where copies go (`../placement/`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { badMove, lastMember, nodeRemoved, nodeUnknown, noSuchShard, notStarted, tooManyMoves } from './codes.ts';
+import {
+  badMove,
+  keepsNoMail,
+  lastMember,
+  nodeRemoved,
+  nodeUnknown,
+  noSuchShard,
+  notStarted,
+  tooManyMoves,
+} from './codes.ts';
+import { asPlaced } from './duties.ts';
 import { type ClusterMap, isWitness, type MemberCommand, type MovedCopy, type NodeRecord } from './protocol.ts';
 
 /** Each node reads the map at each of its changes; a cluster that needs more of them wants other weights. */
@@ -59,7 +69,8 @@ function replaced(map: ClusterMap, gone: NodeRecord, by: NodeRecord): ClusterMap
     return node.place === place && node.state !== 'removed' && node.id !== by.id && node.id !== gone.id;
   });
   if (by.place === place && gone.state === 'removed' && before.length === 0) return null;
-  if (by.id === gone.id || !holdsShards(by)) throw notStarted(by.id);
+  if (by.id === gone.id) throw notStarted(by.id);
+  requireHolder(map, by);
   const free = before.reduce((next, node) => withRecord(next, inOwnPlace(node)), map);
   return withRecord(removed(free, gone) ?? free, { ...by, place });
 }
@@ -84,7 +95,7 @@ export function present(record: NodeRecord): NodeRecord {
 function moved(map: ClusterMap, { shard, from, to }: MovedCopy): ClusterMap | null {
   if (!Number.isSafeInteger(shard) || shard < 0 || shard >= map.shardCount) throw noSuchShard(shard, map.shardCount);
   knownHere(map, from);
-  if (!holdsShards(knownHere(map, to))) throw notStarted(to);
+  requireHolder(map, knownHere(map, to));
   if (from === to) throw badMove(`a copy moves from one node to another, not from ${from} to itself`);
   const before = map.moves ?? [];
   if (before.some((move) => move.shard === shard && move.from === from && move.to === to)) return null;
@@ -99,8 +110,14 @@ function moved(map: ClusterMap, { shard, from, to }: MovedCopy): ClusterMap | nu
 export const holdsShards = (node: NodeRecord): boolean =>
   node.state === 'member' && node.started !== null && !isWitness(node);
 
+function requireHolder(map: ClusterMap, node: NodeRecord): void {
+  if (!holdsShards(node)) throw notStarted(node.id);
+  if (!holdsShards(recordOf(asPlaced(map), node.id))) throw keepsNoMail(node.id);
+}
+
+/** An edge is none of them: all mail would go to a disk that was meant for none. */
 function requireOthers(map: ClusterMap, node: NodeId): void {
-  if (!map.nodes.some((record) => record.id !== node && holdsShards(record))) throw lastMember(node);
+  if (!asPlaced(map).nodes.some((record) => record.id !== node && holdsShards(record))) throw lastMember(node);
 }
 
 function recordOf(map: ClusterMap, node: NodeId): NodeRecord {

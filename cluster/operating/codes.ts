@@ -7,10 +7,12 @@ export const mapUnknown = (): OperationError =>
     'this node does not know yet who is in the cluster. Cure: wait a moment, or ask another node (--data DIR)',
   );
 
+const orPromote = 'if they are gone for good: ringpost promote';
+
 export const metadataStopped = (voters: string): OperationError =>
   tryLater(
     'metadataStopped',
-    `nobody leads the metadata, so nothing can be changed about the members. Cure: bring back enough of ${voters}`,
+    `nobody leads the metadata, so nothing can be changed about the members. Cure: bring back enough of ${voters}; ${orPromote}`,
   );
 
 export const removeSelf = (node: string): OperationError =>
@@ -26,15 +28,22 @@ export const nodeLives = (node: string): OperationError =>
       'it first; or say --force',
   );
 
+export const neededForMajority = (node: string): OperationError =>
+  refused(
+    'neededForMajority',
+    `${node} lives, and the cluster has no majority without it: all would stop, --force or not. Cure: on its machine, ringpost leave; ` +
+      'or first start those that are dead',
+  );
+
 export const majorityLost = (node: string, what: string, others: string): OperationError =>
   refused(
     'majorityLost',
     `${what} without ${node}. Cure: start ${others} again, then repeat this; where it died just now, others may still be taking ` +
-      'over, so repeat it in a moment. If the disks are gone for good: --force gives up what is named here',
+      'over, so repeat it in a moment. If the disks are gone for good: ringpost promote; --force removes it and leaves these shards stopped',
   );
 
 export const belowQuorum = (what: string, cure: string): OperationError =>
-  tryLater('belowQuorum', `${what}, so no copy can be moved now. Cure: ${cure}, then repeat this`);
+  tryLater('belowQuorum', `${what}, so no copy can be moved now. Cure: ${cure}, then repeat this; ${orPromote}`);
 
 export const noSuchCopy = (shard: number, node: string, holders: string): OperationError =>
   refused(

@@ -4,15 +4,18 @@
  * Promises: pure; what is refused names its cure. It looks at what is seen now: that holds only for a moment, so the rules of
  * the map (`../metadata/member-rules.ts`) and of each shard's log hold beside it.
  */
+import type { NodeId } from '../../runtime/base/ids.ts';
 import { formatPlural } from '../../runtime/cli/units.ts';
 import type { ClusterFacts, MemberFact, ShardFact } from '../cli/facts.ts';
 import { livesHere } from '../cli/facts.ts';
+import { rangesOf } from '../cli/problems.ts';
 import { nodeUnknown } from '../metadata/codes.ts';
 import {
   belowQuorum,
   copyThere,
   majorityLost,
   metadataStopped,
+  neededForMajority,
   nodeDead,
   nodeLives,
   nodeStarting,
@@ -68,14 +71,18 @@ function ofDrain({ members, report }: ClusterFacts): string[] {
 }
 
 function ofLeave(facts: ClusterFacts): string[] {
-  const others = facts.members.filter((member) => !member.isSelf && !member.isWitness && member.state === 'member');
+  const others = facts.members.filter((member) => !member.isSelf && holdsMail(member));
+  const isEdge = facts.members.some(({ isSelf, keepsMail }) => isSelf && !keepsMail);
   const dead = others.filter(({ alive }) => !alive);
   const found = dead.map(
     ({ id }) =>
       `${id} is dead, and shards that are to go there wait for it. If it is gone for good: ringpost remove ${id}`,
   );
-  return [...found, ...ofNumber(others.length, facts)];
+  return isEdge ? [] : [...found, ...ofNumber(others.length, facts)];
 }
+
+const holdsMail = ({ state, isWitness, keepsMail }: MemberFact): boolean =>
+  state === 'member' && !isWitness && keepsMail;
 
 /** @param left nodes that hold mail */
 function ofNumber(left: number, { members }: ClusterFacts): string[] {
@@ -88,32 +95,50 @@ type Removal = Extract<MemberOrder, { kind: 'remove' | 'replace' }>;
 
 function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): string[] {
   const member = memberOf(facts, node);
-  const others = facts.members.filter(({ id, state, isWitness }) => id !== node && !isWitness && state === 'member');
-  const found = kind === 'replace' || member.state === 'removed' ? [] : ofNumber(others.length, facts);
+  const others = facts.members.filter((other) => other.id !== node && holdsMail(other));
+  const isFewer = kind === 'remove' && member.state !== 'removed' && member.keepsMail;
+  const found = isFewer ? ofNumber(others.length, facts) : [];
   if (member.isSelf) throw removeSelf(node);
+  const after = member.alive ? onceCutOff(member.id, facts) : facts;
+  // No order could undo that, so no word of the operator's lets it pass.
+  if (isStopped(after.metadata, after)) throw neededForMajority(node);
   if (member.alive && member.state !== 'removed' && !isForced) throw nodeLives(node);
   // Of one that nobody leads, and that the node asked has no copy of, nobody knows the voters.
-  const stopped = facts.shards.filter((shard) => shard.voters?.includes(node) !== false && isStopped(shard, facts));
+  const stopped = after.shards.filter((shard) => shard.voters?.includes(node) !== false && isLost(shard, after));
   if (stopped.length === 0) return found;
-  const dead = (stopped.flatMap(({ voters }) => voters ?? []) as string[]).filter((id) => !memberOf(facts, id).alive);
+  const dead = stopped.flatMap(({ voters }) => voters ?? []).filter((id) => !memberOf(after, id).alive);
   const what = lossOf(stopped);
   if (!isForced) throw majorityLost(node, what, listOf(dead));
   const awaited = dead.filter((id) => id !== node);
-  return [
-    ...found,
-    `${what}: they stay stopped until ${awaited.length === 0 ? 'others are' : `${listOf(awaited)} is`} back`,
-  ];
+  const back = awaited.length === 0 ? '' : `${listOf(awaited)} is back, or until `;
+  return [...found, `${what}: they stay stopped until ${back}ringpost promote`];
 }
+
+/** A node that lives is cut off in the moment in which it is removed: what it votes in has to do without it. */
+function onceCutOff(node: NodeId, facts: ClusterFacts): ClusterFacts {
+  const without = (shard: ShardFact): ShardFact => {
+    const { voters, witness, catchingUp, copies } = shard;
+    if (voters?.includes(node) !== true) return shard;
+    const hasCopy = copies !== null && node !== witness && !catchingUp.includes(node);
+    return { ...shard, isServed: false, copies: hasCopy ? copies - 1 : copies };
+  };
+  const members = facts.members.map((member) => (member.id === node ? { ...member, alive: false } : member));
+  return { ...facts, members, shards: facts.shards.map(without), metadata: without(facts.metadata) };
+}
+
+/** Also with a majority, where that is a witness and a node that lacks mail. */
+const isLost = (shard: ShardFact, facts: ClusterFacts): boolean =>
+  isStopped(shard, facts) || (!shard.isServed && shard.copies === 0);
 
 /** What goes with a node: shards that nobody else has a living copy of, and those that have one that cannot go on alone. */
 function lossOf(stopped: readonly ShardFact[]): string {
-  const gone = stopped.filter(({ copies }) => copies === 0).length;
-  const alone = stopped.length - gone;
-  const parts = [
-    ...(gone === 0 ? [] : [`${formatPlural(gone, 'shard')} would have no living copy`]),
-    ...(alone === 0 ? [] : [`${formatPlural(alone, 'shard')} would have no majority of copies`]),
-  ];
-  return parts.join(' and ');
+  const say = (shards: readonly ShardFact[], lack: string): string[] => {
+    const which = rangesOf(shards.map(({ shard }) => shard));
+    return shards.length === 0 ? [] : [`${formatPlural(shards.length, 'shard')} (${which}) would have no ${lack}`];
+  };
+  const gone = stopped.filter(({ copies }) => copies === 0);
+  const alone = stopped.filter(({ copies }) => copies !== 0);
+  return [...say(gone, 'living copy'), ...say(alone, 'majority of copies')].join(' and ');
 }
 
 function ofMove({ shard, from, to }: Extract<MemberOrder, { kind: 'move' }>, facts: ClusterFacts): string[] {
@@ -133,7 +158,7 @@ function ofMove({ shard, from, to }: Extract<MemberOrder, { kind: 'move' }>, fac
 }
 
 /** Too few of its voters live. One that nobody leads just now has a leader in a moment, as when one hands over to another. */
-function isStopped({ isServed, voters }: ShardFact, { members }: ClusterFacts): boolean {
+export function isStopped({ isServed, voters }: ShardFact, { members }: ClusterFacts): boolean {
   if (isServed || voters === null) return !isServed;
   const living = voters.filter((node) => members.some(({ id, alive }) => id === node && alive));
   return living.length * 2 <= voters.length;

@@ -9,6 +9,7 @@
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { factsOf } from '../cli/facts.ts';
+import { asPlaced } from '../metadata/duties.ts';
 import { changedMembers } from '../metadata/member-rules.ts';
 import { type ClusterMap, type MemberCommand, theCluster } from '../metadata/protocol.ts';
 import type { OwnCommands } from '../own-commands.ts';
@@ -69,7 +70,7 @@ export class Operating {
     // Before it is judged: whether there is such a node or shard at all.
     const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
     const warnings = judgeOrder(order, facts);
-    if (command !== null) return { ...forecast(facts.shards, next, this.#o.measures()), warnings };
+    if (command !== null) return { ...forecast(facts.shards, asPlaced(next), this.#o.measures()), warnings };
     const led = facts.members.find(({ isSelf }) => isSelf)?.leads ?? 0;
     return { copies: 0, bytes: 0, tookMs: 0, leaders: order.kind === 'drain' ? led : 0, warnings };
   }

@@ -57,6 +57,20 @@ void test('an order shows its plan and its warnings, and ends when all copies ar
   ]);
 });
 
+void test('a forced removal ends when only shards are left that cannot go on, and says so', async (t) => {
+  const data = emptyDirectory(t);
+  const voters = (shard: number): string => (shard === 0 ? 'n4 n3' : 'n4 n1 n2');
+  const whole = sample({ nodes: four, dead: 'n3', voters, leader: (shard) => (shard === 0 ? null : 'n4') });
+  const stuck = { ...whole, map: { ...whole.map!, version: 10 } };
+  let looks = 0;
+  await serveInspections(t, data, (topic) => {
+    if (++looks > 100) throw refused('endless', 'it would wait for ever');
+    return topic === 'cluster' ? stuck : answer(false);
+  });
+  const { out, err } = await say(['remove', 'n3', '--force', '--data', data], { clock: hastyClock() });
+  assert.match(out, /^n3 is removed, and 1 shard cannot go on: .*ringpost promote/, err);
+});
+
 void test('leave ends when the node has gone and its directory says so; else it names the cure', async (t) => {
   const data = emptyDirectory(t);
   let looks = 0;

@@ -14,6 +14,8 @@ export interface SampleOptions {
   readonly dead?: string;
   /** One of them, behind all that hold mail. */
   readonly witness?: string;
+  /** One of them, which keeps no mail. */
+  readonly edge?: string;
   /** Joined, and not started. */
   readonly admitted?: string;
   readonly shards?: number;
@@ -47,7 +49,7 @@ export function sample(options: SampleOptions): ClusterReport {
       ...{ meshAddress: addressOf(self), meshProblem: null, unfitReason: null },
       ...options.self,
     },
-    map: mapOf(records, admitted.split(' '), options.witness),
+    map: mapOf(records, admitted.split(' '), options),
     peers: all.slice(1).map((node) => ({ ...peerOf(node, isDead(node)), ...options.peer?.(node) })),
     groups: shardList.map((shard): GroupReport => {
       const given = options.leader?.(shard);
@@ -84,13 +86,14 @@ function peerOf(node: NodeId, isDead: boolean): PeerReport {
   };
 }
 
-function mapOf(nodes: readonly NodeId[], admitted: readonly string[], witness: string | undefined): ClusterMap {
+function mapOf(nodes: readonly NodeId[], admitted: readonly string[], { witness, edge }: SampleOptions): ClusterMap {
   return {
     ...{ clusterId: 'cl1', generation: 1, shardCount: 6, replicas: 3, caCertificate: 'PEM', version: 9 },
     nodes: nodes.map((node): NodeRecord => {
       return {
         ...{ id: node, state: 'member', address: addressOf(node), zone: '', host: `host-${node}`, keyHash: 'k' },
         ...(node === witness ? { role: 'witness' } : {}),
+        ...(node === edge ? { duties: { keepsMail: false, takesMail: true, hostname: node } } : {}),
         ...{ certificate: 'PEM', admittedMs: ms('12:00:00') },
         started: admitted.includes(node)
           ? null

@@ -42,6 +42,17 @@ void test('somebody who holds shards is always left, however many go at once', (
   assert.throws(() => changedMembers(joined, { kind: 'leave', node: n(1) }, 1), { code: 'lastMember' });
 });
 
+void test('an edge is given no copies, and the last node that keeps mail does not leave it all', () => {
+  const duties = { keepsMail: false, takesMail: true, hostname: 'edge' };
+  const map = { ...three, nodes: three.nodes.map((node) => (node.id === 'n3' ? { ...node, duties } : node)) };
+  const refused = { code: 'keepsNoMail' };
+  assert.throws(() => changedMembers(map, { kind: 'replace', node: n(1), by: n(3) }, 1), refused);
+  assert.throws(() => changedMembers(map, { kind: 'move', shard: shardId(0), from: n(1), to: n(3) }, 1), refused);
+  const one = after(map, { kind: 'leave', node: n(1) }, { kind: 'remove', node: n(1) });
+  assert.throws(() => changedMembers(one, { kind: 'leave', node: n(2) }, 1), { code: 'lastMember' });
+  assert.equal(statesOf(after(one, { kind: 'leave', node: n(3) })), 'n1 removed, n2 member, n3 leaving');
+});
+
 void test('who replaces a node has its place, also of one that had replaced another', () => {
   const first = after(three, { kind: 'replace', node: n(1), by: n(2) });
   assert.equal(statesOf(first), 'n1 removed, n2 member, n3 member');

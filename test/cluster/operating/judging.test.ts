@@ -38,19 +38,46 @@ void test('what would be lost with a node is named, and needs --force', () => {
     remove('n4'),
     halfDead,
     'majorityLost',
-    /1 shard would have no majority of copies without n4. Cure: start n4, n5/,
+    /1 shard \(0\) would have no majority of copies without n4. Cure: start n4, n5.*ringpost promote/,
   );
   assert.deepEqual(judge(remove('n4', true), halfDead), [
-    '1 shard would have no majority of copies: they stay stopped until n5 is back',
+    '1 shard (0) would have no majority of copies: they stay stopped until n5 is back, or until ringpost promote',
   ]);
   const last = { ...halfDead, voters: (shard: number) => (shard === 0 ? 'n4' : 'n1 n2 n3') };
-  refusal(remove('n4'), last, 'majorityLost', /1 shard would have no living copy without n4/);
+  refusal(remove('n4'), last, 'majorityLost', /1 shard \(0\) would have no living copy without n4/);
+});
+
+void test('a living node is judged as if it were cut off: never where all would stop, and what stops is named', () => {
+  for (const isForced of [false, true]) {
+    refusal(remove('n2', isForced), { nodes: 'n1 n2' }, 'neededForMajority', /ringpost leave/);
+    refusal(
+      remove('n2', isForced),
+      { nodes: 'n1 n2 n3', dead: 'n3' },
+      'neededForMajority',
+      /start those that are dead/,
+    );
+  }
+  const oneDead = { ...halfDead, dead: 'n5', leader: () => 'n1' };
+  assert.match(judge(remove('n4', true), oneDead)[0]!, /^1 shard \(0\) would have no majority.*until n5 is back/);
+  const behind: SampleOptions = {
+    ...{ nodes: 'n1 n2 w1', witness: 'w1', leader: () => 'n2' },
+    group: (shard) => (shard === 3 ? { node: id('n2'), role: 'leader', isServed: true, catchingUp: [id('n1')] } : {}),
+  };
+  assert.match(judge(remove('n2', true), behind).at(-1)!, /^1 shard \(3\) would have no living copy/);
+});
+
+void test('an edge is none of the nodes that are left, and nobody misses it', () => {
+  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3 e1', edge: 'e1' })[0]!, /two nodes will be left/);
+  assert.match(judge(remove('n3'), { nodes: 'n1 n2 n3 e1', edge: 'e1', dead: 'n3' })[0]!, /two nodes will be left/);
+  const two = { edge: 'e1', voters: () => 'n1 n2', leader: () => 'n1' };
+  assert.deepEqual(judge({ kind: 'leave' }, { ...two, nodes: 'e1 n1 n2' }), []);
+  assert.deepEqual(judge(remove('e1'), { ...two, nodes: 'n1 n2 e1', dead: 'e1' }), []);
 });
 
 void test('without a leader of the metadata nothing is ordered of the members, and a node can be drained', () => {
   const stopped = { nodes: 'n1 n2', dead: 'n2', leader: () => null };
   for (const order of [remove('n2'), { kind: 'leave' }, { kind: 'rebalance' }, { kind: 'stay' }] as const) {
-    refusal(order, stopped, 'metadataStopped', /bring back enough of n1, n2/);
+    refusal(order, stopped, 'metadataStopped', /bring back enough of n1, n2.*ringpost promote/);
   }
   assert.match(judge({ kind: 'drain' }, stopped)[0]!, /nobody else lives/);
   assert.deepEqual(judge({ kind: 'drain' }, { nodes: 'n1 n2' }), []);

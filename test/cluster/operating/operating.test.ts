@@ -79,6 +79,8 @@ void test('a plan tells copies, their bytes and the time at the throttle', async
   const beside = sample({ nodes: 'n1 n2 n3 w1', witness: 'w1' });
   const witnessed = await operating.take({ order: { kind: 'leave' }, isPlan: true, report: beside });
   assert.equal(witnessed.plan.copies, 0, 'a witness gets none');
+  const edged = sample({ nodes: 'n1 n2 n3 e1', edge: 'e1' });
+  assert.equal((await operating.take({ order: { kind: 'leave' }, isPlan: true, report: edged })).plan.copies, 0);
 });
 
 void test('a node that leaves goes when no shard has it any more, and says so until it is heard', async () => {
