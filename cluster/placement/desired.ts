@@ -11,7 +11,7 @@
  *
  * A node holds shards when it is a `member` that has started once. Every other node of the metadata group learns, also one
  * that is leaving, so that it sees when it may go. One that is `absent` (dead for so long that it is not waited for) comes behind
- * all others: its copies go to whoever is next, and stay with it where there is nobody.
+ * all others: its copies, also those that were moved to it by hand, go to whoever is next, and stay with it where there is nobody.
  *
  * Promises: pure; equal maps give equal goals on all nodes, whichever of them leads what. An even number of voters survives
  * no more than one less would, so there is none but two of two.
@@ -74,14 +74,14 @@ export class Desired {
     ]);
     this.#preferences =
       before !== null && before.#ringOf === this.#ringOf ? before.#preferences : preferencesOf(holders, shardCount + 1);
-    const isHolder = (id: NodeId): boolean => holders.some((holder) => holder.id === id);
+    const isPresent = (id: NodeId): boolean => this.#nodes.get(id)?.absentSinceMs === undefined;
+    const takesMoves = (id: NodeId): boolean => isPresent(id) && holders.some((holder) => holder.id === id);
     const copies = this.#preferences.map((list, shard) => {
       const wanted = list.slice(0, votersOf(holders.length, shard === shardCount ? metadataVotersMax : replicas));
-      return moves.filter((move) => move.shard === shard && isHolder(move.to)).reduce(withMove, wanted);
+      return moves.filter((move) => move.shard === shard && takesMoves(move.to)).reduce(withMove, wanted);
     });
     const voters = copies.map((list) => (witness !== null && takesWitness(list) ? [...list, witness] : list));
     const last = voters[shardCount]!;
-    const isPresent = (id: NodeId): boolean => this.#nodes.get(id)?.absentSinceMs === undefined;
     const mayLead = copies.slice(0, shardCount).map((list) => (list.some(isPresent) ? list.filter(isPresent) : list));
     const assigned = holders.length === 0 ? [] : [...assignLeaders(mayLead)];
     // It may lead the metadata for a while, when it has more of that than the one full node that is left.

@@ -158,6 +158,9 @@ void test('a copy that was moved by hand is where it was moved, as long as that 
   const nodes = namesOf(4).map((id) => (id === other ? { id, state: 'leaving' as const } : id));
   const left = new Desired(mapOf({ nodes, moves: moves.slice(0, 1), version: 3 }), moved);
   assert.ok(!left.voters(zero).includes(nodeId(other)));
+  const away = namesOf(4).map((id) => (id === other ? { id, isAbsent: true } : id));
+  const repaired = new Desired(mapOf({ nodes: away, moves: moves.slice(0, 1), version: 3 }), moved);
+  assert.deepEqual(repaired.voters(zero), ring.voters(zero), 'that node is dead for long');
 });
 
 void test('two nodes and a witness: it votes in every shard and leads none; of the metadata it has a copy', () => {
