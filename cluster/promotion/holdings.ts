@@ -48,7 +48,7 @@ export interface CopiesView {
 
 export function copiesOf({ self, host, isAlive }: CopiesView): readonly Copy[] {
   return host.status().map((group) => {
-    const { voters } = group.configuration;
+    const { voters, learners } = group.configuration;
     const alive = voters.filter((node) => node === self || isAlive(node));
     return {
       // Who asks by an old map may not know it for one.
@@ -56,7 +56,7 @@ export function copiesOf({ self, host, isAlive }: CopiesView): readonly Copy[] {
       last: host.readableEnd(group.shard),
       reached: { index: group.last, term: group.term },
       newestMs: host.appliedTimeMs(group.shard),
-      isStopped: voters.includes(self) && alive.length * 2 <= voters.length,
+      isStopped: [...voters, ...learners].includes(self) && alive.length * 2 <= voters.length,
       channels: { letGo: [], taken: [] },
     };
   });

@@ -93,12 +93,12 @@ function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Opera
   const own = members.find(({ id }) => id === self);
   if (own !== undefined && isWitness(own)) return isWitnessHere(self);
   const others = members.filter(({ id }) => id !== self);
-  // An heir may have been lost, and removed, before its shards were copied.
-  if (others.length === 0 && !shards.some(({ kept }) => kept === 'none')) return isLone(self);
   const alive = others.filter(({ id }) => isAlive(id)).length + 1;
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||
     shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
+  // A node may have been removed that shards still count on: an heir before they were copied, or one that died as it left.
+  if (others.length === 0 && !isAnyStopped) return isLone(self);
   if (alive * 2 > members.length && !isAnyStopped) {
     // A witness that is ahead refuses its vote for ever. From here that looks the same as a cut behind which the missing node serves
     // with it, so it has to be stopped: that ends both.

@@ -38,7 +38,12 @@ export function mendedChannels(store: ReadableStore, shardCount: number): Readon
 
 export function channelEndsOf(store: ReadableStore, shard: ShardId, shardCount: number): ChannelEnds {
   const letGo = counters(store, keyspace.outboxHead, shard, shardCount).map((seq) => seq ?? 0);
-  for (const { target, first } of keptChannels(store, shard)) letGo[target] = first - 1;
+  for (const { target, last } of keptChannels(store, shard)) {
+    // From the end: an earlier recovery may have left a gap, and what is kept in front of that had been taken.
+    let seq = Math.max(letGo[target]!, last);
+    while (store.has(rowKey([keyspace.outbox, shard, target, seq]))) seq--;
+    letGo[target] = seq;
+  }
   return { letGo, taken: counters(store, keyspace.inbox, shard, shardCount).map((seq) => seq ?? 0) };
 }
 

@@ -72,10 +72,12 @@ void test('promotion: a node whose witness may be ahead of it for ever is told t
 
 void test('promotion: while the cluster grows, shards may stand still although most nodes live', () => {
   assert.equal(why(planned(['n1', 'n2', w], 'w', [group(0, 'n1 n2')])), 'nothing against it');
+  const learned = group(0, 'n3', { configuration: { voters: [nodeId('n3')], learners: [self], witness: null } });
+  assert.equal(why(planned(['n1', 'n2', 'n3'], 'n2', [learned])), 'nothing against it');
 });
 
 void test('promotion: not of a lone node, a witness, or one without a map', () => {
-  assert.match(why(planned(['n1'], '')), /only node/);
+  assert.match(why(planned(['n1'], '', [group(0, 'n1')])), /only node/);
   assert.match(why(planned([{ id: 'n1', role: 'witness' }, 'n2', 'n3'], '')), /is a witness/);
   assert.match(why(planned(null, '')), /does not know who is in the cluster/);
 });
@@ -83,6 +85,10 @@ void test('promotion: not of a lone node, a witness, or one without a map', () =
 void test('promotion: the last node can give up the shards that a removed one took along', () => {
   const groups = [group(0, 'n1'), group(1, 'n2', { isPurged: true })];
   assert.equal(why(planned(['n1'], '', groups, { lacking: 1 })), 'nothing against it');
+});
+
+void test('promotion: the last node goes on with shards that still count on a removed one', () => {
+  assert.equal(why(planned(['n1'], '', [group(0, 'n1'), group(1, 'n1 n2')])), 'nothing against it');
 });
 
 void test('promotion: shards without a whole copy are given up only by their very number', () => {

@@ -63,3 +63,8 @@ void test('a target that forgot what it took waits for nothing that is gone: els
   assert.deepEqual(mended({ sent: 9, kept: [], taken: 4 }), [9, 9]);
   assert.deepEqual(mended({ sent: 9, kept: [8, 9], taken: 4 }), [9, 7]);
 });
+
+void test('a second recovery finds the gap that the first one left behind the kept notices: else none would pass it', () => {
+  assert.deepEqual(mended({ sent: 9, kept: [4, 5], taken: 0 }), [9, 9]);
+  assert.deepEqual(mended({ sent: 11, kept: [4, 5, 10, 11], taken: 0 }), [11, 9]);
+});
