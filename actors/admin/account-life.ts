@@ -72,25 +72,24 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const isMending = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
   if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
 
-  await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes });
   const { passwordHash, displayName } = account;
   const credential = passwordHash === null ? null : passwordCredential(passwordHash);
-  const { created } = await ask(context, accounts.ref(accountId), {
-    kind: 'create',
-    address,
-    mailboxId,
-    displayName,
-    credential,
-  });
+  const create = { kind: 'create', address, mailboxId, displayName, credential } as const;
+  const setPassword = async (): Promise<void> => {
+    if (credential === null) return;
+    await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
+  };
+  // First, since only what is missing tells a repetition that there is something to finish.
+  if (isMending && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes });
+  const { created } = await ask(context, accounts.ref(accountId), create);
   await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
   // Somebody else finished it meanwhile, and that one's password holds.
   if (!claim.created && !isMending) throw accountExists(address);
   // The account is a rest of an interrupted addition, so it still has that one's password.
-  if (!created && credential !== null) {
-    await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
-  }
+  if (!created && !isMending) await setPassword();
   return { address, accountId, mailboxId };
 }
 

@@ -277,6 +277,22 @@ void test('account add: whichever part a promotion has lost, the account is whol
   }
 });
 
+void test('account add: wherever the mending of a lost mailbox is cut off, the new password holds in the end', async () => {
+  await cutAnywhere(async (world, cut) => {
+    const { core, principal } = world.context;
+    await world.json(['domain', 'add', 'x.example']);
+    const { address, accountId, mailboxId } = await world.json(['account', 'add', 'ann@x.example']);
+    await ask(world.context, mailboxes.ref(mailboxId), { kind: 'purge' });
+    const add = () => world.cli(['account', 'add', address, '--password-stdin'], 'the new one');
+    world.failAfterAsks(cut);
+    const isDone = (await add()).status === 0;
+    if (!isDone) await add();
+    const [held] = await core.query(accounts.ref(accountId), { kind: 'credentials', scope: 'mail' }, { principal });
+    assert.ok(held?.hash.endsWith(Buffer.from('the new one').toString('base64url')), `cut ${cut}`);
+    return isDone;
+  });
+});
+
 void test('account add --keep-mail: a disabled account whose address was lost has its mail again, and stays disabled', async (t) => {
   const world = await adminWorld();
   t.after(() => world.stop());
