@@ -1,11 +1,11 @@
 /** `ringpost promote`: most nodes are gone for good, and those that are left go on. */
-import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
 import { clusterPromote, clusterReport } from '../../runtime/cli/core-rows.ts';
 import { wholeNumber } from '../../runtime/cli/input.ts';
 import { isConfirmed } from '../../runtime/cli/io.ts';
+import { startProgress } from '../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../runtime/cli/units.ts';
 import { ordinalOf } from '../metadata/generation.ts';
 import { isLacking, type Kept, keptKinds } from '../promotion/holdings.ts';
@@ -13,11 +13,11 @@ import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../promoti
 import type { ClusterReport } from '../report.ts';
 import { promotionSlow } from './codes.ts';
 import { factsOf } from './facts.ts';
+import { lookMs, pause } from './member-watch.ts';
 import { rangesOf } from './problems.ts';
 
 /** Its logs are read, and all shards elect themselves. */
 const servedMsMax = 120_000;
-const lookEveryMs = 300;
 /** For so long after a promotion, the command is taken for a repetition of the one that ordered it. */
 const repeatedMsMax = 3_600_000;
 
@@ -102,27 +102,28 @@ interface Served {
 }
 
 /** The node begins anew meanwhile, and is not there for a moment. */
-async function untilServed({ node, clock }: Cli, { toGeneration }: PromotionUnderWay): Promise<Served> {
+async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promise<Served> {
+  const { node, clock, io } = cli;
+  const progress = startProgress(io, clock, 'shards served', false);
   const endMs = clock.monotonicMs() + servedMsMax;
   while (clock.monotonicMs() < endMs) {
-    await pause(clock);
+    await pause(cli, lookMs);
     try {
       const report = (await node.call(clusterReport, {})) as ClusterReport;
       const { generation, shardCount } = report;
-      const { served } = factsOf(report).sum;
-      if (generation >= toGeneration && served === shardCount) return { generation, shards: served };
+      const served = generation < toGeneration ? 0 : factsOf(report).sum.served;
+      progress.report(served, served / shardCount);
+      if (served < shardCount) continue;
+      progress.end();
+      return { generation, shards: served };
     } catch (error) {
       // Not there yet, or not any more.
       if (!(error instanceof OperationError)) throw error;
     }
   }
+  progress.end();
   throw promotionSlow();
 }
-
-const pause = (clock: Clock): Promise<void> =>
-  new Promise((resolve) => {
-    clock.after(lookEveryMs, resolve);
-  });
 
 const keptWords = {
   all: 'have all that was accepted',

@@ -1,5 +1,5 @@
 /**
- * How far a long command is, on standard error: one line that rewrites itself on a terminal, or, where `--progress`
+ * How far a long command is, on standard error: one line with a bar that rewrites itself on a terminal, or, where `--progress`
  * asks for it in a script's log, a line now and then.
  */
 import type { Clock } from '../base/clock.ts';
@@ -8,6 +8,7 @@ import { formatCount } from './units.ts';
 
 const redrawMs = 100;
 const lineMs = 5_000;
+const barColumns = 20;
 
 export interface Progress {
   /** `share` of the whole: 0 … 1, or null where it is not known. */
@@ -29,7 +30,8 @@ export function startProgress(io: CliIo, clock: Clock, noun: string, isForced: b
       const nowMs = clock.monotonicMs();
       const perSecond = Math.round((done * 1000) / Math.max(1, nowMs - startedMs));
       const percent = share === null ? '' : ` (${Math.floor(100 * share)} %)`;
-      latest = `${formatCount(done)} ${noun}${percent}, ${formatCount(perSecond)}/s`;
+      const bar = share === null || !io.isErrTerminal ? '' : barOf(share);
+      latest = `${bar}${formatCount(done)} ${noun}${percent}, ${formatCount(perSecond)}/s`;
       if (nowMs - drawnMs < stepMs) return;
       drawnMs = nowMs;
       draw();
@@ -41,3 +43,5 @@ export function startProgress(io: CliIo, clock: Clock, noun: string, isForced: b
     },
   };
 }
+
+const barOf = (share: number): string => `[${'#'.repeat(Math.floor(barColumns * share)).padEnd(barColumns, '-')}] `;
