@@ -77,6 +77,13 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
     return nodes.some(({ id, alive }) => id === 'n3' && !alive) && shards.served === shards.total;
   };
   await until('n3 is missed, and others lead what it led', isTakenOver, 30_000);
+  const metrics = await (await fetch(`http://127.0.0.1:${n1.httpPort}/metrics`)).text();
+  assert.match(metrics, /^ringpost_shards_without_spare(\{.*\})? [1-9]/m);
+  await done(n1, 'set', 'copies.repairAfter', '1s');
+  const isAbsent = async (): Promise<boolean> =>
+    (await n1.report())!.map!.nodes.some(({ id, absentSinceMs }) => id === 'n3' && absentSinceMs !== undefined);
+  await until('n3 is waited for no longer than the setting says', isAbsent, 60_000);
+  assert.match((await say(n1, 'remove', 'n2', '--force')).stderr, /\[neededForMajority\]/);
   assert.match(await done(n1, 'remove', 'n3'), /n3 is removed, and all shards have their copies/);
   await cluster.waitServed({ through: [n1, n2], isAtGoal: true });
 

@@ -1,13 +1,17 @@
 /** Unlike nodes: one that only takes mail, in front of one that only keeps it. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
 import { ImapFlow } from 'imapflow';
 import { until } from '../../bench/measure/wait.ts';
 import { ProcessCluster } from '../support/process-cluster.ts';
 import type { ClusterNode } from '../support/process-cluster-node.ts';
 import { expectDone } from '../support/process-command.ts';
 import { addAccount, listMailbox, testPassword, untilListed } from '../support/process-mailboxes.ts';
-import { ann, atEnd, tempDir } from '../support/process-place.ts';
+import { RingpostNode } from '../support/process-node.ts';
+import { ann, atEnd, ownedBy, tempDir } from '../support/process-place.ts';
+import { steadyPort } from '../support/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 import { SmtpClient } from '../support/smtp-client.ts';
 
@@ -27,10 +31,18 @@ async function subjectsByImap(node: ClusterNode): Promise<string[]> {
   return fetched.map(({ source }) => /^Subject: (.*)/m.exec(String(source))?.[1] ?? '');
 }
 
-void test('roles: mail comes in and is read through an edge that holds no shard, and outlives it on the store', async (t) => {
+async function startMoved(t: TestContext, node: ClusterNode, meshPort: number, own: readonly string[]): Promise<void> {
+  const { dir: dataDir, smtpPort, httpPort } = node;
+  const sets = [...own, `mesh.listen=127.0.0.1:${meshPort}`];
+  ownedBy(t, await RingpostNode.spawn({ dataDir, sets, smtpPort, httpPort, words: ['start'] }));
+}
+
+void test('roles: mail goes through an edge that holds no shard and outlives it on the store; seeds find the store again', async (t) => {
   const setsOf = {
-    n1: ['smtp', 'submission', 'imaps', 'http'].map((door) => `${door}.listen=off`),
-    n2: ['node.keepsMail=false'],
+    n1: ['smtp', 'submission', 'imaps', 'http']
+      .map((door) => `${door}.listen=off`)
+      .concat('hostname=store.example.org'),
+    n2: ['node.keepsMail=false', 'hostname=edge.example.org'],
   };
   const cluster = await ProcessCluster.lay({
     nodes: 2,
@@ -65,6 +77,30 @@ void test('roles: mail comes in and is read through an edge that holds no shard,
   assert.deepEqual(new Set(placement!.voters.flat()), new Set([store.id]));
   assert.deepEqual(new Set(ofMail.flatMap(({ voters, learners }) => [...voters, ...learners])), new Set([store.id]));
 
+  const records = expectDone(await edge.cli(['dns', 'example.org']), 'dns').toString('utf8');
+  assert.match(records, /MX\s+\d+ edge\.example\.org/);
+  assert.doesNotMatch(records, /MX\s+\d+ store\./);
+  assert.match(records, /v=spf1.* a:store\.example\.org/);
+
   await edge.kill();
   assert.deepEqual((await listMailbox(store.life, ann)).map(({ subject }) => subject).sort(), accepted);
+
+  // Both come back at ports that the other does not know; the file names the store's only when they run.
+  await store.kill();
+  const seeds = join(tempDir(t), 'seeds');
+  writeFileSync(seeds, '');
+  const storePort = await steadyPort();
+  await startMoved(t, store, storePort, setsOf.n1);
+  await startMoved(t, edge, await steadyPort(), [...setsOf.n2, `mesh.seeds=file:${seeds}`]);
+  writeFileSync(seeds, `127.0.0.1:${storePort}\n`);
+  assert.equal(
+    (
+      await sendUntilAccepted(
+        t,
+        [edge.smtpPort],
+        names('moved', (count) => count < 1),
+      )
+    ).length,
+    1,
+  );
 });

@@ -21,6 +21,7 @@ const replacedPart = 0.4;
 export async function leave(world: SimWorld, machine: Machine): Promise<void> {
   if (!(await until(world, () => canSpare(world, machine)))) return;
   world.tell('leave', `${machine.id} leaves`);
+  if (isAnyLeaving(world)) world.count('leaves beside another');
   world.joining++;
   machine.isLeaving = true;
   await order(world, { kind: 'leave', node: machine.id });
@@ -39,8 +40,8 @@ export function hasGone(world: SimWorld, machine: Machine, isKnown: boolean): vo
 }
 
 export async function dieForGood(world: SimWorld, machine: Machine, { forMs, size }: Fault): Promise<void> {
-  if (!areDisksSound(world) || !(await until(world, () => canSpare(world, machine) && areOthersWhole(world, machine))))
-    return;
+  const mayDie = (): boolean => canSpare(world, machine) && !isAnyLeaving(world) && areOthersWhole(world, machine);
+  if (!areDisksSound(world) || !(await until(world, mayDie))) return;
   world.tell('removal', `${machine.id} is lost with its disk, and is removed after ${(forMs / 1_000).toFixed(2)} s`);
   world.joining++;
   world.stop(machine, 0, true);
@@ -88,18 +89,21 @@ function joinAnew(world: SimWorld, machine: Machine): void {
   world.joining--;
 }
 
-/** Three others are there, so that no shard has fewer copies for it; and nobody else is on his way out. */
+/** Three others are there and stay, so that no shard has fewer copies for it. */
 function canSpare({ machines, plan }: SimWorld, machine: Machine): boolean {
   const map = machine.node?.cluster.membership.map;
   if (map == null || plan.forming === 'mapless') return false;
-  const isHere = (id: NodeId): boolean => machines.some((other) => other.id === id && other.hasJoined);
+  const isHere = (id: NodeId): boolean =>
+    machines.some((other) => other.id === id && other.hasJoined && !other.isLeaving);
   const members = map.nodes.filter(({ id, state, started }) => state === 'member' && started !== null && isHere(id));
-  const isAnyLeaving = machines.some(
+  return members.length > 3 && members.some(({ id }) => id === machine.id);
+}
+
+const isAnyLeaving = ({ machines }: SimWorld): boolean =>
+  machines.some(
     ({ node, isLeaving }) =>
       isLeaving || node?.cluster.membership.map?.nodes.some(({ state }) => state === 'leaving') === true,
   );
-  return members.length > 3 && !isAnyLeaving && members.some(({ id }) => id === machine.id);
-}
 
 const areDisksSound = ({ plan }: SimWorld): boolean =>
   plan.faults.every(({ kind }) => kind !== 'flip' && kind !== 'oldDisk');

@@ -316,7 +316,6 @@ const timesMax: Partial<Record<FaultKind, number>> = {
   skew: 1,
   oldDisk: 1,
   membership: 3,
-  leave: 1,
   removal: 1,
 };
 

@@ -22,6 +22,17 @@ export async function orderCutOff(stage: Stage, killed: string, ...words: readon
   await stage.whole();
 }
 
+/** Of n1: one of those who are to lead in its place dies. */
+export async function drainCutOff(stage: Stage, killed: string): Promise<void> {
+  await stage.order('n1', 'drain', '--detach');
+  await crash(stage, killed);
+  await stage.served();
+  await stage.order('n1', 'drain');
+  await until('n1 leads nothing', async () => (await stage.leads('n1')) === 0, copiesMsMax, lookMs);
+  await stage.order('n1', 'undrain');
+  await stage.whole();
+}
+
 /** The member dies as it is asked; then the new node, amid its copies. */
 export async function joinCutOff(stage: Stage, id: string, memberId: string): Promise<void> {
   const [node, member] = [stage.node(id), stage.node(memberId)];

@@ -3,7 +3,7 @@
  * all shards served and all copies in their places.
  */
 import { until } from '../../../bench/measure/wait.ts';
-import { joinCutOff, moveCutOff, orderCutOff, promoteCutOff, removeCutOff } from './cut-off.ts';
+import { drainCutOff, joinCutOff, moveCutOff, orderCutOff, promoteCutOff, removeCutOff } from './cut-off.ts';
 import { copiesMsMax, lookMs, type Stage } from './stage.ts';
 
 export interface Step {
@@ -28,6 +28,7 @@ export const steps: readonly Step[] = [
   { name: '2 -> 3 nodes', from: ['n1', 'n2'], run: (stage) => grow(stage, 'n3') },
   { name: '3 -> 5 nodes', from: ['n1', 'n2', 'n3'], run: (stage) => grow(stage, 'n4', 'n5') },
   { name: 'each is drained and serves again', from: five, run: drainEach },
+  { name: 'n1 is drained, and n2 is killed amid it', from: five, run: (stage) => drainCutOff(stage, 'n2') },
   { name: '5 -> 4: n5 leaves, and is killed amid it', from: five, run: (stage) => leave(stage, 'n5', 'n5') },
   { name: '4 -> 3: n4 leaves, and n2 is killed amid it', from: four, run: (stage) => leave(stage, 'n4', 'n2') },
   { name: 'n6 replaces dead n3, and is killed amid it', from: ['n1', 'n2', 'n3'], run: replaceDead },
