@@ -199,7 +199,10 @@ export class Asking {
       const to = reach.relayTo(leader, call.tried) ?? (reach.isLinked(leader) ? leader : null);
       if (to !== null) return { to, leader };
     }
-    return null;
+    // A leader behind a cut link is heard of only from those who reach it: whoever is asked names it.
+    const isUnknown = call.hint === null && (reach.leaderOf(call.shard) ?? this.#o.self) === this.#o.self;
+    const to = isUnknown && call.waits >= waitsBeforeRelay ? reach.relayTo(this.#o.self, call.tried) : null;
+    return to === null ? null : { to, leader: to };
   }
 
   #anyHolder({ shard, tried }: Call): { readonly to: NodeId; readonly leader: NodeId } | null {

@@ -95,14 +95,14 @@ export class NoticeMail implements NoticeRoute {
 
   deliver(target: ShardId, source: ShardId, seq: number, notice: Notice, done: (outcome: NoticeOutcome) => void): void {
     const { self } = this.#o;
-    const leader = this.#reach.leaderOf(target);
-    if (leader === null || leader === self) return done('notLeader');
-    const to = this.#reach.isOpen(leader) ? leader : this.#reach.relayTo(leader, []);
+    const leader = this.#reach.leaderOf(target) ?? self;
+    const to = leader !== self && this.#reach.isOpen(leader) ? leader : this.#reach.relayTo(leader, []);
     if (to === null) return done('notLeader');
     if (this.#fits(notice) === undefined) return done('failed');
     const of = { target, source, seq, notice };
-    this.#send(to, to === leader ? null : leader, of, noBodies, (noticed) => {
-      if (noticed === 'bodyNotHere') this.#sendWithBodies(to, to === leader ? null : leader, of, done);
+    // Always with leave to hand it on: of a leader behind a cut link this node may never hear, and a notice gets no redirect.
+    this.#send(to, leader, of, noBodies, (noticed) => {
+      if (noticed === 'bodyNotHere') this.#sendWithBodies(to, leader, of, done);
       else done(noticed);
     });
   }

@@ -27,6 +27,8 @@ class NoticeWorld {
   readonly undeliverable: unknown[] = [];
   readonly bodies = new Map<string, Uint8Array>();
   leader: NodeId | null = null;
+  /** Nodes that believe something else. */
+  readonly beliefs = new Map<string, NodeId | null>();
   isRotten = false;
 
   constructor(names: readonly string[]) {
@@ -40,7 +42,7 @@ class NoticeWorld {
     const mail = new NoticeMail({
       ...{ self: nodeId(name), transport: this.mesh.transport(name), clock: this.clock, shards: 8 },
       valueBounds: { bytesMax: 6 * 1024 * 1024, depthMax: 12 },
-      leaderOf: () => this.leader,
+      leaderOf: () => (this.beliefs.has(name) ? this.beliefs.get(name)! : this.leader),
       isAlive: () => true,
       linkedPeers: () => this.mesh.peersOf(name),
       serves: () => this.leader === name,
@@ -100,14 +102,27 @@ void test('a notice reaches the leader of its target as it is, and what came of 
 
 void test('without a leader, or a way to it, nobody knows', () => {
   const world = new NoticeWorld(['n1', 'n2']);
-  assert.deepEqual(world.deliver('n1'), ['notLeader']);
-  world.leader = nodeId('n1');
-  assert.deepEqual(world.deliver('n1'), ['notLeader']);
-  world.leader = nodeId('n9');
-  const outcomes = world.deliver('n1');
-  world.pass();
-  // The only other node does not lead it and has no way to it either.
-  assert.deepEqual(outcomes, ['notLeader']);
+  for (const leader of [null, nodeId('n1'), nodeId('n9')]) {
+    world.leader = leader;
+    const outcomes = world.deliver('n1');
+    world.pass();
+    // The only other node does not lead it and has no way to it either.
+    assert.deepEqual(outcomes, ['notLeader']);
+  }
+  assert.deepEqual(new NoticeWorld(['n1']).deliver('n1'), ['notLeader']);
+});
+
+void test('a leader behind a cut gets the notice also from a node that has not heard of it', () => {
+  for (const believed of [null, nodeId('n1'), nodeId('n3')]) {
+    const world = new NoticeWorld(['n1', 'n2', 'n3']);
+    world.leader = nodeId('n2');
+    world.beliefs.set('n1', believed);
+    world.mesh.cut('n1', 'n2');
+    world.pass();
+    world.deliver('n1');
+    world.pass();
+    assert.deepEqual([world.received.get('n2')!.length, world.received.get('n3')!.length], [1, 0], `${believed}`);
+  }
 });
 
 void test('bodies go along only when the leader lacks them, large ones in pieces, and whole', () => {

@@ -22,6 +22,17 @@ void test('where two nodes do not reach each other a third one hands the command
   );
 });
 
+void test('a node that has never heard of the leader behind the cut learns of it from the third', () => {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2', ['n2', 'n3']);
+  world.mesh.cut('n1', 'n2');
+  world.pass(5);
+  const asked = world.ask('n1', 0);
+  world.pass(500);
+  assert.equal(codeOf(asked), 'ok');
+  assert.deepEqual([...world.effects.values()], [1]);
+});
+
 void test('a command is handed on once at most: the second node does not pass it further', () => {
   const world = new RoutingWorld(['n1', 'n2', 'n3', 'n4']);
   world.lead(0, 'n4', ['n3', 'n4']);
