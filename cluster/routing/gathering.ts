@@ -111,7 +111,7 @@ export class Gathering {
     const tellers = this.#tellers(shares);
     const isFrom = (share: Share, shard: number): boolean => tellers.get(shard) === share.node;
     const merged = how.merge({ shares, isFrom, argument, shardCount });
-    if (how.needsAll === false || (how.needsAll === 'ifNothing' && merged.length > 0)) return merged;
+    if (how.needsAll === 'ifNothing' && merged.length > 0) return merged;
     if (failures[0] !== undefined) throw failures[0];
     if (tellers.size < shardCount) {
       const silent = asked.filter((node) => !shares.some((share) => share.node === node));

@@ -24,7 +24,7 @@ export interface Shares {
 
 export interface Gathered {
   /** A list without some shards would be wrong; `ifNothing`: only if it is empty. */
-  readonly needsAll: boolean | 'ifNothing';
+  readonly needsAll: true | 'ifNothing';
   readonly merge: (of: Shares) => readonly unknown[];
 }
 
@@ -33,7 +33,7 @@ type Sharded = { readonly shard: number };
 /** Topics that are told by all nodes together. */
 export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>([
   ['actors', { needsAll: true, merge: mergeActors }],
-  ['events', { needsAll: false, merge: mergeEvents }],
+  ['events', { needsAll: 'ifNothing', merge: mergeEvents }],
   ['findEvents', { needsAll: 'ifNothing', merge: mergeSubjects }],
   ['deadLetters', { needsAll: true, merge: mergeDeadLetters }],
 ]);

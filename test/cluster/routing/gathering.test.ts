@@ -155,6 +155,15 @@ void test('that a subject is nowhere is said only when all nodes have looked for
   assert.deepEqual(await world.until(gathering.inspect('findEvents', search)), ['m3']);
 });
 
+void test('that nothing is known of a mail is not said while a shard has no leader', async () => {
+  const world = threeNodes();
+  for (const { answers } of world.nodes) answers.set('events', () => []);
+  const story = () => world.until(world.nodes[0]!.gathering.inspect('events', { subject: 'm1' }));
+  assert.deepEqual(await story(), []);
+  world.lead(1, null);
+  await assert.rejects(story(), { code: 'listIncomplete' });
+});
+
 void test('other topics are about one node; another is asked only what it lets others ask', async () => {
   const world = threeNodes();
   const { gathering } = world.nodes[0]!;
