@@ -227,7 +227,7 @@ export const memberRows: readonly CliRow[] = [
 ];
 
 const stoppedWords = (node: string, left: number): string =>
-  `${node} is removed, and ${formatPlural(left, 'shard')} cannot go on: start the nodes that are dead, or ringpost promote.`;
+  `${node} is removed, and ${formatPlural(left, 'shard')} cannot go on or get their copies: start the nodes that are dead, or ringpost promote.`;
 
 const drainedWords = (node: string, left: number): string =>
   left === 0

@@ -7,12 +7,11 @@
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Cli } from '../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../runtime/cli/progress.ts';
-import { isStopped } from '../operating/judging.ts';
 import type { MemberAnswer, MemberOrder } from '../operating/orders.ts';
 import type { ClusterReport } from '../report.ts';
 import { leaveUnfinished } from './codes.ts';
 import { awayCodes } from './watch.ts';
-import { type ClusterFacts, factsOf, isAtGoal } from './facts.ts';
+import { type ClusterFacts, factsOf, isAtGoal, type ShardFact } from './facts.ts';
 
 export const lookMs = 300;
 /** Leaders go, and are elected, within a second: what is left after so long stays. */
@@ -20,7 +19,7 @@ const stuckMsMax = 5_000;
 /** From the last copy to the end of the process: sessions get some seconds. */
 const goneMsMax = 15_000;
 
-/** @returns what is left of it: more than 0 only of leaders that nobody takes, and of shards that `--force` has left stopped */
+/** @returns what is left of it: more than 0 only of leaders that nobody takes, and of shards that wait for the dead behind `--force` */
 export async function watchOrder(
   cli: Cli,
   order: MemberOrder,
@@ -61,9 +60,12 @@ function leftOf(order: MemberOrder, { node, mapVersion }: MemberAnswer, facts: C
   return sum.total - sum.atGoal;
 }
 
-/** All that a forced removal has still to do is in shards that cannot go on. */
-function isStuck(order: MemberOrder, facts: ClusterFacts): boolean {
-  return 'isForced' in order && order.isForced && facts.shards.every((of) => isAtGoal(of) || isStopped(of, facts));
+/** All that a forced removal has still to do is in shards that nobody leads, or that wait for a node that is dead. */
+function isStuck(order: MemberOrder, { shards, members }: ClusterFacts): boolean {
+  if (!('isForced' in order && order.isForced) || shards.every(({ isServed }) => isServed)) return false;
+  const waitsForDead = ({ desired, voters }: ShardFact): boolean =>
+    members.some(({ id, alive }) => !alive && desired?.includes(id) === true && voters?.includes(id) === false);
+  return shards.every((shard) => isAtGoal(shard) || !shard.isServed || waitsForDead(shard));
 }
 
 /** Null: the node that leaves has gone. */

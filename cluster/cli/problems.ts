@@ -8,7 +8,7 @@ import { formatCount, formatPlural, formatTime } from '../../runtime/cli/units.t
 import { isLoopbackAddress } from '../../runtime/config/loopback.ts';
 import { livenessSettings } from '../liveness/settings.ts';
 import type { ClusterFacts, MemberFact, ShardFact } from './facts.ts';
-import { copiesThere, livesHere } from './facts.ts';
+import { copiesThere, isAtGoal, livesHere } from './facts.ts';
 
 export interface Problem {
   readonly text: string;
@@ -301,11 +301,17 @@ function twoAndWitness(members: readonly MemberFact[], shards: readonly ShardFac
     : `Two nodes and a witness: any one of the three may die once it votes for all shards (${voted} of ${shards.length}).`;
 }
 
-/** How far the copies have come: `shards with three copies: 180 of 256`. Null: they are all there, or it is not known. */
+/** How far the copies have come: `shards with three copies: 180 of 256`. Null: they are all in their places, or it is not known. */
 export function growthOf({ shards, goal }: ClusterFacts): string | null {
   if (goal === null) return null;
   const there = shards.filter((shard) => copiesThere(shard) >= goal).length;
-  if (there === shards.length) return null;
+  if (there === shards.length) {
+    // From the fourth node on, a join or a leave moves copies and changes no number of them.
+    const moving = shards.filter((shard) => shard.state === 'moving' && !isAtGoal(shard)).length;
+    return moving === 0
+      ? null
+      : `shards with their copies in place: ${formatCount(there - moving)} of ${formatCount(there)}`;
+  }
   return `shards with ${inWords(goal)} ${goal === 1 ? 'copy' : 'copies'}: ${formatCount(there)} of ${formatCount(shards.length)}`;
 }
 

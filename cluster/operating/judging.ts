@@ -158,7 +158,7 @@ function ofMove({ shard, from, to }: Extract<MemberOrder, { kind: 'move' }>, fac
 }
 
 /** Too few of its voters live. One that nobody leads just now has a leader in a moment, as when one hands over to another. */
-export function isStopped({ isServed, voters }: ShardFact, { members }: ClusterFacts): boolean {
+function isStopped({ isServed, voters }: ShardFact, { members }: ClusterFacts): boolean {
   if (isServed || voters === null) return !isServed;
   const living = voters.filter((node) => members.some(({ id, alive }) => id === node && alive));
   return living.length * 2 <= voters.length;

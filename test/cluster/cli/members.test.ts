@@ -59,8 +59,9 @@ void test('an order shows its plan and its warnings, and ends when all copies ar
 
 void test('a forced removal ends when only shards are left that cannot go on, and says so', async (t) => {
   const data = emptyDirectory(t);
-  const voters = (shard: number): string => (shard === 0 ? 'n4 n3' : 'n4 n1 n2');
-  const whole = sample({ nodes: four, dead: 'n3', voters, leader: (shard) => (shard === 0 ? null : 'n4') });
+  // The first has no majority; the second is served, and its next copy is to be at n2.
+  const voters = (shard: number): string => ['n4 n2 n3', 'n4 n1 n3'][shard] ?? 'n4 n1 n2';
+  const whole = sample({ nodes: four, dead: 'n2 n3', voters, leader: (shard) => (shard === 0 ? null : 'n4') });
   const stuck = { ...whole, map: { ...whole.map!, version: 10 } };
   let looks = 0;
   await serveInspections(t, data, (topic) => {
@@ -68,7 +69,7 @@ void test('a forced removal ends when only shards are left that cannot go on, an
     return topic === 'cluster' ? stuck : answer(false);
   });
   const { out, err } = await say(['remove', 'n3', '--force', '--data', data], { clock: hastyClock() });
-  assert.match(out, /^n3 is removed, and 1 shard cannot go on: .*ringpost promote/, err);
+  assert.match(out, /^n3 is removed, and 2 shards cannot go on.*ringpost promote/, err);
 });
 
 void test('leave ends when the node has gone and its directory says so; else it names the cure', async (t) => {

@@ -49,6 +49,8 @@ void test('status: growth has a line of its own', () => {
     leader: () => 'n1',
   });
   assert.match(statusScreen(growing), /^ {2}growing {3}shards with three copies: 4 of 6$/m);
+  const moving = sample({ nodes: 'n1 n2 n3 n4', voters: (shard) => (shard < 5 ? 'n1 n2 n3' : 'n1 n2 n4') });
+  assert.match(statusScreen(moving), /^ {2}growing {3}shards with their copies in place: 5 of 6$/m);
 });
 
 void test('status --json: what a script waits for', () => {
