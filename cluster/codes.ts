@@ -16,3 +16,8 @@ export const frameRefused = (what: string): LinkRefusal => ({
     `it sent what cannot be (${what}), and nothing of that was taken. Cure: compare the versions in ringpost cluster members; ` +
     'if they are the same, see the logs of both nodes',
 });
+
+export const linkCut = (reason: string): LinkRefusal => ({
+  code: 'linkCut',
+  text: `its link was cut (${reason}). Cure: see the log of that node, and whether it has the processor and memory that it needs`,
+});

@@ -13,6 +13,7 @@ import { caHash } from './identity/certificates.ts';
 import type { Identity } from './identity/identity-files.ts';
 import { type JoinDoorOptions, openJoinDoor } from './identity/join-door.ts';
 import { formatToken, newSecret, secretHashOf } from './identity/token.ts';
+import type { LinkRefusal } from './mesh/codes.ts';
 import { theCluster } from './metadata/protocol.ts';
 import type { OwnCommands } from './own-commands.ts';
 import type { JoinTokenOrder, MadeToken } from './report.ts';
@@ -26,6 +27,8 @@ export interface JoiningOptions extends Pick<JoinDoorOptions, 'planOf'> {
   readonly directory: string;
   /** Where this node's mesh is reached; null: nowhere. */
   readonly address: () => string | null;
+  /** Somebody showed a token that was used or has expired: it may have gone astray. */
+  readonly staleToken: (refusal: LinkRefusal) => void;
   identity(): Pick<Identity, 'key' | 'caCertificate'>;
 }
 
@@ -39,13 +42,14 @@ export class Joining {
 
   constructor(options: JoiningOptions) {
     this.#o = options;
-    const { commands, clock, log, identity, planOf } = options;
+    const { commands, clock, log, identity, planOf, staleToken } = options;
     this.door = openJoinDoor({
       ...{ commands, clock, planOf, key: () => identity().key },
       told: ({ node, refusedWith }) => {
         const peer = node ?? 'a stranger';
         if (refusedWith === null) log.info({ peer }, `${peer} was let into the cluster`);
         else log.warn({ peer, code: refusedWith.code }, `${peer} was not let in: ${refusedWith.text}`);
+        if (refusedWith?.code === 'tokenUsed' || refusedWith?.code === 'tokenExpired') staleToken(refusedWith);
       },
     });
   }

@@ -19,6 +19,7 @@ import type { Inspection } from '../runtime/node/core-target.ts';
 import type { Readings } from '../runtime/observe/metric-table.ts';
 import { type AboutNode, aboutNode } from './about-node.ts';
 import { Cluster } from './cluster.ts';
+import { linkCut } from './codes.ts';
 import { dialled } from './dialled.ts';
 import { Disowning } from './disowning.ts';
 import { Gossip } from './gossip/gossip.ts';
@@ -41,11 +42,13 @@ import type { ClusterMap } from './metadata/protocol.ts';
 import { Operating, type AskedOrder } from './operating/operating.ts';
 import { hasLeft } from './operating/codes.ts';
 import { memberOrderTopic } from './operating/orders.ts';
+import { RoomWatch } from './operating/room.ts';
 import { SpareCopies } from './operating/spare-copies.ts';
 import { OwnCommands } from './own-commands.ts';
 import { type Promotion, readPromotionOf } from './promotion/carrying-out.ts';
 import { promotionFiles } from './promotion/promotion-files.ts';
 import { Promotions } from './promotion/promotions.ts';
+import { readingsOf } from './readings.ts';
 import type { JoinTokenOrder, PromotionWish } from './report.ts';
 import { Reporting } from './reporting.ts';
 import { toldEvents } from './told-events.ts';
@@ -70,6 +73,7 @@ export class NodeCluster {
   readonly #reporting: Reporting;
   readonly #operating: Operating;
   readonly #spares: SpareCopies;
+  readonly #room: RoomWatch;
   readonly #keeper: AuthorityKeeper;
   readonly #joining: Joining;
   readonly #seeds: Seeds;
@@ -111,12 +115,15 @@ export class NodeCluster {
     this.#joining = new Joining({
       ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
       identity: () => this.#identity,
+      staleToken: (refusal) => void this.#reporting.refused('a joiner', refusal),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
     this.#spares = new SpareCopies({
       ...{ clock, log: o.log, status: () => this.cluster.host.status() },
       isAlive: (node) => this.cluster.liveness.isAlive(node),
     });
+    const isLow = (): boolean => parts.isRoomLow?.(false) === true;
+    this.#room = new RoomWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
     this.#promotions = new Promotions({
       ...{ parts, order: promotion, cluster: this.cluster, log: o.log, restart: o.restart, kinds: o.kinds },
       lostMs: (peer) => this.#reporting.lostMs(peer),
@@ -183,15 +190,7 @@ export class NodeCluster {
   }
 
   readings(): Readings {
-    const { lanes, links } = this.#transport.stats();
-    const all = Object.entries(lanes);
-    return {
-      ringpost_mesh_in_bytes: all.map(([lane, { bytesIn }]) => [lane, bytesIn]),
-      ringpost_mesh_out_bytes: all.map(([lane, { bytesOut }]) => [lane, bytesOut]),
-      ringpost_mesh_links: links,
-      ringpost_shards_led: this.cluster.host.claims().length,
-      ringpost_shards_without_spare: this.#spares.shardsWithout,
-    };
+    return readingsOf(this.#transport, this.cluster.host, this.#spares);
   }
 
   async #listen(): Promise<void> {
@@ -217,12 +216,13 @@ export class NodeCluster {
     });
     void this.#joining.takeOver();
     this.#spares.start();
+    this.#room.start();
     void this.#promotions.close(this.#commands);
   }
 
   async #stop(): Promise<void> {
     for (const cancel of this.#cancels.values()) cancel();
-    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#seeds, this.#gossip];
+    const parts = [this.#promotions, this.#spares, this.#room, this.#keeper, this.#joining, this.#seeds, this.#gossip];
     for (const part of parts) part.stop();
     await this.#transport.close();
     await this.#writing;
@@ -325,6 +325,7 @@ export class NodeCluster {
       known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
       // One that is let in by a map of the older generation would be refused by this very node.
       join: () => (this.#map?.generation === this.#generation ? this.#joining.door : null),
+      misbehaved: (peer, reason) => void this.#reporting.refused(peer, linkCut(reason)),
       refused: (refusal) => {
         if (!this.#promotions.follows(refusal)) this.#disowning.refused(refusal);
       },

@@ -8,6 +8,7 @@ import type { Cluster } from './cluster.ts';
 import { frameRefused } from './codes.ts';
 import type { Gossip } from './gossip/gossip.ts';
 import type { GroupStatus } from './groups/status.ts';
+import type { LinkRefusal } from './mesh/codes.ts';
 import { RefusalBook } from './mesh/refusal-book.ts';
 import { meshSettings } from './mesh/settings.ts';
 import type { WebSocketTransport } from './mesh/websocket-transport.ts';
@@ -62,7 +63,12 @@ export class Reporting {
 
   /** @returns whether it is worth a line in the log */
   refusedFrame(from: NodeId, what: string): boolean {
-    return this.#frames.note(from, frameRefused(what), 'us', this.#o.clock.nowMs());
+    return this.refused(from, frameRefused(what));
+  }
+
+  /** As `refusedFrame`, of whatever else a peer or a joiner did. */
+  refused(of: string, refusal: LinkRefusal): boolean {
+    return this.#frames.note(of, refusal, 'us', this.#o.clock.nowMs());
   }
 
   mapChanged(map: ClusterMap): void {

@@ -12,7 +12,7 @@
  * it alone knows the ids of what is still to be removed; a disabled account without a claim tells that a removal, not
  * an addition, was interrupted.
  *
- * A promotion may lose any of the four. An addition then makes again what is missing, as long as list or address knows the ids.
+ * A promotion may lose any of the four. An addition then makes again what is missing, account and password first, as long as list or address knows the ids.
  * A disabled account that lost its address looks just like an interrupted removal, and a new owner of the address must not get the
  * mail of the old one: so the operator has to say which it is.
  */

@@ -11,8 +11,8 @@ import type { Clock } from '../../runtime/base/clock.ts';
 
 /**
  * After an answer that brought so many bytes or more, nothing is asked for three times as long as that one took; after a smaller one for
- * less. So copies give way by themselves where processors or disks are busy. With twice, four nodes on two cores have a copy of 0.9 GB in
- * 45 s, and others' p99 rises from 24 to 52 ms (89 mails of 100 KiB a second).
+ * less. So copies give way by themselves where processors or disks are busy. With twice, and answers of 1 MiB, four nodes on two cores had a
+ * copy of 0.9 GB in 45 s, and others' p99 rose from 24 to 52 ms (89 mails of 100 KiB a second).
  */
 const largeBytes = 64 * 1024;
 const restShare = 3;

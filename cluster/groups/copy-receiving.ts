@@ -122,7 +122,7 @@ export class CopyReceiving {
   /** Some body is here, or will not come. */
   arrived(hash: string, isHere: boolean): void {
     for (const [group, job] of this.#jobs) {
-      // Hundreds come for a part: looked at anew for each of them, they would keep the loop for a quarter of a second.
+      // A hundred come for a part: to look at all of them anew for each would keep the loop.
       if (job.part === null || !job.lacking.delete(hash)) continue;
       if (!isHere) job.gone.add(hash);
       if (job.lacking.size === 0) this.#store(group, job);

@@ -34,6 +34,10 @@ export class WrongNameError extends Error {
   }
 }
 
+/** Whether a socket was ended because of what came over it, and not by the network. */
+export const isRefusal = (error: NodeJS.ErrnoException | null): boolean =>
+  error?.code === 'messageRefused' || error?.code?.startsWith('WS_ERR_') === true;
+
 const silence: LaneSocketEvents = { message: () => {}, closed: () => {} };
 
 export class LaneSocket {

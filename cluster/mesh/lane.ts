@@ -6,7 +6,7 @@
  */
 import { limits } from '../../runtime/base/limits.ts';
 import { FrameBatch, FramePacker } from './frame-batch.ts';
-import type { LaneSocket } from './lane-socket.ts';
+import { isRefusal, type LaneSocket } from './lane-socket.ts';
 import { decodeMessage, type MessageBounds } from './message-decoding.ts';
 import type { MeshSettings } from './settings.ts';
 import type { Lane } from './transport.ts';
@@ -29,8 +29,8 @@ export interface LinkLaneEvents {
   frames(lane: Lane, frames: readonly unknown[]): void;
   /** What the peer says beside frames. */
   pinged(lane: Lane, words: string): void;
-  /** It cannot go on. Told in the midst of `send`, too. */
-  broken(reason: string): void;
+  /** It cannot go on. Told in the midst of `send`, too. @param isPeersFault it sent what cannot be, or does not read */
+  broken(reason: string, isPeersFault: boolean): void;
 }
 
 export class LinkLane {
@@ -62,7 +62,7 @@ export class LinkLane {
     socket.listen({
       message: (bytes) => this.take(bytes),
       pinged: (words) => events.pinged(name, words),
-      closed: (error) => events.broken(error === null ? 'the peer closed it' : error.message),
+      closed: (error) => events.broken(error === null ? 'the peer closed it' : error.message, isRefusal(error)),
     });
   }
 
@@ -70,7 +70,7 @@ export class LinkLane {
     const packed = this.#packer.pack(frame);
     const { frameMessagesMax } = limits;
     if (packed.bytes + 16 > this.#settings.messageBytesMax) {
-      return this.#events.broken(`a frame of ${packed.bytes} bytes is more than a peer takes`);
+      return this.#events.broken(`a frame of ${packed.bytes} bytes is more than a peer takes`, false);
     }
     // A value is a byte at least, so several frames together never hold more values than a peer takes of one message.
     if (this.#batch.count > 0 && this.#batch.bytes + packed.bytes > this.#togetherBytesMax) this.flush();
@@ -78,7 +78,10 @@ export class LinkLane {
     this.#counts.framesOut++;
     if (this.#batch.count >= frameMessagesMax) this.flush();
     if (this.bytesInFlight > this.#settings.queuedBytesMax[this.name]) {
-      return this.#events.broken(`the peer does not read: ${this.bytesInFlight} bytes wait on its ${this.name} lane`);
+      return this.#events.broken(
+        `the peer does not read: ${this.bytesInFlight} bytes wait on its ${this.name} lane`,
+        true,
+      );
     }
     if (this.#isFlushing || this.#batch.count === 0) return;
     this.#isFlushing = true;
@@ -110,7 +113,7 @@ export class LinkLane {
       frames = decodeMessage(message, this.#bounds);
     } catch (error) {
       // A peer that sends what cannot be is broken; only its link ends, and its next words may be sound.
-      this.#events.broken((error as Error).message);
+      this.#events.broken((error as Error).message, true);
       return;
     }
     this.#counts.framesIn += frames.length;

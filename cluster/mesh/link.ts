@@ -32,7 +32,7 @@ export interface Greeted {
 
 export interface LinkEvents {
   received(lane: Lane, frame: Frame): void;
-  broke(reason: string): void;
+  broke(reason: string, isPeersFault: boolean): void;
 }
 
 export class Link {
@@ -64,7 +64,7 @@ export class Link {
       pinged: (lane: Lane, words: string) => {
         if (lane === 'control') this.#readThere = parseRead(words) ?? this.#readThere;
       },
-      broken: (reason: string) => this.break(reason),
+      broken: (reason: string, isPeersFault: boolean) => this.break(reason, isPeersFault),
     };
     this.#lanes = byLane((lane) => new LinkLane(lane, greeted.sockets[lane], settings, counts[lane], laneEvents));
   }
@@ -99,10 +99,10 @@ export class Link {
     for (const lane of laneNames) this.#lanes[lane].ping(lane === 'control' ? read : '');
   }
 
-  break(reason: string): void {
+  break(reason: string, isPeersFault = false): void {
     if (!this.#isUp) return;
     this.terminate();
-    this.#events.broke(reason);
+    this.#events.broke(reason, isPeersFault);
   }
 
   /** What was sent still leaves; settles when all is closed, so call `terminate` after a while. */

@@ -49,6 +49,8 @@ export interface WebSocketTransportOptions {
   readonly log: Pick<Logger, 'debug' | 'info' | 'warn' | 'error'>;
   /** Each refusal, by whoever it is: a node that hears `nodeRemoved` of others should look at its map. */
   refused?(refusal: PeerRefusal): void;
+  /** Its link was broken since it sent what cannot be, or does not read. */
+  misbehaved?(peer: NodeId, reason: string): void;
   readonly settings?: Partial<MeshSettings>;
 }
 
@@ -304,7 +306,10 @@ export class WebSocketTransport implements Transport {
     peer.dialler.stop();
     const link = new Link(greeted, this.#settings, this.#counts, clock, {
       received: (lane, frame) => this.#told.received(peer.node, lane, frame),
-      broke: (reason) => this.#broke(peer, link, reason),
+      broke: (reason, isPeersFault) => {
+        if (isPeersFault) this.#options.misbehaved?.(peer.node, reason);
+        this.#broke(peer, link, reason);
+      },
     });
     peer.link = link;
     peer.lastFailure = null;

@@ -79,6 +79,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'remove':
       case 'replace':
       case 'absent':
+      case 'room':
       case 'move':
       case 'rebalance':
         return changeMembers(turn, command);

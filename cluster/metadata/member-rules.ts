@@ -1,5 +1,5 @@
 /**
- * What becomes of the map when a node leaves, is removed, replaced or missed, and when copies are moved by hand.
+ * What becomes of the map when a node leaves, is removed, replaced, missed or short of room, and when copies are moved by hand.
  *
  *     member ── leave ──> leaving ── remove ──> removed          for ever: the name is not given again
  *        ^───── stay ───────┘   member ── remove, replace ──┘
@@ -39,6 +39,8 @@ export function changedMembers(map: ClusterMap, command: MemberCommand, nowMs: n
       return replaced(map, recordOf(map, command.node), knownHere(map, command.by));
     case 'absent':
       return absent(map, recordOf(map, command.node), command.isAbsent ? nowMs : null);
+    case 'room':
+      return withRoom(map, recordOf(map, command.node), command.isLow);
     case 'move':
       return moved(map, command);
     case 'rebalance':
@@ -84,6 +86,11 @@ function absent(map: ClusterMap, record: NodeRecord, sinceMs: number | null): Cl
   const isAbsent = record.absentSinceMs !== undefined;
   if (record.state === 'removed' || isAbsent === (sinceMs !== null)) return null;
   return withRecord(map, sinceMs === null ? present(record) : { ...record, absentSinceMs: sinceMs });
+}
+
+function withRoom(map: ClusterMap, { isRoomLow = false, ...others }: NodeRecord, isLow: boolean): ClusterMap | null {
+  if (isRoomLow === isLow) return null;
+  return withRecord(map, isLow ? { ...others, isRoomLow: true } : others);
 }
 
 /** Without the word that nobody waits for it. */

@@ -55,6 +55,8 @@ export interface NodeRecord {
   } | null;
   /** It has been dead for so long that its copies are made elsewhere. Left out: it is waited for. */
   readonly absentSinceMs?: number;
+  /** Its disk has too little room for mail: others lead, where any can. Left out: it has enough. */
+  readonly isRoomLow?: boolean;
   /** Whose place in the ring it took when it replaced that node. Left out: it has its own. */
   readonly place?: string;
   /** Absent: as a version that did not say; it does all. */
@@ -117,11 +119,13 @@ export type MemberCommand =
   | { readonly kind: 'stay'; readonly node: NodeId }
   /** It has gone for ever. @throws `nodeUnknown`, `lastMember` */
   | { readonly kind: 'remove'; readonly node: NodeId }
-  /** `node` has gone for ever, and `by` takes its place in the ring. @throws as `remove`, of either; `notStarted` of `by` */
+  /** `node` has gone for ever, and `by` takes its place in the ring. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId }
   /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
   | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }
-  /** @throws `nodeUnknown`, `notStarted`, `noSuchShard`, `tooManyMoves` */
+  /** What a node says of its own disk. @throws `nodeUnknown` */
+  | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean }
+  /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
   /** All copies go back to where the ring wants them. */
   | { readonly kind: 'rebalance' };

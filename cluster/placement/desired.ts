@@ -12,6 +12,7 @@
  * A node holds shards when it is a `member` that has started once. Every other node of the metadata group learns, also one
  * that is leaving, so that it sees when it may go. One that is `absent` (dead for so long that it is not waited for) comes behind
  * all others: its copies, also those that were moved to it by hand, go to whoever is next, and stay with it where there is nobody.
+ * One whose room is low keeps its copies, and leads only where no other can.
  *
  * Promises: pure; equal maps give equal goals on all nodes, whichever of them leads what. An even number of voters survives
  * no more than one less would, so there is none but two of two.
@@ -82,7 +83,8 @@ export class Desired {
     });
     const voters = copies.map((list) => (witness !== null && takesWitness(list) ? [...list, witness] : list));
     const last = voters[shardCount]!;
-    const mayLead = copies.slice(0, shardCount).map((list) => (list.some(isPresent) ? list.filter(isPresent) : list));
+    const hasRoom = (id: NodeId): boolean => this.#nodes.get(id)?.isRoomLow !== true;
+    const mayLead = copies.slice(0, shardCount).map((list) => preferring(preferring(list, isPresent), hasRoom));
     const assigned = holders.length === 0 ? [] : [...assignLeaders(mayLead)];
     // It may lead the metadata for a while, when it has more of that than the one full node that is left.
     if (last.length > copies[shardCount]!.length) assigned.push(last[0]!);
@@ -158,6 +160,10 @@ export function desiredOf(map: ClusterMap, before: Desired | null): Desired {
   if (before !== null && before.version === map.version && before.generation === map.generation) return before;
   return new Desired(map, before);
 }
+
+/** All of them, where none is so. */
+const preferring = (nodes: readonly NodeId[], is: (node: NodeId) => boolean): readonly NodeId[] =>
+  nodes.some(is) ? nodes.filter(is) : nodes;
 
 function votersOf(nodes: number, wanted: number): number {
   const count = Math.min(nodes, wanted);

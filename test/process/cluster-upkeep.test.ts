@@ -111,13 +111,16 @@ async function changeAuthority(t: TestContext, { nodes }: ProcessCluster, direct
   const { authority, change } = await status();
   assert.notEqual(authority, old);
   assert.equal(change, null);
-  const joins = async (token: string): Promise<CliResult> => {
+  const joins = async (token: string, name = 'n4'): Promise<CliResult> => {
     const set = `mesh.listen=127.0.0.1:${await steadyPort()}`;
-    const where = ['--data', join(directory, 'n4'), '--node', 'n4', '--set', set];
+    const where = ['--data', join(directory, name), '--node', name, '--set', set];
     return runCommand(nodeProgram(), [programPath, 'join', `127.0.0.1:${n1.meshPort}`, '--token', token, ...where]);
   };
   assert.match(told(await joins(oldToken)), /is void/);
-  expectDone(await joins(await newToken()), 'join');
+  const token = await newToken();
+  expectDone(await joins(token), 'join');
+  assert.match(told(await joins(token, 'n5')), /used already/);
+  assert.match(told(await n1.cli(['cluster', 'status'])), /a joiner: the token was used already.*\[tokenUsed\]/);
   // Each asks the cluster before it drops one, so that may be a moment later.
   const trustsNewAlone = ({ dir }: ClusterNode): boolean => {
     const trusted = readFileSync(join(dir, 'cluster-ca.pem'), 'utf8');

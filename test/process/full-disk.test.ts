@@ -1,11 +1,13 @@
 /** A disk that fills up: mail is refused for now before it is full, reads go on, and what was acknowledged is whole. */
 import { equal, match, ok } from 'node:assert/strict';
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { until } from '../../bench/measure/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ImapClient } from '../support/imap-client.ts';
+import { startCluster } from '../support/process-cluster.ts';
+import { expectDone } from '../support/process-command.ts';
 import {
   addAccount,
   listMailbox,
@@ -15,7 +17,7 @@ import {
   untilListed,
 } from '../support/process-mailboxes.ts';
 import type { RingpostNode } from '../support/process-node.ts';
-import { ann, nodeFor, ownedBy, requiresMount, smallDisk } from '../support/process-place.ts';
+import { ann, atEnd, nodeFor, ownedBy, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../support/process-ports.ts';
 import { expectReply, formatAnswer, isReply } from '../support/smtp-answers.ts';
 import { SmtpClient } from '../support/smtp-client.ts';
@@ -150,5 +152,31 @@ void test(
       async () => (await tryOne(node, numbered(++sent))).outcome === 'accepted',
       20_000,
     );
+  },
+);
+
+void test(
+  'full disk: in a cluster the node hands its shards to one with room, and mail goes on',
+  requiresMount(),
+  async (t) => {
+    const [directory, disk] = [tempDir(t), smallDisk(t, 2 * diskBytes)];
+    symlinkSync(disk, join(directory, 'n2'));
+    const cluster = await startCluster({ nodes: 2, directory, proxies: false, sets: ['store.freeBytesMin=128MiB'] });
+    atEnd(t, () => cluster.close());
+    const n1 = cluster.node('n1');
+    const ledByN2 = async (): Promise<number> => {
+      const { claims, shardCount } = (await n1.report())!;
+      return claims.filter(({ shard }) => shard < shardCount).length;
+    };
+    expectDone(await n1.cli(['domain', 'add', 'example.org']), 'domain add');
+    await addAccount(n1.life, ann);
+    await until('n2 leads its share', async () => (await ledByN2()) > 100, 60_000, 250);
+    const { bavail, bsize } = statfsSync(disk);
+    writeFileSync(join(disk, 'ballast'), Buffer.alloc(bavail * bsize - 96 * mebibyte));
+    await until('n2 leads no shard of mail', async () => (await ledByN2()) === 0, 60_000, 250);
+    const client = new SmtpClient({ port: n1.smtpPort });
+    expectReply(await client.hello(), 250);
+    match(formatAnswer((await deliver(client, { from: '', to: [ann] }, numbered(1))).answer), /250 .*copies=2\/2/);
+    client.hangUp();
   },
 );

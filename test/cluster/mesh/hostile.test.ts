@@ -29,6 +29,7 @@ async function onlyThatLinkEnds({ b, c, link }: Awaited<ReturnType<typeof beside
   for (const socket of Object.values(link)) await socket.closed();
   const line = b.logged.find(({ level, text }) => level === 'warn' && text.includes('the link with n1'));
   assert.match(line?.text ?? '', pattern);
+  assert.deepEqual(b.misbehaved, [n1], 'for the status');
   c.transport.send(n2, 'log', 'still here');
   await until(() => b.received.some(({ frame }) => frame === 'still here'), 'the sound link carries');
   assert.equal(b.told.includes('unlinked n3'), false);

@@ -65,6 +65,8 @@ export interface MeshNode {
   readonly told: string[];
   readonly received: { readonly from: NodeId; readonly lane: Lane; readonly frame: Frame }[];
   readonly logged: { readonly level: string; readonly text: string; readonly code: unknown }[];
+  /** Peers whose link was cut by their fault. */
+  readonly misbehaved: NodeId[];
   readonly place: Place;
   readonly address: string;
   identity: MeshIdentity;
@@ -99,6 +101,7 @@ export class MeshWorld {
       received,
       logged,
       onFrame,
+      misbehaved: [] as NodeId[],
       identity: options.identity ?? (await authority.identityOf(node)),
     };
     let address = options.advertise ?? '';
@@ -116,6 +119,7 @@ export class MeshWorld {
       listen: [{ host: '127.0.0.1', port: options.port ?? 0 }],
       known: options.known ?? (() => null),
       ...(options.join === undefined ? {} : { join: options.join }),
+      misbehaved: (peer) => void made.misbehaved.push(peer),
       clock: systemClock,
       random: systemRandom,
       log: { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') },

@@ -6,6 +6,7 @@ import type { ClusterMap, MemberCommand } from '../../../cluster/metadata/protoc
 import { AbsenceWatch } from '../../../cluster/operating/absence.ts';
 import { Departure } from '../../../cluster/operating/departure.ts';
 import { Operating } from '../../../cluster/operating/operating.ts';
+import { RoomWatch } from '../../../cluster/operating/room.ts';
 import { SpareCopies } from '../../../cluster/operating/spare-copies.ts';
 import type { MemberOrder } from '../../../cluster/operating/orders.ts';
 import type { OwnCommands } from '../../../cluster/own-commands.ts';
@@ -182,6 +183,31 @@ void test('a dead node is absent after its time, by whoever leads the metadata a
   await pass(100);
   assert.deepEqual(absent(), [], 'none: only an operator gives up a node');
   assert.equal(watch.dueInMs(nodeId('n2')), null);
+  watch.stop();
+  assert.equal(clock.alarms, 0);
+});
+
+void test('low room is in the map at once, also after an outage, and out of it only when it has stayed away', async () => {
+  const clock = new FakeClock();
+  const { state, commands } = actor(mapOf({ nodes: ['n1', 'n2'] }));
+  let isLowNow = false;
+  const watch = new RoomWatch({ self: n1, clock, commands, map: () => state.map, isLow: () => isLowNow });
+  const saidAfter = async (seconds: number, isLow: boolean): Promise<boolean | undefined> => {
+    isLowNow = isLow;
+    for (let i = 0; i < seconds; i++) {
+      clock.advance(1_000);
+      await turns();
+    }
+    return state.map.nodes[0]!.isRoomLow;
+  };
+  watch.start();
+  assert.deepEqual([await saidAfter(5, false), state.asked], [undefined, []]);
+  state.isAway = true;
+  assert.equal(await saidAfter(3, true), undefined);
+  state.isAway = false;
+  assert.equal(await saidAfter(1, true), true);
+  assert.equal(await saidAfter(10, false), true);
+  assert.equal(await saidAfter(10, false), undefined);
   watch.stop();
   assert.equal(clock.alarms, 0);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Desired, desiredOf } from '../../../cluster/placement/desired.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
-import { mapOf } from './maps.ts';
+import { mapOf, type NodeWords } from './maps.ts';
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);
 const zero = shardId(0);
@@ -135,6 +135,16 @@ void test('who is absent is not waited for where others can have the copies, and
     ['n1', 'n2', 'n3'].map((name) => leaders.filter((leader) => leader === name).length),
     [32, 32, 0],
   );
+});
+
+void test('who has too little room keeps his copies, and leads only where all others are dead or as short of it', () => {
+  const leaders = (n2: NodeWords, n3: NodeWords): unknown[] => {
+    const goals = new Desired(mapOf({ nodes: [{ id: 'n1', isRoomLow: true }, n2, n3] })).goals.slice(0, -1);
+    for (const { voters } of goals) assert.equal(voters.length, 3);
+    return [...new Set(goals.map(({ assigned }) => String(assigned)))].sort();
+  };
+  assert.deepEqual(leaders({ id: 'n2' }, { id: 'n3' }), ['n2', 'n3']);
+  assert.deepEqual(leaders({ id: 'n2', isRoomLow: true }, { id: 'n3', isAbsent: true }), ['n1', 'n2']);
 });
 
 void test('who replaces a node gets just what that one had', () => {

@@ -10,6 +10,7 @@ export interface NodeWords {
   readonly zone?: string;
   readonly host?: string;
   readonly isAbsent?: boolean;
+  readonly isRoomLow?: boolean;
   readonly place?: string;
 }
 
@@ -58,6 +59,7 @@ function recordOf(words: NodeWords): NodeRecord {
     certificate: '',
     admittedMs: 0,
     started: isStarted ? started : null,
+    ...(words.isRoomLow === true ? { isRoomLow: true } : {}),
     ...(isAbsent ? { absentSinceMs: 1 } : {}),
     ...(place === undefined ? {} : { place }),
   };
