@@ -67,7 +67,9 @@ export class RaftLedger {
   ): void {
     for (const status of groups) {
       const { shard, term, last, isInstalling, isPurged } = status;
-      if (isPurged) this.#purged(node, shard, 0);
+      // A new learner whose log has rotted lacks the entry that took it in, and looks like one that was taken out.
+      const mayLookSo = disk.hasRottenLog || this.#seen.get(`${node} ${shard}`)?.status.isPurged === true;
+      if (isPurged) this.#purged(node, shard, mayLookSo ? null : 0);
       this.#seen.set(`${node} ${shard}`, { status, changedAt: 0, firstOwn: 0 });
       const promised = this.#promised.get(`${node} ${shard}`);
       // One whose log is damaged beyond that answers no vote until it has taken a copy: it does not know what it promised.
@@ -158,10 +160,10 @@ export class RaftLedger {
   /**
    * What it held is gone, so it must not count by anybody's book; it gives no votes by it either. Who is taken in again counts
    * once he has the entry that says so.
-   * @param last where its log ended
+   * @param last where its log ended; null: no removal is needed to explain it
    */
-  #purged(node: NodeId, shard: number, last: number): void {
-    if (last >= (this.#removed.get(shard)?.get(node) ?? 0))
+  #purged(node: NodeId, shard: number, last: number | null): void {
+    if (last !== null && last >= (this.#removed.get(shard)?.get(node) ?? 0))
       this.#fail(`shard ${shard}: ${node} has purged its copy, and nobody had committed that it is no member`);
     const promised = this.#promised.get(`${node} ${shard}`);
     if (promised !== undefined) promised.acked = 0;
