@@ -65,7 +65,8 @@ async function replaceDead(world: SimWorld, machine: Machine, node: NodeId): Pro
 
 /** As the command line: again until it is taken. @returns false when a node that it names has gone, or is going */
 export async function order(world: SimWorld, command: MemberCommand): Promise<boolean> {
-  const core = world.newCore(`${command.kind} ${'node' in command ? command.node : ''}`);
+  // Its name decides the ids of its commands: under the name of an earlier order it would get that one's answer.
+  const core = world.newCore(`${Object.values(command).join(' ')} at ${world.timeline.nowMs}`);
   for (;;) {
     try {
       await core.ask(theCluster, command, asMember);
