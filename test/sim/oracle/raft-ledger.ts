@@ -117,12 +117,11 @@ export class RaftLedger {
       return;
     }
     const { status: before } = seen;
-    // Who has given all up may hear once more of what he knew.
-    const isGivenUp = now.isPurged && !before.isPurged;
-    if (isGivenUp) this.#purged(node, shard, before.last);
+    if (now.isPurged && !before.isPurged) this.#purged(node, shard, before.last);
     if (now.role === 'leader') this.#members(now);
     if (now.term < before.term) this.#fail(`shard ${shard}: ${node} went back from term ${before.term} to ${now.term}`);
-    if (now.committed < before.committed && !isGivenUp) this.#fail(`shard ${shard}: ${node} takes a commit back`);
+    // Who has given all up knows no more what he knew. Between two looks he may have been taken in and out again.
+    if (now.committed < before.committed && !now.isPurged) this.#fail(`shard ${shard}: ${node} takes a commit back`);
     const isNewCandidate = now.role === 'candidate' && now.term > before.term;
     if (isNewCandidate && now.configuration.voters.length > 1 && isCutOff()) {
       this.#fail(`shard ${shard}: ${node} became a candidate in term ${now.term}, and nobody could hear it ask`);
