@@ -68,6 +68,11 @@ export const allowances: readonly Allowance[] = [
     doors: ['files'],
     because: 'it makes and checks the directory of the data',
   },
+  {
+    place: 'actors/edge/smtp/socket-shortcuts.ts',
+    doors: ['files', 'network'],
+    because: 'it reads and writes a socket past its stream',
+  },
   { place: 'runtime/store/journal-file.ts', doors: ['files'], because: 'it writes the journal' },
   { place: 'runtime/store/directory-lock.ts', doors: ['files'], because: 'it keeps a second process out of the data' },
   {

@@ -36,6 +36,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'fast-check': 'test/',
   imapflow: 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
+  watr: 'test/',
 };
 
 export const packageHomes: Rule = {

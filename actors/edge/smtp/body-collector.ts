@@ -1,7 +1,7 @@
 /**
  * Gathers the bytes of one mail and accounts for them in the edge's common memory.
  *
- * Promises: each byte of a body that came in large chunks is copied once, into a buffer of its own; memory stays within
+ * Promises: a body that came in one chunk is copied once, into a buffer of its own, and any other twice; memory stays within
  * twice the body's size however small the client's packets are; nothing is kept of a mail that will be refused.
  */
 import { createHash, hash, type Hash } from 'node:crypto';
@@ -28,8 +28,8 @@ export class BodyCollector implements DataSink {
   readonly #bytesMax: number;
   readonly #memory: MailMemory;
   readonly #client: string;
-  #pieces: Buffer[] = [];
-  #block: Buffer | null = null;
+  #pieces: Buffer<ArrayBuffer>[] = [];
+  #block: Buffer<ArrayBuffer> | null = null;
   #blockFrom = 0;
   #blockUsed = 0;
   #heldBytes = 0;
@@ -51,10 +51,11 @@ export class BodyCollector implements DataSink {
     this.#heldBytes += count;
     // Looking for room may have cut off this very session.
     if (this.dropped !== null) return this.release();
-    // Offset 0 of the first piece: a mail that came in one chunk is kept as it is until its one copy.
     if (count >= keptPieceBytesMin || this.#pieces.length === 0) {
       this.#closeBlock();
-      this.#pieces.push(bytes.subarray(from, to));
+      const piece = Buffer.allocUnsafeSlow(count);
+      piece.set(bytes.subarray(from, to));
+      this.#pieces.push(piece);
     } else {
       this.#append(bytes, from, to);
     }
@@ -82,12 +83,19 @@ export class BodyCollector implements DataSink {
 
   finish(): CollectedBody {
     this.#closeBlock();
-    const bytes = Buffer.allocUnsafeSlow(this.sizeBytes);
-    let at = 0;
-    for (const piece of this.#pieces) at += piece.copy(bytes, at);
+    const bytes = this.#whole();
     this.#pieces = [];
     this.#block = null;
     return { bytes, hash: this.#hash?.digest('base64url') ?? hash('sha256', bytes, 'base64url') };
+  }
+
+  #whole(): Buffer<ArrayBuffer> {
+    // The first piece is never one of a block.
+    if (this.#pieces.length === 1) return this.#pieces[0]!;
+    const bytes = Buffer.allocUnsafeSlow(this.sizeBytes);
+    let at = 0;
+    for (const piece of this.#pieces) at += piece.copy(bytes, at);
+    return bytes;
   }
 
   #append(bytes: Buffer, from: number, to: number): void {

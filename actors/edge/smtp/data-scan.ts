@@ -4,9 +4,9 @@
  * RFC 5321 §4.5.2: a line that begins with a dot loses it, and CRLF.CRLF ends the mail. Only CRLF ends a line, so none of
  * LF.LF, CR.CR, LF.CRLF, CRLF.LF … can end a mail here while it does elsewhere, or the other way round (§2.3.8).
  *
- * Chunks may break anywhere. Text is searched with `indexOf` on a Latin-1 string of the chunk, which is memchr and about
- * three times as fast as a loop over the bytes.
+ * Chunks may break anywhere. Lines in which there is nothing to notice are stepped over, many at a time (`mail/line-ends.ts`).
  */
+import { plainLinesOf, type SkipPlainLines } from '../../mail/line-ends.ts';
 
 const cr = 13;
 const lf = 10;
@@ -14,7 +14,7 @@ const dot = 46;
 
 type State = 'lineStart' | 'text' | 'afterCr' | 'afterDot' | 'afterDotCr';
 
-/** Where the bytes of the mail go: `bytes` from `from` to `to`. The sink may keep the chunk; it is not used again. */
+/** Where the bytes of the mail go: `bytes` from `from` to `to`. They are lent: the sink copies what it keeps. */
 export interface DataSink {
   take(bytes: Buffer, from: number, to: number): void;
 }
@@ -43,17 +43,18 @@ export class DataScan {
   }
 
   /**
-   * Reads `chunk` from `from` on; `text` is the whole chunk in Latin-1.
+   * Reads `chunk` from `from` on.
    * @returns the position behind the final CRLF.CRLF, or -1 when the mail goes on in the next chunk
    */
-  push(chunk: Buffer, text: string, from: number): number {
+  push(chunk: Buffer, from: number): number {
     const length = chunk.length;
+    const skipPlainLines = plainLinesOf(chunk, from);
     this.#at = from;
     this.#start = from;
     this.#lineStart = from - this.#lineBytes;
     while (this.#at < length) {
-      if (this.#state === 'text') this.#readText(chunk, text);
-      else if (this.#readBorder(chunk, text)) return this.#at;
+      if (this.#state === 'text') this.#readText(chunk, skipPlainLines);
+      else if (this.#readBorder(chunk)) return this.#at;
     }
     this.#lineBytes = length - this.#lineStart;
     if (this.#lineBytes > this.#lineBytesMax) this.lineTooLong = true;
@@ -63,19 +64,21 @@ export class DataScan {
   }
 
   /** Whole lines, until one begins with a dot or the chunk ends. */
-  #readText(chunk: Buffer, text: string): void {
+  #readText(chunk: Buffer, skipPlainLines: SkipPlainLines): void {
     const length = chunk.length;
     let at = this.#at;
     let nextCr = -1;
     let nextLf = -1;
     while (at < length) {
-      if (nextCr < at) nextCr = find(text, '\r', at);
-      if (nextLf < at) nextLf = find(text, '\n', at);
+      if (nextCr < at) nextCr = find(chunk, cr, at);
+      if (nextLf < at) nextLf = find(chunk, lf, at);
       if (nextCr + 1 === nextLf && nextLf < length) {
         at = nextLf + 1;
         if (at - this.#lineStart > this.#lineBytesMax) this.lineTooLong = true;
+        // No further than a line may be long, so that none of them is longer.
+        at = skipPlainLines(at, at + this.#lineBytesMax);
         this.#lineStart = at;
-        if (at < length && text.charCodeAt(at) !== dot) continue;
+        if (at < length && chunk[at] !== dot) continue;
         this.#state = 'lineStart';
         break;
       }
@@ -93,8 +96,8 @@ export class DataScan {
   }
 
   /** One byte in a place where it matters: at the start of a line, or where a chunk broke. True at the mail's end. */
-  #readBorder(chunk: Buffer, text: string): boolean {
-    const code = text.charCodeAt(this.#at);
+  #readBorder(chunk: Buffer): boolean {
+    const code = chunk[this.#at]!;
     switch (this.#state) {
       case 'lineStart':
         if (code !== dot) {
@@ -155,7 +158,7 @@ export class DataScan {
   }
 }
 
-function find(text: string, what: string, from: number): number {
-  const at = text.indexOf(what, from);
-  return at === -1 ? text.length : at;
+function find(chunk: Buffer, byte: number, from: number): number {
+  const at = chunk.indexOf(byte, from);
+  return at === -1 ? chunk.length : at;
 }

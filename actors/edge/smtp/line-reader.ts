@@ -5,8 +5,10 @@
  * held back while a command is not settled; a loop turn is given up after `linesPerTurnMax` commands.
  * Leaves to others: what a line means (`session.ts`), the inside of DATA (`data-scan.ts`).
  */
+import type { Socket } from 'node:net';
 import type { DataScan } from './data-scan.ts';
 import { SMTPStream } from './library.ts';
+import { lendReads } from './socket-shortcuts.ts';
 
 export interface LineHost {
   /** A command line without its line end, in Latin-1. Returns false to have no more until `resume()`. */
@@ -28,13 +30,13 @@ export interface LineHost {
 }
 
 const linesPerTurnMax = 100;
+const nothing = Buffer.alloc(0);
 
 export class LineReader extends SMTPStream {
   readonly #host: LineHost;
   readonly #lineBytesMax: number;
   readonly #skipBytesMax: number;
   #chunk: Buffer | null = null;
-  #text = '';
   #at = 0;
   /** Tells the stream that the chunk is used up. */
   #next: (() => void) | null = null;
@@ -51,6 +53,7 @@ export class LineReader extends SMTPStream {
     this.#host = host;
     this.#lineBytesMax = lineBytesMax;
     this.#skipBytesMax = skipBytesMax;
+    this.once('pipe', (socket: Socket) => lendReads(socket, (lent) => this.#takeLent(lent)));
   }
 
   get isReadingData(): boolean {
@@ -70,17 +73,33 @@ export class LineReader extends SMTPStream {
 
   override _write(chunk: Buffer, _encoding: string, next: () => void): void {
     if (this.isClosed) return next();
-    this.#chunk = this.#carry === null ? chunk : Buffer.concat([this.#carry, chunk]);
-    this.#carry = null;
-    this.#text = this.#chunk.toString('latin1');
-    this.#at = 0;
-    this.#next = next;
-    this.#run();
+    this.#begin(chunk, next);
   }
 
   /** The library would run an unended last line as a command; RFC 5321 §2.3.8 knows no such line. */
   override _flushData(): void {
     if (!this.isClosed) this.#host.inputEnded();
+  }
+
+  /** False: something of before is still in hand, or waits in the stream. */
+  #takeLent(lent: Buffer): boolean {
+    if (this.isClosed || this.#isHeld || this.writableLength > 0) return false;
+    this.#begin(lent, null);
+    const held = this.#chunk;
+    if (held === null) return true;
+    const at = this.#at;
+    // So that `resume` still ends a chunk. What is left of this one waits in the stream, which then holds the socket back.
+    this.#chunk = nothing;
+    if (at < held.length) this.write(Buffer.from(held.subarray(at)));
+    return true;
+  }
+
+  #begin(chunk: Buffer, next: (() => void) | null): void {
+    this.#chunk = this.#carry === null ? chunk : Buffer.concat([this.#carry, chunk]);
+    this.#carry = null;
+    this.#at = 0;
+    this.#next = next;
+    this.#run();
   }
 
   #run(): void {
@@ -102,14 +121,13 @@ export class LineReader extends SMTPStream {
   #endChunk(): void {
     const next = this.#next;
     this.#chunk = null;
-    this.#text = '';
     this.#next = null;
     if (!this.isClosed) this.#host.inputTaken();
     next?.();
   }
 
   #readData(chunk: Buffer, scan: DataScan): void {
-    const end = scan.push(chunk, this.#text, this.#at);
+    const end = scan.push(chunk, this.#at);
     this.#host.takeDataProgress();
     if (end === -1) {
       this.#at = chunk.length;
@@ -123,7 +141,7 @@ export class LineReader extends SMTPStream {
 
   #readLine(chunk: Buffer): void {
     const at = this.#at;
-    const end = this.#text.indexOf('\n', at);
+    const end = chunk.indexOf(0x0a, at);
     if (end === -1) return this.#keepRest(chunk, at);
     this.#at = end + 1;
     // Held before the handler runs, since it may call `resume` before it returns.
@@ -135,15 +153,15 @@ export class LineReader extends SMTPStream {
       return;
     }
     // People type at this port with tools that send a bare LF, so a command (never a line of DATA) may end with one.
-    const hasCr = end > at && this.#text.charCodeAt(end - 1) === 13;
-    if (this.#host.takeLine(this.#text.slice(at, hasCr ? end - 1 : end))) this.#isHeld = false;
+    const hasCr = end > at && chunk[end - 1] === 0x0d;
+    if (this.#host.takeLine(chunk.toString('latin1', at, hasCr ? end - 1 : end))) this.#isHeld = false;
   }
 
   #keepRest(chunk: Buffer, at: number): void {
     this.#at = chunk.length;
     const rest = chunk.length - at;
     if (!this.#isSkipping && rest <= this.#lineBytesMax) {
-      // A copy, so that a few bytes do not keep a chunk of 64 KiB alive.
+      // A copy, since the chunk may be lent, or large.
       this.#carry = Buffer.from(chunk.subarray(at));
       return;
     }

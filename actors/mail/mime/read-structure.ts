@@ -4,9 +4,9 @@
  * Promises: never throws, whatever the bytes are; a bounded number of parts within a bounded number of levels (what is
  * beyond them is content of the part that it stands in); time linear in the mail.
  */
+import { countLines } from '../line-ends.ts';
 import { addressesOf } from './addresses.ts';
 import { type EntityHeader, entityHeader } from './entity-header.ts';
-import { countLines } from './line-count.ts';
 import { parameterized, parameterOf, type ParameterizedValue } from './parameters.ts';
 import type { EnvelopeFields, Part, Structure } from './structure.ts';
 

@@ -10,7 +10,11 @@ import { BodyCollector } from '../../../../actors/edge/smtp/body-collector.ts';
 const client = '192.0.2.1';
 
 function collect(collector: BodyCollector, chunks: readonly Buffer[]): void {
-  for (const chunk of chunks) collector.take(chunk, 0, chunk.length);
+  for (const chunk of chunks) {
+    const lent = Buffer.from(chunk);
+    collector.take(lent, 0, lent.length);
+    lent.fill(0);
+  }
 }
 
 void test('body: pieces of any size make one buffer of its own, with its hash', () => {

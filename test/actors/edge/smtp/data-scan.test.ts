@@ -30,7 +30,7 @@ function scanChunks(chunks: readonly Buffer[], { lineBytesMax = 1000, normalises
       rest += chunk.toString('latin1');
       continue;
     }
-    const end = scan.push(chunk, chunk.toString('latin1'), 0);
+    const end = scan.push(chunk, 0);
     if (end >= 0) rest = chunk.toString('latin1', end);
   }
   return { body: Buffer.concat(taken).toString('latin1'), rest, scan };
@@ -152,4 +152,21 @@ void test('data: chunks full of bare line ends take linear time', () => {
   const begun = process.hrtime.bigint();
   for (let i = 0; i < 20; i++) scanChunks([chunk]);
   assert.ok(process.hrtime.bigint() - begun < 3_000_000_000n);
+});
+
+void test('data: what is odd among many plain lines is noticed, and so is a line that is too long', () => {
+  const plain = fc.nat(60).map((length) => `${'a'.repeat(length)}\r\n`);
+  const odd = fc.stringMatching(/^[.\r\na]{1,4}$/);
+  const mails = fc.array(fc.oneof({ arbitrary: plain, weight: 12 }, odd), { maxLength: 60, size: 'max' });
+  fc.assert(
+    fc.property(mails, fc.array(fc.nat(2000), { maxLength: 3 }), (parts, breaks) => {
+      const text = `${parts.join('')}\r\n.\r\nQUIT\r\n`;
+      const { body, rest, scan } = scanChunks(cut(Buffer.from(text), breaks));
+      assert.deepEqual({ body, rest, isBare: scan.hasBareLineEnd }, plainReading(text));
+    }),
+    { numRuns: 3000 },
+  );
+  const lines = 'a\r\n'.repeat(500);
+  assert.equal(scanText(`${lines}${'x'.repeat(998)}\r\n${lines}`).scan.lineTooLong, false);
+  assert.equal(scanText(`${lines}${'x'.repeat(999)}\r\n${lines}`).scan.lineTooLong, true);
 });

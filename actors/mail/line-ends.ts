@@ -1,0 +1,66 @@
+/**
+ * Line ends of a mail, found 16 bytes at a time: every byte that comes in is looked at for them twice.
+ *
+ * JavaScript has no such instructions, so two loops are WebAssembly (`line-ends.wat`). Bytes are copied into its memory first, which
+ * costs less than looking at them.
+ */
+
+/** What `line-ends.wat` compiles to. */
+export const compiled = [
+  'AGFzbQEAAAABBwFgAn9/AX8DAwIAAAUEAQEFBQcrAwZtZW1vcnkCAA5jb3VudExpbmVGZWVkcwAADWZpcnN0T2RkQmxvY2sAAQqPAQIzAQF/AkAD',
+  'QCAAQRBqIAFLDQEgAiAA/QAEAEEK/Q/9I/1kaWohAiAAQRBqIQAMAAsLIAILWQECewJAA0AgAEEQaiABSw0BIAD9AAQAIQIgAP0ABAEhAyACQQ39',
+  'D/0jIANBCv0P/SP9USACQQr9D/0jIANBLv0P/SP9Tv1Q/VMNASAAQRBqIQAMAAsLIAAL',
+].join('');
+
+interface Loops {
+  readonly memory: { readonly buffer: ArrayBuffer };
+  countLineFeeds(at: number, to: number): number;
+  firstOddBlock(at: number, to: number): number;
+}
+
+/** Node has it; its types come with those of browsers only. */
+declare const WebAssembly: {
+  Module: new (bytes: Uint8Array) => object;
+  Instance: new (module: object) => { readonly exports: Loops };
+};
+
+const loops = new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(compiled, 'base64'))).exports;
+const memory = new Uint8Array(loops.memory.buffer);
+/** The first part of the memory is for `plainLinesOf`, the rest for `countLines`. */
+const plainBytesMax = 256 * 1024;
+const countedBytesMax = memory.length - plainBytesMax;
+const blockBytes = 16;
+const lineFeed = 0x0a;
+
+/** Number of line feeds in `[from, to)`: the lines of a text, as BODYSTRUCTURE says it. */
+export function countLines(raw: Uint8Array, from: number, to: number): number {
+  let lines = 0;
+  let at = from;
+  while (to - at >= blockBytes) {
+    const bytes = Math.min(countedBytesMax, to - at - ((to - at) % blockBytes));
+    memory.set(raw.subarray(at, at + bytes), plainBytesMax);
+    lines += loops.countLineFeeds(plainBytesMax, plainBytesMax + bytes);
+    at += bytes;
+  }
+  for (; at < to; at++) if (raw[at] === lineFeed) lines++;
+  return lines;
+}
+
+/**
+ * Steps over lines that end with CRLF, hold no other CR or LF, and do not begin with a dot. It may stop some lines early.
+ * @param at right behind a line feed
+ * @returns right behind a line feed, from `at` to `to`
+ */
+export type SkipPlainLines = (at: number, to: number) => number;
+
+/** Of `chunk` from `from` on. Good until the next call, and while the chunk does not change. */
+export function plainLinesOf(chunk: Buffer, from: number): SkipPlainLines {
+  const end = Math.min(chunk.length, from + plainBytesMax);
+  memory.set(chunk.subarray(from, end));
+  return (at, to) => {
+    const last = Math.min(to, end) - 1;
+    if (last - at < blockBytes) return at;
+    const odd = from + loops.firstOddBlock(at - 1 - from, last - from);
+    return chunk.lastIndexOf(lineFeed, odd) + 1;
+  };
+}
