@@ -105,7 +105,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
     const tree = await openJournaledStore({ tree: lmdb, path: directory.journalPath, clock, random, fatal });
     opened.push(tree);
     await confirmStore(directory, tree);
-    const store = new LayeredStore(tree);
+    const store = new LayeredStore(tree, random);
     const { shardCount } = directory.header;
     const guard = new SpaceGuard({ store, clock, ...(freeBytesMin === undefined ? {} : { freeBytesMin }) });
     const bodies = new BodyTracker(store);

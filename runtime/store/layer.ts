@@ -1,7 +1,9 @@
 /** Rows in memory, in order: committed in the log and not yet in the tree. A deletion is a row, too. */
+import { absent, KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';
 import { SortedRuns } from './sorted-runs.ts';
 import type { StoreOp } from './store.ts';
+import { ValueTable } from './value-table.ts';
 
 export interface LayerRow {
   readonly key: RowKey;
@@ -10,43 +12,79 @@ export interface LayerRow {
 }
 
 export class Layer {
-  readonly #rows = new Map<RowKey, Uint8Array | null>();
+  readonly #keys: KeyTable;
+  readonly #values = new ValueTable();
   /** By the first byte of their keys, which is the keyspace's letter: a read of one leaves the others as they came. */
   readonly #keyspaces = new Map<number, SortedRuns>();
 
+  /** @param seed of its hashes; nothing that can be read depends on it */
+  constructor(seed: number) {
+    this.#keys = new KeyTable(seed);
+  }
+
   get size(): number {
-    return this.#rows.size;
+    return this.#keys.size;
   }
 
   /** undefined: this layer says nothing of the key. */
   get(key: RowKey): Uint8Array | null | undefined {
-    return this.#rows.get(key);
+    const number = this.#keys.find(key);
+    return number === absent ? undefined : this.#values.get(number);
+  }
+
+  /** undefined as above. */
+  has(key: RowKey): boolean | undefined {
+    const number = this.#keys.find(key);
+    return number === absent ? undefined : !this.#values.isDeleted(number);
   }
 
   apply(ops: readonly StoreOp[]): void {
     for (const { key, value } of ops) {
-      const { size } = this.#rows;
-      this.#rows.set(key, value);
-      // Asked of the size, since looking the key up a second time would cost as much as putting it there.
-      if (this.#rows.size > size) this.#keyspaceOf(key.charCodeAt(0)).add(key);
+      const { size } = this.#keys;
+      const number = this.#keys.add(key);
+      this.#values.set(number, value);
+      if (number === size) this.#keyspaceOf(key.charCodeAt(0)).add(number);
     }
   }
 
   /** Up to `limit` rows from `start` (inclusive) to `end` (exclusive), from the lower or from the upper end. */
   range(start: RowKey, end: RowKey, limit: number, reverse: boolean): LayerRow[] {
-    const rows: LayerRow[] = [];
+    const numbers = this.#between(start, end, limit, reverse);
+    return numbers.map((number) => ({ key: this.#keys.keyOf(number), value: this.#values.get(number) }));
+  }
+
+  /** Whether it says anything of keys from `start` (inclusive) to `end` (exclusive). */
+  hasAny(start: RowKey, end: RowKey): boolean {
+    return this.#between(start, end, 1, false).length > 0;
+  }
+
+  /** Up to `limit` rows from `start` on, whose values are good until the layer changes. */
+  lend(start: RowKey, limit: number): LayerRow[] {
+    const numbers = this.#between(start, null, limit, false);
+    return numbers.map((number) => ({ key: this.#keys.keyOf(number), value: this.#values.lend(number) }));
+  }
+
+  /** Forgets all rows, and keeps their memory for the next. */
+  clear(): void {
+    this.#keys.clear();
+    this.#values.clear();
+    this.#keyspaces.clear();
+  }
+
+  #between(start: RowKey, end: RowKey | null, limit: number, reverse: boolean): number[] {
+    let numbers: number[] = [];
     for (const letter of this.#lettersOf(start, end, reverse)) {
-      const found = this.#keyspaces.get(letter)!.between(start, end, limit - rows.length, reverse);
-      for (const key of found) rows.push({ key, value: this.#rows.get(key) ?? null });
-      if (rows.length >= limit) break;
+      const found = this.#keyspaces.get(letter)!.between(start, end, limit - numbers.length, reverse);
+      numbers = numbers.length === 0 ? found : numbers.concat(found);
+      if (numbers.length >= limit) break;
     }
-    return rows;
+    return numbers;
   }
 
   /** The keyspaces that have keys there, in order. Nearly always it is one at most. */
-  #lettersOf(start: RowKey, end: RowKey, reverse: boolean): number[] {
+  #lettersOf(start: RowKey, end: RowKey | null, reverse: boolean): number[] {
     const from = start === '' ? 0 : start.charCodeAt(0);
-    const to = end.charCodeAt(0);
+    const to = end === null ? 0xff : end.charCodeAt(0);
     if (from === to) return this.#keyspaces.has(from) ? [from] : [];
     const letters = [...this.#keyspaces.keys()].filter((letter) => letter >= from && letter <= to);
     return letters.sort((a, b) => (reverse ? b - a : a - b));
@@ -54,7 +92,7 @@ export class Layer {
 
   #keyspaceOf(letter: number): SortedRuns {
     let keyspace = this.#keyspaces.get(letter);
-    if (keyspace === undefined) this.#keyspaces.set(letter, (keyspace = new SortedRuns()));
+    if (keyspace === undefined) this.#keyspaces.set(letter, (keyspace = new SortedRuns(this.#keys)));
     return keyspace;
   }
 }

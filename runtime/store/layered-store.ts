@@ -12,6 +12,7 @@
  * row. A crash in between is healed by applying the log again: entries are absolute puts and deletes.
  * Leaves to others: the log, and when a checkpoint goes on (`cluster/groups/`).
  */
+import type { Random } from '../base/random.ts';
 import { after, type RowKey } from './keys.ts';
 import { Layer, type LayerRow } from './layer.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
@@ -20,8 +21,6 @@ import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './stor
 export type ReadableStore = Pick<Store, 'get' | 'has' | 'range' | 'warm' | 'stats'>;
 
 const lowest = '' as RowKey;
-/** Behind every key, whose characters are bytes. */
-const highest = '\u0100' as RowKey;
 /**
  * Rows that a merge takes from a source on top of what it was asked for, since some may be hidden by deletions. Few, for most
  * reads want one row and find it. Where more are hidden, further pieces follow, each twice as long as the one before.
@@ -31,13 +30,19 @@ const furtherRows = { min: 16, max: 1_024 } as const;
 
 export class LayeredStore implements ReadableStore {
   readonly #tree: ReadableStore;
-  #active = new Layer();
+  readonly #seed: number;
+  #active: Layer;
   #sealed: Layer | undefined;
+  /** The last sealed one, empty: new memory for each would be faulted in page by page. */
+  #spare: Layer | undefined;
   /** Rows of the sealed layer below this one are in the tree, or in the slice that is on its way. */
   #from: RowKey = lowest;
 
-  constructor(tree: ReadableStore) {
+  /** @param random needed where strangers choose parts of keys (`key-table.ts`) */
+  constructor(tree: ReadableStore, random?: Random) {
     this.#tree = tree;
+    this.#seed = random === undefined ? 0 : Buffer.from(random.bytes(4)).readInt32LE();
+    this.#active = new Layer(this.#seed);
   }
 
   get(key: RowKey): Uint8Array | undefined {
@@ -57,10 +62,7 @@ export class LayeredStore implements ReadableStore {
   }
 
   has(key: RowKey): boolean {
-    const active = this.#active.get(key);
-    if (active !== undefined) return active !== null;
-    const sealed = this.#sealed?.get(key);
-    return sealed === undefined ? this.#tree.has(key) : sealed !== null;
+    return this.#active.has(key) ?? this.#sealed?.has(key) ?? this.#tree.has(key);
   }
 
   range(options: RangeOptions): StoredRow[] {
@@ -72,7 +74,7 @@ export class LayeredStore implements ReadableStore {
     const { start, end, limit, reverse = false } = options;
     if (start >= end) return { rows: [], areOwn: true };
     const layers = this.#sealed === undefined ? [this.#active] : [this.#active, this.#sealed];
-    if (layers.every((layer) => layer.range(start, end, 1, false).length === 0)) {
+    if (!layers.some((layer) => layer.hasAny(start, end))) {
       return { rows: this.#tree.range(options), areOwn: true };
     }
     const sources = layers.map(
@@ -119,13 +121,14 @@ export class LayeredStore implements ReadableStore {
   /** Begins a checkpoint with all rows applied so far. The one before must have ended. */
   seal(): void {
     this.#sealed = this.#active;
-    this.#active = new Layer();
+    this.#active = this.#spare ?? new Layer(this.#seed);
+    this.#spare = undefined;
     this.#from = lowest;
   }
 
-  /** The next rows of the checkpoint, for the transaction that is being made; `isLast` when no more follow. */
+  /** The next rows of the checkpoint, whose bytes are good until it ends; `isLast` when no more follow. */
   nextSlice(rowsMax: number): { readonly ops: readonly StoreOp[]; readonly isLast: boolean } {
-    const ops = this.#sealed?.range(this.#from, highest, rowsMax, false) ?? [];
+    const ops = this.#sealed?.lend(this.#from, rowsMax) ?? [];
     const last = ops.at(-1);
     if (last !== undefined) this.#from = after(last.key);
     return { ops, isLast: ops.length < rowsMax };
@@ -133,6 +136,13 @@ export class LayeredStore implements ReadableStore {
 
   /** The last slice is durable in the tree. */
   endCheckpoint(): void {
+    if (this.#active.size === 0) {
+      // At rest: the memory of both goes.
+      this.#active = new Layer(this.#seed);
+    } else {
+      this.#sealed?.clear();
+      this.#spare = this.#sealed;
+    }
     this.#sealed = undefined;
   }
 }

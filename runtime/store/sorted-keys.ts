@@ -90,7 +90,7 @@ export class SortedKeys {
 }
 
 /** Where `key` stands in a sorted array, or would stand. */
-export function placeIn(keys: readonly RowKey[], key: RowKey): number {
+function placeIn(keys: readonly RowKey[], key: RowKey): number {
   let low = 0;
   let high = keys.length;
   while (low < high) {

@@ -1,69 +1,95 @@
 /**
- * Row keys that only ever come, in order: for the layers.
+ * Row keys that only ever come, in order: for the layers. Each is known by its number (`key-table.ts`).
  *
  *     add ──> tail, as it came ── full, or somebody reads ──> sorted run ── as long as its neighbour ──> merged with it
  *
  * Why: a layer has 40,000 keys, and more when the tree is behind. Sorting all of them when it is sealed held the loop for 13 ms and
  * more; here each is sorted among a thousand and merged a few times: no more work, and never much of it at a time.
  */
+import type { KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';
-import { placeIn } from './sorted-keys.ts';
 
 const tailKeysMax = 1_024;
 /** Longer ones are not made: a merge costs 0.1 to 0.3 us a key, most of it for looking at keys that are in no cache. */
 const runKeysMax = 16_384;
 
 export class SortedRuns {
-  #runs: RowKey[][] = [];
-  #tail: RowKey[] = [];
+  readonly #keys: KeyTable;
+  #runs: Int32Array[] = [];
+  #tail: number[] = [];
 
-  /** Adds `key`, which must not be there yet. */
-  add(key: RowKey): void {
-    if (this.#tail.push(key) >= tailKeysMax) this.#settle();
+  constructor(keys: KeyTable) {
+    this.#keys = keys;
   }
 
-  /** Up to `limit` keys from `start` (inclusive) to `end` (exclusive), from the lower or from the upper end. */
-  between(start: RowKey, end: RowKey, limit: number, reverse: boolean): RowKey[] {
+  /** Adds a key that is not there yet. */
+  add(number: number): void {
+    if (this.#tail.push(number) >= tailKeysMax) this.#settle();
+  }
+
+  /** Up to `limit` keys from `start` (inclusive) to `end` (exclusive; null: none), from the lower or from the upper end. */
+  between(start: RowKey, end: RowKey | null, limit: number, reverse: boolean): number[] {
     this.#settle();
-    const places = this.#runs.map((run) => (reverse ? placeIn(run, end) - 1 : placeIn(run, start)));
-    const keys: RowKey[] = [];
-    while (keys.length < limit) {
+    const runs = this.#runs;
+    const { compare } = this.#keys;
+    const lows = this.#placesOf(start);
+    const highs = end === null ? runs.map(({ length }) => length) : this.#placesOf(end);
+    const found: number[] = [];
+    while (found.length < limit) {
       let next = -1;
-      let key: RowKey | undefined;
-      for (let i = 0; i < places.length; i++) {
-        const other = this.#runs[i]![places[i]!];
-        if (other === undefined || (key !== undefined && (reverse ? other < key : other > key))) continue;
+      let best = 0;
+      for (let i = 0; i < runs.length; i++) {
+        if (lows[i]! >= highs[i]!) continue;
+        const other = runs[i]![reverse ? highs[i]! - 1 : lows[i]!]!;
+        if (next >= 0 && compare(other, best) < 0 === reverse) continue;
         next = i;
-        key = other;
+        best = other;
       }
-      if (key === undefined || (reverse ? key < start : key >= end)) break;
-      keys.push(key);
-      places[next]! += reverse ? -1 : 1;
+      if (next < 0) break;
+      found.push(best);
+      if (reverse) highs[next]!--;
+      else lows[next]!++;
     }
-    return keys;
+    return found;
+  }
+
+  /** In each run, of the first key that is not below this one. */
+  #placesOf(key: RowKey): number[] {
+    const probe = this.#keys.probe(key);
+    return this.#runs.map((run) => {
+      let low = 0;
+      let high = run.length;
+      while (low < high) {
+        const middle = (low + high) >>> 1;
+        if (this.#keys.compare(run[middle]!, probe) < 0) low = middle + 1;
+        else high = middle;
+      }
+      return low;
+    });
   }
 
   #settle(): void {
     if (this.#tail.length === 0) return;
-    let run = this.#tail.sort();
+    let run: Int32Array = new Int32Array(this.#tail.sort(this.#keys.compare));
     this.#tail = [];
     for (let before = this.#runs.at(-1); before !== undefined; before = this.#runs.at(-1)) {
       // So each key is merged a few times only, and there are few runs, also when a read follows each key.
       if (before.length > 2 * run.length || before.length + run.length > runKeysMax) break;
-      run = merged(before, run);
+      run = this.#merged(before, run);
       this.#runs.pop();
     }
     this.#runs.push(run);
   }
-}
 
-function merged(some: readonly RowKey[], others: readonly RowKey[]): RowKey[] {
-  const keys: RowKey[] = [];
-  let at = 0;
-  for (const key of some) {
-    while (at < others.length && others[at]! < key) keys.push(others[at++]!);
-    keys.push(key);
+  #merged(some: Int32Array, others: Int32Array): Int32Array {
+    const { compare } = this.#keys;
+    const all = new Int32Array(some.length + others.length);
+    let at = 0;
+    for (let i = 0; i < some.length; i++) {
+      while (at < others.length && compare(others[at]!, some[i]!) < 0) all[i + at] = others[at++]!;
+      all[i + at] = some[i]!;
+    }
+    for (; at < others.length; at++) all[some.length + at] = others[at]!;
+    return all;
   }
-  while (at < others.length) keys.push(others[at++]!);
-  return keys;
 }
