@@ -24,6 +24,10 @@ const nodeMajorMin = 24;
  * The fourth is about buffers, which lie outside the heap: V8 else marks all of it for each 64 MB of them, dead ones included. Nodes that
  * pass mails of 100 KiB to each other did so twice a second: 8.2 -> 6.1 ms of CPU a mail on all three, 213 -> 274 mails a second.
  *
+ * The fifth: where much of what a line of code made has once outlived a collection, as the rows of a slow checkpoint do, V8 makes all of it
+ * in the old generation from then on, where it keeps alive what it points to. Without that a node of three promotes 3.4 % of what it
+ * allocates, not 5.7.
+ *
  * The pool collects garbage and compiles beside all threads of a node, with four threads of its own whatever the machine has. On two cores
  * they only take turns: three nodes there took 773 mails a second with four, and 883 with one.
  */
@@ -32,6 +36,7 @@ const v8Flags = [
   '--max-semi-space-size=8',
   '--heap-growing-percent=80',
   '--external-memory-accounted-in-global-limit',
+  '--no-allocation-site-pretenuring',
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
 /**

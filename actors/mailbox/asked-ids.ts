@@ -26,7 +26,7 @@ export function requireIds(asked: Asked): void {
   const { folderId = 0, toFolderId = 0, uid = 0, uids, ranges = [], afterUid = 0, since = 0, removedSince } = asked;
   const areSound =
     [folderId, toFolderId, uid, afterUid, since, removedSince ?? 0].every(isKeyNumber) &&
-    isSoundList(uids ?? []) &&
+    (uids == null || isSoundList(uids)) &&
     ranges.every((range) => range.length === 2 && range.every(isKeyNumber));
   if (!areSound) throw badId();
 }

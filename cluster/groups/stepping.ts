@@ -127,9 +127,10 @@ export class Stepping {
       gathering.marked(group);
     }
     if (truncateFrom !== null && installing === null) this.#truncate(group, truncateFrom);
-    for (const entry of append) this.#append(group, entry);
+    // An empty one is frozen, and a loop that has met such an array makes an iterator from then on.
+    if (append.length > 0) for (const entry of append) this.#append(group, entry);
     if (installing !== null) this.#install(group, installing);
-    for (const outgoing of messages) this.#send(group, outgoing);
+    if (messages.length > 0) for (const outgoing of messages) this.#send(group, outgoing);
     // Before the commits of the same step, which may be the next leader's.
     if (role?.serves === false) {
       this.#serves(group, false);

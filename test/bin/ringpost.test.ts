@@ -40,6 +40,7 @@ const v8Flags = [
   '--max-semi-space-size=8',
   '--heap-growing-percent=80',
   '--external-memory-accounted-in-global-limit',
+  '--no-allocation-site-pretenuring',
   // A thread for each core but one.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ];
