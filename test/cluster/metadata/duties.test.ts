@@ -30,6 +30,12 @@ void test('where nobody is left that keeps mail, all do: it has to be somewhere'
   assert.equal(asPlaced(map), map);
 });
 
+void test('a witness is nobody who keeps mail: beside it alone, those who keep none do', () => {
+  const map = mapWith('e1', 'e2', 'w1');
+  const nodes = map.nodes.map((node): NodeRecord => (node.id === 'w1' ? { ...node, role: 'witness' } : node));
+  assert.deepEqual(asPlaced({ ...map, nodes }).nodes, nodes);
+});
+
 void test('the DNS is told of all that take mail, and of those that only send it', () => {
   const taking = (hostname: string, takesMail = true) => ({ hostname: `${hostname}.example.org`, takesMail });
   assert.deepEqual(mailHostsOf(mapWith('e1', 'n1', 's1')), [taking('e1'), taking('n1'), taking('s1', false)]);
