@@ -1,5 +1,6 @@
 /** `ringpost status`: one screen that says how the node is, what is wrong and what to do about it. */
 import { z } from 'zod';
+import { deadLettersCountedMax } from '../../runtime/actor/dead-letters.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import { formatSize } from '../../runtime/base/sizes.ts';
 import { type AdminContext, adminRow } from '../../runtime/cli/admin-row.ts';
@@ -22,6 +23,7 @@ export interface NodeStatus {
   readonly accepted: number;
   readonly refused: number;
   readonly pending: number;
+  /** Of the shards that this node holds; in the admin API's answer of all, where all have a leader. */
   readonly deadLetters: number;
   readonly problems: readonly { readonly what: string; readonly cure: string }[];
 }
@@ -62,9 +64,9 @@ async function queueNumbers(context: AdminContext): Promise<QueueNumbers> {
 }
 
 /** Null: shards that nobody leads now have some of it. How the node is has to be said then more than ever. */
-async function queueIfKnown(context: AdminContext): Promise<QueueNumbers | null> {
+async function ifKnown<T>(gathered: Promise<T>): Promise<T | null> {
   try {
-    return await queueNumbers(context);
+    return await gathered;
   } catch (error) {
     // What is no passing trouble is a bug, and not to be hidden.
     if (errorData(error).transient && errorData(error).code !== 'internal') return null;
@@ -77,19 +79,27 @@ async function clusterSummary({ core }: AdminContext): Promise<ClusterSummary> {
   return summary ?? { lines: [], problems: [] };
 }
 
+function deadLetterProblems(count: number): NodeStatus['problems'] {
+  if (count === 0) return [];
+  const what = `${count >= deadLettersCountedMax ? 'at least ' : ''}${formatPlural(count, 'dead letter')} to decide on`;
+  return [{ what, cure: 'ringpost dead-letters list' }];
+}
+
 const nodeStatus = adminRow({
   name: 'status',
   permission: 'status.read',
   summary: 'Say how the node is, what is wrong and what to do',
   args: z.strictObject({}),
   async run(context) {
-    const [status, cluster, queue] = await Promise.all([
+    const [status, cluster, queue, letters] = await Promise.all([
       context.core.inspect('status') as Promise<NodeStatus>,
       clusterSummary(context),
-      queueIfKnown(context),
+      ifKnown(queueNumbers(context)),
+      ifKnown(context.core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
     ]);
-    const problems = [...status.problems, ...cluster.problems];
-    return { ...status, problems, cluster: cluster.lines, queue, nowMs: context.clock.nowMs() };
+    const deadLetters = letters?.length ?? status.deadLetters;
+    const problems = [...status.problems, ...deadLetterProblems(deadLetters), ...cluster.problems];
+    return { ...status, deadLetters, problems, cluster: cluster.lines, queue, nowMs: context.clock.nowMs() };
   },
 });
 

@@ -102,3 +102,6 @@ function letterOf(shard: number, index: number, bytes: Uint8Array): DeadLetter {
     }
   );
 }
+
+/** More than so many are not counted one by one for `status`. */
+export const deadLettersCountedMax = 1_000;

@@ -1,5 +1,5 @@
 /** What `core.inspect` answers about the node itself: health, metrics, status. */
-import { listDeadLetters } from '../actor/dead-letters.ts';
+import { deadLettersCountedMax, listDeadLetters } from '../actor/dead-letters.ts';
 import { systemClock } from '../base/clock.ts';
 import type { LoopDelay } from '../observe/event-loop.ts';
 import type { Health } from '../observe/health.ts';
@@ -22,8 +22,6 @@ export interface NodeFacts {
   readonly readings: (() => Promise<Readings>) | undefined;
 }
 
-/** More dead letters than this are not counted one by one for `status`. */
-const deadLettersCountedMax = 1_000;
 const refusals: CounterName = 'ringpost_mails_refused_total';
 
 export function nodeInspections(facts: NodeFacts): ReadonlyMap<string, Inspection> {
@@ -69,7 +67,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     refused: refused.reduce((sum, [, count]) => sum + count, 0),
     pending: core.engine.stats.backlogCommands + core.engine.stats.noticesUnderWay,
     deadLetters,
-    problems: problems(facts, deadLetters),
+    problems: problems(facts),
   };
 }
 
@@ -78,7 +76,7 @@ interface Problem {
   readonly cure: string;
 }
 
-function problems({ core, edges }: NodeFacts, deadLetters: number): Problem[] {
+function problems({ core, edges }: NodeFacts): Problem[] {
   const found: Problem[] = [];
   if (core.guard.isLow()) {
     found.push({
@@ -88,12 +86,6 @@ function problems({ core, edges }: NodeFacts, deadLetters: number): Problem[] {
   }
   for (const name of edges.down) {
     found.push({ what: `worker ${name} is down and is being restarted`, cure: 'see the log of this node' });
-  }
-  if (deadLetters > 0) {
-    found.push({
-      what: `${deadLetters === deadLettersCountedMax ? 'at least ' : ''}${deadLetters} dead letters wait for a decision`,
-      cure: 'ringpost dead-letters list',
-    });
   }
   return found;
 }

@@ -19,8 +19,9 @@ const status: NodeStatus = {
   accepted: 1_234,
   refused: 5,
   pending: 0,
-  deadLetters: 1,
-  problems: [{ what: 'one dead letter waits', cure: 'ringpost dead-letters list' }],
+  // The one that there is lies on another node.
+  deadLetters: 0,
+  problems: [],
 };
 
 void describe('status, settings, dead letters, quick start', () => {
@@ -49,7 +50,7 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.match(text, /^n1 · Ringpost 0\.1\.0 · 1 problem\n/);
     assert.match(text, /1,234 accepted · 5 refused · 0 pending/);
     assert.match(text, /size 10\.0 MiB · free 1\.0 GiB/);
-    assert.match(text, /! one dead letter waits\n {2}cure: ringpost dead-letters list\n$/);
+    assert.match(text, /! 1 dead letter to decide on\n {2}cure: ringpost dead-letters list\n$/);
     assert.ok(text.split('\n').length <= 24);
     const json = await world.json(['status']);
     assert.equal(json.startedAt, '2023-11-14T22:13:20.000Z');
@@ -58,7 +59,10 @@ void describe('status, settings, dead letters, quick start', () => {
 
   void test('status has the lines of the cluster, its problems, and a queue that is not known when shards have no leader', async (t) => {
     const stopped = await adminWorld({
-      status: () => status,
+      status: () => ({ ...status, deadLetters: 2 }),
+      deadLetters: () => {
+        throw tryLater('listIncomplete', 'the list would not be whole');
+      },
       clusterSummary: () => ({
         lines: ['1 of 3 nodes alive', 'shards with three copies: 0 of 8'],
         problems: [{ what: 'n2 dead since 14:03:07Z', cure: 'start it again' }],
@@ -73,6 +77,7 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.match(text, /^n1 · Ringpost 0\.1\.0 · 2 problems\n/);
     assert.match(text, /^ {2}cluster +1 of 3 nodes alive\n +shards with three copies: 0 of 8\n/m);
     assert.match(text, /^ {2}queue +not known now/m);
+    assert.match(text, /! 2 dead letters to decide on/, 'those of this node, at least');
     assert.match(text, /! n2 dead since 14:03:07Z\n {2}cure: start it again\n$/);
     assert.doesNotMatch(text, /^ {2}shards /m);
     assert.equal((await stopped.json(['status'])).queue, null);
