@@ -18,7 +18,7 @@ import { parseAddress } from '../actors/mail/address.ts';
 import { clusterSettings, type SettingsAnswers } from '../actors/settings/protocol.ts';
 import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../actors/settings/seeds.ts';
 import { defaultSettings } from '../actors/settings/table.ts';
-import { leadersFound } from '../cluster/leaders-found.ts';
+import { leadersFound, watchCutOff } from '../cluster/leaders-found.ts';
 import { featuresOfProgram } from '../cluster/metadata/features.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
 import type { CopySettings } from '../cluster/node-cluster-options.ts';
@@ -148,11 +148,7 @@ interface NodeRun {
 async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promise<void> {
   const isWitness = await isWitnessIn(loaded.config.data);
   const config = isWitness ? withoutAddresses(loaded.config) : loaded.config;
-  const log = openLogger({ node: config.node.id, level: config.log.level });
-  for (const warning of loaded.warnings) log.warn({}, warning);
-  // A node outlives the terminal that it was started from, and the disk that its words go to.
-  for (const stream of [process.stdout, process.stderr])
-    stream.removeAllListeners('error').on('error', () => undefined);
+  const log = logOfNode(loaded);
   const edges = loadEdges(config, isWitness, log, () => node.certificate);
   const [{ Node }, { signalled }, { kinds }, { NodeCluster }, { clusterActor }] = await Promise.all([
     import('./node/node.ts'),
@@ -185,6 +181,7 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
     },
     ...{ log, edges },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
+    watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
     topics(core) {
       const topics = topicsOf(core, opened!);
       endSettings = followCopySettings(topics, opened!);
@@ -218,6 +215,15 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
     log.flush();
   }
   if (end.isToBeginAgain) beginAgain();
+}
+
+function logOfNode({ config, warnings }: LoadedConfig): Logger {
+  const log = openLogger({ node: config.node.id, level: config.log.level });
+  for (const warning of warnings) log.warn({}, warning);
+  // A node outlives the terminal that it was started from, and the disk that its words go to.
+  for (const stream of [process.stdout, process.stderr])
+    stream.removeAllListeners('error').on('error', () => undefined);
+  return log;
 }
 
 /** Their threads have as much to load as the core's, and a start is little else: so they begin first. */

@@ -46,6 +46,8 @@ export interface NodeOptions {
   readonly edges: Edges;
   /** Settles when what edges ask would find its way. Left out: as soon as the core is up. */
   readonly beforeEdges?: () => Promise<void>;
+  /** Tells why what edges ask finds no way any more, and null when it does again; returns its end. Left out: it always does. */
+  readonly watchCutOff?: (tell: (why: string | null) => void) => () => void;
   readonly topics: (core: Core) => ReadonlyMap<string, Topic>;
   /** What is asked of the core beside what the node itself answers. Left out: nothing. */
   readonly inspections?: (core: Core) => ReadonlyMap<string, Inspection>;
@@ -59,7 +61,14 @@ export interface NodeOptions {
   readonly fatal: (error: unknown) => void;
 }
 
-const conditions = { core: 'core', edges: 'edges', setUp: 'setup', space: 'space', open: 'open' } as const;
+const conditions = {
+  core: 'core',
+  edges: 'edges',
+  setUp: 'setup',
+  space: 'space',
+  open: 'open',
+  reach: 'reach',
+} as const;
 const spaceCheckMs = 1_000;
 /** Sessions get this long to come to an end; SIGTERM is to be done in under 5 s. */
 const edgesGraceMs = 3_000;
@@ -80,6 +89,7 @@ export class Node {
   /** Open as long as the node: some of it may have to wait for others. */
   #setUpCore: LocalCore | undefined;
   #endSpaceWatch: (() => void) | undefined;
+  #endCutOffWatch: (() => void) | undefined;
   /** Why no new sessions are taken; null: they are. */
   #closedFor: string | null = null;
   readonly #closedListeners = new Set<(value: unknown) => void>();
@@ -89,6 +99,7 @@ export class Node {
     const { log } = options;
     this.#health = new Health(Object.values(conditions), ({ isReady }) => log.info({ isReady }, 'readiness changed'));
     this.#health.met(conditions.open);
+    this.#health.met(conditions.reach);
     this.#stages = new Stages({
       clock: systemClock,
       log,
@@ -209,6 +220,7 @@ export class Node {
   }
 
   async #stopCore(): Promise<void> {
+    this.#endCutOffWatch?.();
     this.#endSpaceWatch?.();
     await this.#readings?.close();
     await this.#core?.close();
@@ -239,6 +251,10 @@ export class Node {
     await this.#o.beforeEdges?.();
     const crashes = this.#counts.counter('ringpost_worker_crashes_total', 'edge');
     await this.#o.edges.start({ target: this.#target!, onCrash: () => crashes.add() });
+    this.#endCutOffWatch = this.#o.watchCutOff?.((why) => {
+      if (why === null) this.#health.met(conditions.reach);
+      else this.#health.unmet(conditions.reach, why);
+    });
     this.#health.met(conditions.edges);
   }
 

@@ -1,7 +1,7 @@
-/** When a node that starts opens its doors. */
+/** When a node that starts opens its doors, and when one that runs says that it is cut off. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { leadersFound } from '../../cluster/leaders-found.ts';
+import { leadersFound, watchCutOff } from '../../cluster/leaders-found.ts';
 import { type NodeId, nodeId, shardId } from '../../runtime/base/ids.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
@@ -39,4 +39,32 @@ void test('start: where the others are down they open after a second, and those 
   assert.equal(await isOpenAfter(900), false);
   assert.equal(await isOpenAfter(100), true);
   assert.equal(await starting([]).isOpenAfter(0), true);
+});
+
+void test('cut off: told after some seconds without any leader, never of a node that has reached none yet', () => {
+  const clock = new FakeClock();
+  const is = { serves: false, status: 'unknown' };
+  const cluster = {
+    host: {
+      serves: (shard: number) => is.serves && shard === 0,
+      status: () => [0, 1].map((n) => ({ shard: shardId(n) })),
+    },
+    liveness: { peers: () => [{ node: n2, status: is.status }] },
+    leaderOf: () => n2,
+  };
+  const told: (string | null)[] = [];
+  const end = watchCutOff(cluster, clock, (why) => told.push(why));
+  const toldIn = (seconds: number, change: Partial<typeof is>): (string | null)[] => {
+    Object.assign(is, change);
+    for (let second = 0; second < seconds; second++) clock.advance(1_000);
+    return told.splice(0);
+  };
+  assert.deepEqual(toldIn(10, {}), []);
+  assert.deepEqual(toldIn(1, { status: 'alive' }), []);
+  assert.deepEqual(toldIn(2, { status: 'dead' }), [], 'an election is no reason');
+  assert.deepEqual(toldIn(10, { serves: true }), [], 'nor are some shards without a leader');
+  assert.match(toldIn(10, { serves: false }).join('|'), /^this node reaches the leader of no shard[^|]*$/);
+  assert.deepEqual(toldIn(10, { status: 'alive' }), [null]);
+  end();
+  assert.deepEqual(toldIn(10, { status: 'dead' }), []);
 });

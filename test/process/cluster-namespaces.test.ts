@@ -30,6 +30,14 @@ async function reportOf(node: RingpostNode): Promise<ClusterReport> {
   return (await node.admin<ClusterReport>('cluster-report'))!;
 }
 
+/** Asked in its own namespace. */
+async function untilReadiness(world: Namespaces, number: number, status: number): Promise<void> {
+  const ask = `fetch('http://127.0.0.1:2526/readyz').then((answer) => process.stdout.write(String(answer.status)))`;
+  const [ns, ...rest] = [...world.wrapper(number), nodeProgram(), '-e', ask];
+  const isSaid = async (): Promise<boolean> => (await run(ns, rest)).stdout === String(status);
+  await until(`/readyz of n${number} says ${status}`, isSaid, servedMsMax, 500);
+}
+
 void test(
   'namespaces: a node that is deaf leads nothing and holds nobody up, and is back by itself',
   requiresNamespaces(),
@@ -106,8 +114,11 @@ void test(
     await send(2, 'cut-2');
     const leadsNothing = ({ nodes: all }: Status): boolean => all.find(({ id }) => id === 'n3')?.leads === 0;
     await until('the deaf one leads nothing', () => seenBy(third, leadsNothing), servedMsMax);
+    await untilReadiness(world, 3, 503);
+    await untilReadiness(world, 1, 200);
 
     world.heal();
+    await untilReadiness(world, 3, 200);
     for (const node of nodes) await until('all is whole again', () => seenBy(node, isWhole), grownMsMax, copiesEveryMs);
     await send(3, 'after');
     for (const node of nodes) {
