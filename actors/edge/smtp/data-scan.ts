@@ -76,7 +76,7 @@ export class DataScan {
         at = nextLf + 1;
         if (at - this.#lineStart > this.#lineBytesMax) this.lineTooLong = true;
         // No further than a line may be long, so that none of them is longer.
-        at = skipPlainLines(at, at + this.#lineBytesMax);
+        if (chunk[at] !== dot) at = skipPlainLines(at, at + this.#lineBytesMax);
         this.#lineStart = at;
         if (at < length && chunk[at] !== dot) continue;
         this.#state = 'lineStart';
@@ -158,7 +158,13 @@ export class DataScan {
   }
 }
 
+/** A call of `indexOf` costs as much as looking at so many bytes, and a hostile mail is all line ends. */
+const nearBytes = 32;
+
+/** The length of the chunk, when it is not there. */
 function find(chunk: Buffer, byte: number, from: number): number {
-  const at = chunk.indexOf(byte, from);
+  const near = Math.min(chunk.length, from + nearBytes);
+  for (let at = from; at < near; at++) if (chunk[at] === byte) return at;
+  const at = chunk.indexOf(byte, near);
   return at === -1 ? chunk.length : at;
 }

@@ -1,7 +1,7 @@
 /**
  * Cuts what a client sends into command lines and mails. Takes the place of smtp-server's parser.
  *
- * Promises: bounded memory (a line that is too long is skipped, not kept); at most one chunk in hand, the socket being
+ * Promises: bounded memory (a line that is too long is skipped, not kept); at most two chunks in hand, the socket being
  * held back while a command is not settled; a loop turn is given up after `linesPerTurnMax` commands.
  * Leaves to others: what a line means (`session.ts`), the inside of DATA (`data-scan.ts`).
  */

@@ -21,8 +21,11 @@ const fields = Object.getOwnPropertySymbols(new Socket());
 const bufferField = fields.find(({ description }) => description === 'kBuffer');
 const callbackField = fields.find(({ description }) => description === 'kBufferCb');
 
-/** All sockets of the thread read into it: each read is dealt with before the next. */
-const shared = Buffer.allocUnsafeSlow(256 * 1024);
+/**
+ * All sockets of the thread read into it: each read is dealt with before the next. No larger than Node's own: a socket is read up to 32
+ * times in a row, and with 256 KiB a mail of dots kept all other sessions waiting for a second.
+ */
+const shared = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** @param take is lent what has come, until it returns. False: it has taken nothing, and gets it from the stream. */
 export function lendReads(socket: Socket, take: (lent: Buffer) => boolean): void {

@@ -26,6 +26,7 @@ void test('shortcuts: this Node lends what is read, and what is not taken comes 
   const sent = numbered(8_000).join('');
   let [got, offers, streamed] = ['', 0, 0];
   lendReads(accepted, (lent) => {
+    assert.ok(lent.length <= 64 * 1024, 'a client has no more of a turn than without this');
     if (++offers % 3 !== 0) {
       got += lent.toString('latin1');
       return true;
