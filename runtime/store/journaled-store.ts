@@ -139,9 +139,6 @@ export class JournaledStore implements Store {
   /** Where the next record goes. What stands before it waits for a checkpoint. */
   #at = firstRecordAt;
   readonly #front = Buffer.alloc(64);
-  /** The last record that somebody was told of. */
-  #acknowledged = 0;
-  #isFrontDue = false;
   /** In the checkpoint that is under way. */
   #sealedBytes = 0;
   #waiting: PendingWrite[] = [];
@@ -258,30 +255,13 @@ export class JournaledStore implements Store {
     this.#at += record.length;
     this.#files.append(this.#part, at, record, (error) => {
       if (error !== null && error !== undefined) return this.#fail(error);
+      // Before anybody is told: `kill -9` right behind an answer would else make a rotten last record pass for one that was never finished.
+      this.#files.writeFront(this.#part, encodeAcknowledged(this.#front, this.#mark.id, this.#sequence));
       this.#committing = [];
-      this.#acknowledged = this.#sequence;
-      this.#writeFrontSoon();
       this.#layers.apply(ops);
       for (const { resolve } of writes) resolve();
       this.#checkpointIfDue();
       this.#commit();
-    });
-  }
-
-  /**
-   * The front of a file says what was acknowledged, unless the next record is on its way, whose end comes here, too: it is a write
-   * of its own, 50 us of the loop. It is asked for before those who wait are told, so that it is there when most answers leave:
-   * `kill -9` right behind one would else make a rotten last record pass for one that was never finished. What leaves in the same
-   * turn (acks to other nodes, a full batch of answers) has this for a fraction of a millisecond: a write at once would be one for
-   * each record.
-   */
-  #writeFrontSoon(): void {
-    if (this.#isFrontDue) return;
-    this.#isFrontDue = true;
-    this.#o.clock.soon(() => {
-      this.#isFrontDue = false;
-      if (this.#committing.length > 0 || this.#state !== 'open') return;
-      this.#files.writeFront(this.#part, encodeAcknowledged(this.#front, this.#mark.id, this.#acknowledged));
     });
   }
 

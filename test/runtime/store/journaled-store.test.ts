@@ -14,7 +14,6 @@ import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts'
 import type { Store } from '../../../runtime/store/store.ts';
 import { batchOps, wholeBatches } from './numbered-batches.ts';
 import { type OpenedStore, storeContract } from './store-contract.ts';
-import { until } from '../../support/smtp-until.ts';
 import { directoryOf, temporaryDirectory } from './temporary-directory.ts';
 
 const fatal = (error: unknown): void => assert.fail(String(error));
@@ -74,8 +73,11 @@ async function leftBehind(directory: string, batches: number): Promise<MemoryDis
   const store = await openOver(new MemoryStore({ disk }), directory, 1e9);
   for (let batch = 1; batch <= batches; batch++) await store.write(batchOps(batch));
   const [path] = journalPaths(join(directory, 'journal'));
-  // The front of the file follows.
-  await until(() => readFileSync(path).readUInt32LE(16) === batches, 'the file says what was acknowledged');
+  assert.equal(
+    readFileSync(path).readUInt32LE(16),
+    batches,
+    'the file says what was acknowledged before anybody hears it',
+  );
   return disk;
 }
 
