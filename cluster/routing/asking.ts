@@ -196,13 +196,21 @@ export class Asking {
       if (leader === null || leader === this.#o.self || call.tried.includes(leader)) continue;
       if (reach.isOpen(leader)) return { to: leader, leader };
       if (call.waits < waitsBeforeRelay) continue;
-      const to = reach.relayTo(leader, call.tried) ?? (reach.isLinked(leader) ? leader : null);
+      const to = reach.relayTo(leader, call.tried) ?? (this.#isLastResort(call, leader) ? leader : null);
       if (to !== null) return { to, leader };
     }
     // A leader behind a cut link is heard of only from those who reach it: whoever is asked names it.
     const isUnknown = call.hint === null && (reach.leaderOf(call.shard) ?? this.#o.self) === this.#o.self;
     const to = isUnknown && call.waits >= waitsBeforeRelay ? reach.relayTo(this.#o.self, call.tried) : null;
     return to === null ? null : { to, leader: to };
+  }
+
+  /**
+   * A suspect is asked only while no other leader is known. It cannot fall suspect again, so the news of another leader is all
+   * that takes a call away from it: were that known already, the call would lie there until the link breaks.
+   */
+  #isLastResort({ shard }: Call, suspect: NodeId): boolean {
+    return this.#o.reach.isLinked(suspect) && (this.#leaderNow(shard) ?? suspect) === suspect;
   }
 
   #anyHolder({ shard, tried }: Call): { readonly to: NodeId; readonly leader: NodeId } | null {

@@ -87,8 +87,9 @@ export class Router {
 
   /** To be told when liveness has given a peer up, or has it back. */
   aliveChanged(peer: NodeId, isAlive: boolean): void {
-    if (isAlive) this.#asking.linked();
-    else this.#asking.suspected(peer);
+    if (isAlive) return this.#asking.linked();
+    this.#asking.suspected(peer);
+    this.#serving.suspected(peer);
   }
 
   /** Whoever waits is told so; what is under way may still have its effect. */

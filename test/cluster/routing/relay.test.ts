@@ -82,3 +82,40 @@ void test('a suspect leader that a third node reaches is asked over that one', (
   world.pass(20);
   assert.deepEqual([...world.effects.values()], [1]);
 });
+
+/** n2 led and fell silent with its links up; n1 is elected and does not serve yet; n3 names n2 still. */
+function justElected(): RoutingWorld {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.mesh.stall('n1', 'n2');
+  world.mesh.stall('n3', 'n2');
+  world.believe('n1', 0, 'n1');
+  world.believe('n3', 0, 'n2');
+  return world;
+}
+
+void test('a node that was just elected does not let a stale hint send it to a suspect, where nothing would wake it', () => {
+  const world = justElected();
+  world.suspect('n1', 'n2');
+  world.suspect('n3', 'n2');
+  const asked = world.ask('n1', 0);
+  world.pass(200);
+  world.lead(0, 'n1', []);
+  world.pass(400);
+  assert.equal(codeOf(asked), 'ok');
+  assert.ok(!framesOf(world, kind.ask).includes('n1>n2'));
+});
+
+void test('a third node that has handed a call on to one that falls suspect says so, without waiting for the link to break', () => {
+  const world = justElected();
+  world.believe('n1', 0, 'n2');
+  world.suspect('n1', 'n2');
+  const asked = world.ask('n1', 0);
+  world.pass(200);
+  assert.deepEqual(framesOf(world, kind.ask), ['n1>n3', 'n3>n2']);
+  // No news reach the asker: it is all up to the third.
+  world.lead(0, 'n1', []);
+  world.node('n1').refuses = refused('overQuota', 'the mailbox is full').data;
+  world.suspect('n3', 'n2');
+  world.pass(20);
+  assert.equal(codeOf(asked), 'outcomeUnknown', 'its frame may arrive yet, so a refusal is none');
+});
