@@ -62,6 +62,7 @@ void test('a layer: any keys and values read as they were set last, also in memo
         layer.apply([{ key, value }]);
         model.set(key, textOf(value) ?? null);
         handedOut.push([layer.get(key), model.get(key) ?? null]);
+        handedOut.push([layer.range(key, `${key}\0` as RowKey, 1, false)[0]!.value, model.get(key) ?? null]);
         equal(textOf(layer.get(other)), model.get(other));
         equal(layer.has(other), model.has(other) ? model.get(other) !== null : undefined);
         const isAny = [...model.keys()].some((each) => each >= other && each < key);

@@ -46,6 +46,24 @@ void test('shortcuts: this Node lends what is read, and what is not taken comes 
   assert.ok(offers > 2 && streamed > 0, `${offers} reads were lent, ${streamed} came by the stream`);
 });
 
+void test('shortcuts: what waits in a paused stream is not written over, and nothing is lent meanwhile', async (t) => {
+  const { accepted, client } = await pair(t);
+  const lent: string[] = [];
+  lendReads(accepted, (bytes) => lent.push(bytes.toString('latin1')) > 0);
+  accepted.pause();
+  // Pausing stops the reads of such a socket; a reader that asks for more than is there begins them again.
+  for (const text of ['first ', 'other']) {
+    const waiting = accepted.readableLength;
+    client.write(text);
+    while (accepted.readableLength === waiting && lent.length === 0) {
+      accepted.read(1_000);
+      await new Promise(setImmediate);
+    }
+  }
+  assert.deepEqual(lent, []);
+  assert.equal(String(accepted.read()), 'first other');
+});
+
 void test('shortcuts: what a full socket does not take at once waits in its stream, and nothing overtakes it', async (t) => {
   const { accepted, client } = await pair(t);
   const texts = numbered(20_000);
