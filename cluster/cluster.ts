@@ -271,6 +271,7 @@ export class Cluster implements CoreCluster {
         alive: (node, isAlive) => {
           this.host.alive(node, isAlive);
           this.router.aliveChanged(node, isAlive);
+          if (!isAlive) this.route.suspected(node);
           this.mover.lifeChanged();
           events.alive(node, isAlive);
         },

@@ -245,6 +245,9 @@ export class HostParts {
     const { self, transport } = this.#o;
     const others = [...voters, ...learners].filter((node) => node !== self && node !== from && node !== witness);
     const linked = others.filter((node) => transport.isLinked(node));
+    // Suspects last: the link to a dead one may stand for seconds.
+    const { suspects } = group.raft;
+    if (suspects.size > 0) linked.sort((a, b) => Number(suspects.has(a)) - Number(suspects.has(b)));
     this.fetching.want(from, hashes, { linked, areOthersAway: linked.length < others.length }, need);
   }
 

@@ -117,7 +117,7 @@ export class Agreement {
   #ask(node: NodeId, asked: readonly unknown[]): Promise<unknown> {
     if (node === this.#o.self) return this.#answer(new Fields(asked));
     return new Promise((resolve, reject) => {
-      this.#o.calls.call(node, kind.promotion, asked, answerMsMax, (ending) => {
+      this.#o.calls.call(node, kind.promotion, asked, { timeoutMs: answerMsMax, isPatient: true }, (ending) => {
         if (ending.kind !== 'answered') return reject(noAnswer(node));
         const { outcome } = ending.value;
         return outcome.ok ? resolve(outcome.answer) : reject(new OperationError(outcome.error));

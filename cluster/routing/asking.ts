@@ -70,6 +70,8 @@ class Call {
   believed: NodeId | null = null;
   cancelWait: (() => void) | undefined = undefined;
   waits = 0;
+  /** How often it was taken away from a suspect. */
+  suspectsLeft = 0;
   /** Named by the node that was asked last. */
   hint: NodeId | null = null;
   /** Asked since the last wait. */
@@ -196,21 +198,13 @@ export class Asking {
       if (leader === null || leader === this.#o.self || call.tried.includes(leader)) continue;
       if (reach.isOpen(leader)) return { to: leader, leader };
       if (call.waits < waitsBeforeRelay) continue;
-      const to = reach.relayTo(leader, call.tried) ?? (this.#isLastResort(call, leader) ? leader : null);
+      const to = reach.relayTo(leader, call.tried) ?? (reach.isLinked(leader) ? leader : null);
       if (to !== null) return { to, leader };
     }
     // A leader behind a cut link is heard of only from those who reach it: whoever is asked names it.
     const isUnknown = call.hint === null && (reach.leaderOf(call.shard) ?? this.#o.self) === this.#o.self;
     const to = isUnknown && call.waits >= waitsBeforeRelay ? reach.relayTo(this.#o.self, call.tried) : null;
     return to === null ? null : { to, leader: to };
-  }
-
-  /**
-   * A suspect is asked only while no other leader is known. It cannot fall suspect again, so the news of another leader is all
-   * that takes a call away from it: were that known already, the call would lie there until the link breaks.
-   */
-  #isLastResort({ shard }: Call, suspect: NodeId): boolean {
-    return this.#o.reach.isLinked(suspect) && (this.#leaderNow(shard) ?? suspect) === suspect;
   }
 
   #anyHolder({ shard, tried }: Call): { readonly to: NodeId; readonly leader: NodeId } | null {
@@ -222,7 +216,7 @@ export class Asking {
   }
 
   #send(call: Call, to: NodeId, leader: NodeId): void {
-    const { calls, clock } = this.#o;
+    const { calls, clock, reach } = this.#o;
     const leftMs = call.deadlineMs - clock.monotonicMs();
     if (leftMs <= 0) return this.#wait(call);
     const attempt = ++call.attempt;
@@ -238,7 +232,7 @@ export class Asking {
     const onTo = to === leader ? null : leader;
     let id: number | null;
     try {
-      id = sendRequest(calls, call.of, { to, onTo, leftMs }, (ending) => {
+      id = sendRequest(calls, call.of, { to, onTo, leftMs, isPatient: true }, (ending) => {
         if (call.state === 'sent' && call.attempt === attempt) this.#ended(call, ending);
       });
     } catch (error) {
@@ -250,6 +244,26 @@ export class Asking {
     call.id = id;
     if (onTo === null) this.#forwarded++;
     else this.#relayed++;
+    // Sending may have broken the link, and ended the attempt.
+    if (call.attempt === attempt && call.state === 'sent' && !reach.isOpen(to)) this.#watchSuspect(call, to);
+  }
+
+  /**
+   * A suspect cannot fall suspect again, and news of a leader may have come before or never: so it is looked whether there is
+   * another way by now. Each time it gets twice as long, since it may be the leader, and slow.
+   */
+  #watchSuspect(call: Call, suspect: NodeId): void {
+    const { clock, reach } = this.#o;
+    const { attempt } = call;
+    call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft, () => {
+      if (call.state !== 'sent' || call.attempt !== attempt) return;
+      call.cancelWait = undefined;
+      if (reach.isOpen(suspect)) return;
+      const isOtherWay = (this.#leaderNow(call.shard) ?? suspect) !== suspect || reach.relayTo(suspect, []) !== null;
+      if (!isOtherWay) return this.#watchSuspect(call, suspect);
+      call.suspectsLeft++;
+      this.#giveUp(call);
+    });
   }
 
   #ended(call: Call, ending: Ending<PeerAnswer>): void {

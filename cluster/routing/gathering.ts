@@ -160,9 +160,9 @@ export class Gathering {
     topic: string,
     argument: unknown,
   ): Promise<(Omit<Share, 'node' | 'value'> & { value: unknown }) | null> {
-    const msMax = nodeMsMax + withinMsOf(argument);
+    const wait = { timeoutMs: nodeMsMax + withinMsOf(argument), isPatient: false };
     return new Promise((resolve, reject) => {
-      this.#o.calls.call(node, kind.inspect, [topic, pack(argument)], msMax, (ending) => {
+      this.#o.calls.call(node, kind.inspect, [topic, pack(argument)], wait, (ending) => {
         if (ending.kind !== 'answered') return resolve(null);
         const { outcome } = ending.value;
         if (!outcome.ok) return reject(new OperationError(outcome.error));

@@ -2,7 +2,8 @@
  * What was asked of peers and is not answered yet.
  *
  * Promises: each ends exactly once: by the answer of the peer that was asked, by the loss of the link to it, by its
- * deadline, or by nobody when it was forgotten before. Bounded in all and for each peer. One timer serves all deadlines.
+ * deadline, by suspicion of that peer unless it is patient, or by nobody when it was forgotten before. Bounded in all and
+ * for each peer. One timer serves all deadlines.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
@@ -10,9 +11,16 @@ import { PassingMap } from '../../runtime/base/passing-map.ts';
 
 export type Ending<T> = { readonly kind: 'answered'; readonly value: T } | { readonly kind: 'lost' | 'late' };
 
+export interface Wait {
+  readonly timeoutMs: number;
+  /** It goes on when the peer falls suspect: nobody else can answer, or whoever asks sees to that himself. */
+  readonly isPatient: boolean;
+}
+
 interface Waiting<T> {
   readonly to: NodeId;
   readonly deadlineMs: number;
+  readonly isPatient: boolean;
   readonly end: (ending: Ending<T>) => void;
 }
 
@@ -44,13 +52,13 @@ export class InFlight<T> {
   }
 
   /** @returns its id (1, 2, 3 …); null: too many wait already */
-  add(to: NodeId, timeoutMs: number, end: (ending: Ending<T>) => void): number | null {
+  add(to: NodeId, { timeoutMs, isPatient }: Wait, end: (ending: Ending<T>) => void): number | null {
     const { clock, max, perPeerMax } = this.#o;
     const ofPeer = this.#perPeer.get(to) ?? 0;
     if (this.#waiting.size >= max || ofPeer >= perPeerMax) return null;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const id = ++this.#lastId;
-    this.#waiting.add(id, { to, deadlineMs, end });
+    this.#waiting.add(id, { to, deadlineMs, isPatient, end });
     this.#perPeer.set(to, ofPeer + 1);
     if (deadlineMs < this.#sweepAtMs) this.#sweepAt(deadlineMs);
     return id;
@@ -58,6 +66,10 @@ export class InFlight<T> {
 
   isWaiting(id: number): boolean {
     return this.#waiting.has(id);
+  }
+
+  waitsFor(peer: NodeId): boolean {
+    return this.#perPeer.has(peer);
   }
 
   /** @returns false when nothing with that id waits for an answer of that peer: it comes too late, or is made up */
@@ -79,17 +91,23 @@ export class InFlight<T> {
   }
 
   unlinked(peer: NodeId): void {
-    if (!this.#perPeer.has(peer)) return;
-    this.#endAll(
-      this.#waiting.entries().filter(([, { to }]) => to === peer),
-      lost,
-    );
+    this.#endAll(this.#of(peer), lost);
+  }
+
+  /** The link to a machine that has lost its power stands for seconds more, and another node may answer long before. */
+  suspected(peer: NodeId): void {
+    const impatient = this.#of(peer).filter(([, { isPatient }]) => !isPatient);
+    this.#endAll(impatient, lost);
   }
 
   /** All that wait are told that they are lost. */
   stop(): void {
     this.#stopSweep();
     this.#endAll(this.#waiting.entries(), lost);
+  }
+
+  #of(peer: NodeId): [number, Waiting<T>][] {
+    return this.waitsFor(peer) ? this.#waiting.entries().filter(([, { to }]) => to === peer) : [];
   }
 
   /** All are forgotten before the first is told, since who is told may ask again at once. */

@@ -7,7 +7,7 @@
  *
  * Bodies are sent along only when the other end says that it lacks them: as a rule its copy of them came by the log.
  *
- * Promises: `done` is called once, also when the link is lost or nobody answers. 'applied' is told only when the leader of
+ * Promises: `done` is called once, also when the link is lost, the peer falls suspect, or nobody answers. 'applied' is told only when the leader of
  * the target said so of this very notice: an answer goes back over the link that brought the notice or not at all.
  * A notice is handed on once at most, by a third node where the straight way is cut.
  * Leaves to others: order, and trying again (the engine).
@@ -93,6 +93,10 @@ export class NoticeMail implements NoticeRoute {
     return this.#inFlight.size;
   }
 
+  waitsFor(peer: NodeId): boolean {
+    return this.#inFlight.waitsFor(peer);
+  }
+
   deliver(target: ShardId, source: ShardId, seq: number, notice: Notice, done: (outcome: NoticeOutcome) => void): void {
     const { self } = this.#o;
     const leader = this.#reach.leaderOf(target) ?? self;
@@ -105,6 +109,11 @@ export class NoticeMail implements NoticeRoute {
       if (noticed === 'bodyNotHere') this.#sendWithBodies(to, leader, of, done);
       else done(noticed);
     });
+  }
+
+  /** All later notices of a pair of shards wait behind one that lies with a dead node, though the next leader serves. */
+  suspected(peer: NodeId): void {
+    this.#inFlight.suspected(peer);
   }
 
   /** Whoever waits is told that nobody knows. */
@@ -132,7 +141,8 @@ export class NoticeMail implements NoticeRoute {
     done: (noticed: Noticed) => void,
   ): void {
     const { transport } = this.#o;
-    const id = this.#inFlight.add(to, answerMsFor(sources), (ending) => done(noticedOf(ending)));
+    const wait = { timeoutMs: answerMsFor(sources), isPatient: false };
+    const id = this.#inFlight.add(to, wait, (ending) => done(noticedOf(ending)));
     if (id === null) return done('failed');
     const sendNotice = (): void => transport.send(to, 'log', noticeFrame(id, onTo, of, sent));
     if (sources.length === 0) return sendNotice();

@@ -18,7 +18,7 @@ import { BodyAssembly } from './body-assembly.ts';
 import { BodySending } from './body-sending.ts';
 import { callsBusy, frameRefused } from './codes.ts';
 import { Fields } from './fields.ts';
-import { type Ending, InFlight } from './in-flight.ts';
+import { type Ending, InFlight, type Wait } from './in-flight.ts';
 import { requireFitting, type ValueBounds } from './plain-size.ts';
 import { answerFrame, decodeAnswer, decodeRefusal, kind, type PeerAnswer } from './wire.ts';
 import { decodePiece } from './wire-bodies.ts';
@@ -118,8 +118,8 @@ export class PeerCalls {
   }
 
   /** @returns the id that its frame carries; null: too many wait already */
-  open(to: NodeId, timeoutMs: number, end: (ending: Ending<PeerAnswer>) => void): number | null {
-    return this.#isStopped ? null : this.#inFlight.add(to, timeoutMs, end);
+  open(to: NodeId, wait: Wait, end: (ending: Ending<PeerAnswer>) => void): number | null {
+    return this.#isStopped ? null : this.#inFlight.add(to, wait, end);
   }
 
   isOpen(id: number): boolean {
@@ -140,12 +140,17 @@ export class PeerCalls {
     to: NodeId,
     of: number,
     fields: readonly unknown[],
-    timeoutMs: number,
+    wait: Wait,
     ended: (ending: Ending<PeerAnswer>) => void,
   ): void {
-    const id = this.open(to, timeoutMs, ended);
+    const id = this.open(to, wait, ended);
     if (id === null) return ended({ kind: 'lost' });
     this.send(to, 'log', [of, id, ...fields]);
+  }
+
+  /** Calls to it end as lost, unless they are patient. */
+  suspected(peer: NodeId): void {
+    this.#inFlight.suspected(peer);
   }
 
   stop(): void {

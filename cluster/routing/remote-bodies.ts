@@ -27,7 +27,7 @@ export interface RemoteBodiesOptions {
   readonly sizeHere: (hash: string) => number | undefined;
 }
 
-const pieceMsMax = 5_000;
+const pieceWait = { timeoutMs: 5_000, isPatient: false };
 
 export class RemoteBodies {
   readonly #o: RemoteBodiesOptions;
@@ -40,10 +40,14 @@ export class RemoteBodies {
   /** @throws {OperationError} `bodyMissing`; `bodyElsewhere`: not on any node that answers */
   async read(hash: string, range: BodyRange | undefined): Promise<Uint8Array> {
     let isMissingEverywhere = true;
-    for (const member of this.#inOrder()) {
+    const members = this.#inOrder();
+    const living = new Set(members.filter(this.#o.isAlive));
+    for (const member of members) {
       const read = await this.#readFrom(member, hash, range);
       if (read instanceof Uint8Array) return read;
-      if (read?.code !== 'bodyMissing') isMissingEverywhere = false;
+      // It fell suspect meanwhile, and may only be slow: it is asked once more, behind all others.
+      if (read === null && !this.#o.isAlive(member) && living.delete(member)) members.push(member);
+      else if (read?.code !== 'bodyMissing') isMissingEverywhere = false;
     }
     throw isMissingEverywhere ? bodyMissing(hash) : bodyElsewhere(hash);
   }
@@ -81,7 +85,7 @@ export class RemoteBodies {
 
   #piece(member: NodeId, hash: string, offset: number, length: number): Promise<PieceRead | ErrorData | null> {
     return new Promise((resolve) => {
-      this.#o.calls.call(member, kind.readBody, [hash, offset, length], pieceMsMax, (ending) => {
+      this.#o.calls.call(member, kind.readBody, [hash, offset, length], pieceWait, (ending) => {
         if (ending.kind !== 'answered') return resolve(null);
         const { outcome } = ending.value;
         if (!outcome.ok) return resolve(outcome.error);

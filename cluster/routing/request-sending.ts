@@ -20,6 +20,8 @@ export interface Leg {
   /** Whom the peer should hand it on to if it does not lead itself; null: to nobody. */
   readonly onTo: NodeId | null;
   readonly leftMs: number;
+  /** As in `Wait`. */
+  readonly isPatient: boolean;
 }
 
 /** Whoever asks has the deadline himself; this is for what he forgot. */
@@ -32,12 +34,12 @@ const graceMs = 1_000;
 export function sendRequest(
   calls: PeerCalls,
   of: Request,
-  { to, onTo, leftMs }: Leg,
+  { to, onTo, leftMs, isPatient }: Leg,
   ended: (ending: Ending<PeerAnswer>) => void,
 ): number | null {
   const value = of.is === 'ask' ? of.request.command : of.request.query;
   requireFitting(value, `the ${of.is === 'ask' ? 'command' : 'query'} ${value.kind}`, calls.valueBounds);
-  const id = calls.open(to, leftMs + graceMs, ended);
+  const id = calls.open(to, { timeoutMs: leftMs + graceMs, isPatient }, ended);
   if (id === null) return null;
   if (of.is === 'query') {
     calls.send(to, 'log', [kind.query, id, ...queryFields(of.request, onTo)]);

@@ -89,7 +89,7 @@ export class Router {
   aliveChanged(peer: NodeId, isAlive: boolean): void {
     if (isAlive) return this.#asking.linked();
     this.#asking.suspected(peer);
-    this.#serving.suspected(peer);
+    this.#o.calls.suspected(peer);
   }
 
   /** Whoever waits is told so; what is under way may still have its effect. */

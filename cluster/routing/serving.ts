@@ -2,7 +2,7 @@
  * The other end of a call: a peer takes this node for the leader, or asks it to hand the call on.
  *
  * Promises: whether this node leads is asked of the engine's own log, never of the hint that brought the call. A call is
- * handed on once at most, and is not left with a node that falls suspect.
+ * handed on once at most, and is not left with a node that falls suspect: whoever asked watches this node, and not that one.
  */
 import { notLeader } from '../../runtime/actor/codes.ts';
 import type { Outcome, Settle } from '../../runtime/actor/request.ts';
@@ -14,7 +14,7 @@ import { bodyBroken } from './codes.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import type { Reach } from './reach.ts';
 import { type Request, sendRequest } from './request-sending.ts';
-import { decodeAsk, decodeQuery, kind, type PeerAnswer } from './wire.ts';
+import { decodeAsk, decodeQuery, kind } from './wire.ts';
 
 export interface ServingOptions {
   readonly self: NodeId;
@@ -29,22 +29,10 @@ export interface ServingOptions {
 
 type Reply = ReceivedCall['reply'];
 
-/** A call that was handed on, and has no answer yet. */
-interface Relayed {
-  readonly to: NodeId;
-  readonly reply: Reply;
-  /** Of the call to that node. */
-  id: number;
-}
-
 const ledElsewhere: Outcome = { ok: false, error: notLeader().data };
-
-/** It may be on its way to the engine there still. */
-const unanswered: PeerAnswer = { outcome: ledElsewhere, hint: null, doubt: 'open' };
 
 export class Serving {
   readonly #o: ServingOptions;
-  readonly #relayed = new Set<Relayed>();
   #served = 0;
   #handedOn = 0;
 
@@ -57,15 +45,6 @@ export class Serving {
   /** Since the start: calls of peers that were run here, and those handed on. */
   get stats(): { readonly served: number; readonly handedOn: number } {
     return { served: this.#served, handedOn: this.#handedOn };
-  }
-
-  /** Whoever asked looks after the node that he asked, which is this one: of the next one he would learn nothing. */
-  suspected(peer: NodeId): void {
-    for (const relayed of this.#relayed) {
-      if (relayed.to !== peer) continue;
-      this.#o.calls.forget(relayed.id);
-      this.#end(relayed, unanswered);
-    }
   }
 
   #ask({ from, id, fields, reply }: ReceivedCall): void {
@@ -108,20 +87,13 @@ export class Serving {
       node !== null && node !== self && node !== from && reach.isOpen(node);
     const to = onTo === null ? undefined : [onTo, hint].find(isWay);
     if (to === undefined) return reply({ outcome: ledElsewhere, hint, doubt: 'none' });
-    const relayed: Relayed = { to, reply, id: 0 };
-    const id = sendRequest(calls, of, { to, onTo: null, leftMs }, (ending) => {
-      this.#end(relayed, ending.kind === 'answered' ? ending.value : unanswered);
+    const id = sendRequest(calls, of, { to, onTo: null, leftMs, isPatient: false }, (ending) => {
+      if (ending.kind === 'answered') reply(ending.value);
+      // It may be on its way to the engine there still.
+      else reply({ outcome: ledElsewhere, hint: null, doubt: 'open' });
     });
-    if (id === null) return reply({ outcome: ledElsewhere, hint, doubt: 'none' });
-    this.#handedOn++;
-    relayed.id = id;
-    // Sending may have broken the link, and ended it.
-    if (calls.isOpen(id)) this.#relayed.add(relayed);
-  }
-
-  #end(relayed: Relayed, answer: PeerAnswer): void {
-    this.#relayed.delete(relayed);
-    relayed.reply(answer);
+    if (id === null) reply({ outcome: ledElsewhere, hint, doubt: 'none' });
+    else this.#handedOn++;
   }
 
   /** Never this node: it has just said that it does not lead. */

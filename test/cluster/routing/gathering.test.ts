@@ -240,3 +240,14 @@ void test("a node's target becomes the cluster's: calls by the router, bodies fr
   await assert.rejects(target.readBody('there', undefined), { code: 'bodyUnreadable' });
   assert.equal(await target.inspect('actors', null), 'actors');
 });
+
+void test('a list does not wait for a node that falls suspect, when others serve all shards', async () => {
+  const world = threeNodes();
+  world.lead(1, 'n3');
+  world.mesh.stall('n1', 'n2');
+  world.clock.after(500, () => world.suspect('n2'));
+  const begunMs = world.clock.monotonicMs();
+  const asked = world.nodes[0]!.gathering.inspect('actors', { kind: 'queue', after: null, limit: 100 });
+  assert.deepEqual(await world.until(asked), inOrder);
+  assert.ok(world.clock.monotonicMs() - begunMs < 600);
+});

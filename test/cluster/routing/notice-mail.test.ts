@@ -277,3 +277,19 @@ void test('frames that are none are refused by name, and notices go on', () => {
   world.pass();
   assert.deepEqual(outcomes, ['applied']);
 });
+
+void test('a notice that lies with a node that falls suspect is given back at once, also by a third node', () => {
+  for (const asker of ['n3', 'n1']) {
+    const world = new NoticeWorld(['n1', 'n2', 'n3']);
+    world.leader = nodeId('n2');
+    world.mesh.cut('n1', 'n2');
+    world.mesh.stall('n3', 'n2');
+    world.pass();
+    const outcomes = world.deliver(asker);
+    world.pass(500);
+    assert.deepEqual(outcomes, []);
+    world.mails.get('n3')!.suspected(nodeId('n2'));
+    world.pass();
+    assert.deepEqual(outcomes, ['notLeader']);
+  }
+});

@@ -12,6 +12,7 @@ export const shardCount = 4;
 
 export class ReadingNode {
   readonly id: NodeId;
+  readonly calls: PeerCalls;
   readonly remote: RemoteBodies;
   readonly gathering: Gathering;
   readonly bodies = new Map<string, Uint8Array>();
@@ -32,6 +33,7 @@ export class ReadingNode {
       ...{ transport: mesh.transport(name), clock, limits },
       reports: { refusedFrame: (_from, error) => void this.refusedFrames.push((error as OperationError).code) },
     });
+    this.calls = calls;
     const isAlive = (node: NodeId): boolean => !world.dead.has(node);
     this.remote = new RemoteBodies({
       ...{ calls, isAlive, members },
@@ -81,6 +83,12 @@ export class ReadingWorld {
       else serves.delete(shard);
     }
     if (name !== null) this.leaders.set(shard as ShardId, nodeId(name));
+  }
+
+  /** By all others. */
+  suspect(name: string): void {
+    this.dead.add(nodeId(name));
+    for (const { calls } of this.nodes) calls.suspected(nodeId(name));
   }
 
   /** Time goes on until it is settled; fails with it. */

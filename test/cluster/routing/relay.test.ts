@@ -93,7 +93,7 @@ function justElected(): RoutingWorld {
   return world;
 }
 
-void test('a node that was just elected does not let a stale hint send it to a suspect, where nothing would wake it', () => {
+void test('a node that was just elected and is sent to a suspect by a stale hint takes its call back when it serves', () => {
   const world = justElected();
   world.suspect('n1', 'n2');
   world.suspect('n3', 'n2');
@@ -102,7 +102,6 @@ void test('a node that was just elected does not let a stale hint send it to a s
   world.lead(0, 'n1', []);
   world.pass(400);
   assert.equal(codeOf(asked), 'ok');
-  assert.ok(!framesOf(world, kind.ask).includes('n1>n2'));
 });
 
 void test('a third node that has handed a call on to one that falls suspect says so, without waiting for the link to break', () => {
@@ -118,4 +117,32 @@ void test('a third node that has handed a call on to one that falls suspect says
   world.suspect('n3', 'n2');
   world.pass(20);
   assert.equal(codeOf(asked), 'outcomeUnknown', 'its frame may arrive yet, so a refusal is none');
+});
+
+void test('a call that lies with a suspect goes over a third node as soon as there is one', () => {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2');
+  world.mesh.stall('n1', 'n2');
+  world.suspect('n1', 'n2');
+  world.suspect('n1', 'n3');
+  const asked = world.ask('n1', 0);
+  world.pass(1_000);
+  assert.deepEqual(framesOf(world, kind.ask), ['n1>n2'], 'it is not sent again while there is no other way');
+  world.believesAlive('n1', 'n3');
+  world.pass(250);
+  assert.equal(codeOf(asked), 'ok');
+  assert.deepEqual([...world.effects.values()], [1]);
+});
+
+void test('a leader that all suspect and that is only slow gets the time that it needs in the end', () => {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2');
+  world.commitMs = () => 1_000;
+  world.suspect('n1', 'n2');
+  world.suspect('n3', 'n2');
+  const asked = world.ask('n1', 0);
+  world.pass(1_200);
+  assert.equal(codeOf(asked), 'ok');
+  assert.ok(framesOf(world, kind.ask).filter((way) => way === 'n1>n2').length <= 3);
+  assert.deepEqual([...world.effects.values()], [1]);
 });

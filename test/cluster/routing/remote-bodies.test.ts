@@ -80,3 +80,18 @@ void test('a node that does not answer costs some seconds, and one that is dead 
   await world.until(world.nodes[0]!.remote.read(hash, undefined));
   assert.ok(world.clock.monotonicMs() - againMs < 100);
 });
+
+void test('a node that falls suspect is not waited for while another has the body, and is when none has', async () => {
+  const bytes = bytesOf(9);
+  const hash = bodyHash(bytes);
+  for (const isElsewhere of [true, false]) {
+    const world = new ReadingWorld(['n1', 'n2', 'n3']);
+    for (const node of world.nodes.slice(1, isElsewhere ? 3 : 2)) node.bodies.set(hash, bytes);
+    world.mesh.stall('n1', 'n2');
+    world.clock.after(500, () => world.suspect('n2'));
+    world.clock.after(2_000, () => world.mesh.unstall('n1', 'n2'));
+    const begunMs = world.clock.monotonicMs();
+    assert.equal(bodyHash(await world.until(world.nodes[0]!.remote.read(hash, undefined))), hash);
+    assert.equal(world.clock.monotonicMs() - begunMs < 600, isElsewhere);
+  }
+});

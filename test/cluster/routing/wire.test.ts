@@ -166,7 +166,9 @@ void test('what waits for peers ends once: answered by the right one, lost with 
   const ends: string[] = [];
   const [n1, n2] = [nodeId('n1'), nodeId('n2')];
   const add = (to: typeof n1, timeoutMs: number, name: string) =>
-    inFlight.add(to, timeoutMs, (end) => ends.push(`${name} ${end.kind === 'answered' ? end.value : end.kind}`));
+    inFlight.add(to, { timeoutMs, isPatient: false }, (end) =>
+      ends.push(`${name} ${end.kind === 'answered' ? end.value : end.kind}`),
+    );
   const a = add(n1, 100, 'a')!;
   const b = add(n1, 1_000, 'b')!;
   const c = add(n1, 5_000, 'c')!;

@@ -318,6 +318,12 @@ export const mutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'notices left with a suspect',
+    given: three,
+    seenAs: /which it suspects/,
+    edits: [{ file: 'cluster/cluster.ts', find: 'if (!isAlive) this.route.suspected(node);', put: '' }],
+  },
+  {
     name: 'a ring from who is heard instead of the committed list',
     given: joined,
     seenAs: /(make something else|makes .*) of map/,

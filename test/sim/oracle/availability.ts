@@ -2,6 +2,7 @@
  * A shard is served while its majority is well, whatever goes on around it: voters that are up, have their way to each other,
  * sound clocks and disks, and whole logs, have a leader among them within so much time. Faults elsewhere go on meanwhile,
  * and so do joins and moves. And every node that is well and has its way to that majority gets an answer from the shard.
+ * No notice lies with a node that its sender has given up.
  *
  * Leaves to others: that what is served is right.
  */
@@ -59,6 +60,7 @@ export class Availability {
       const shards = groupCount(this.#world.plan.shardCount);
       for (let shard = 0; shard < shards; shard++) this.#look(shard as ShardId);
       for (const [machine, question] of this.#questions) this.#lookAt(machine, question);
+      for (const machine of this.#world.machines) this.#lookAtNotices(machine);
     });
     this.#later(askEveryMs, () => {
       for (const machine of this.#world.machines) if (!this.#questions.has(machine)) this.#ask(machine);
@@ -123,6 +125,14 @@ export class Availability {
       (other) => other === machine || (network.isTwoWay(machine, other) && agree(machine, other)),
     );
     return isHeard ? able : [];
+  }
+
+  #lookAtNotices({ id, node }: Machine): void {
+    if (node === null) return;
+    const { liveness, route } = node.cluster;
+    const suspect = liveness.peers().find((peer) => !liveness.isAlive(peer.node) && route.waitsFor(peer.node));
+    if (suspect !== undefined)
+      this.#world.oracle.fail(`a notice of ${id} waits for ${suspect.node}, which it suspects`);
   }
 
   // ---- a leader --------------------------------------------------------------------------------------------------
