@@ -132,7 +132,7 @@ export class Asking {
   leaderChanged(shard: ShardId): void {
     for (const call of [...(this.#byShard.get(shard) ?? [])]) {
       if (call.state === 'waiting') this.#wake(call, 0);
-      else if (call.state === 'sent' && !call.isLocal && this.#isElsewhere(call)) this.#giveUpSoon(call);
+      else if (call.state === 'sent') this.#followLeader(call);
     }
   }
 
@@ -153,6 +153,10 @@ export class Asking {
 
   #all(): Call[] {
     return [...this.#byShard.values()].flatMap((calls) => [...calls]);
+  }
+
+  #followLeader(call: Call): void {
+    if (!call.isLocal && this.#isElsewhere(call)) this.#giveUpSoon(call);
   }
 
   /** What was known before it was asked is no news: a peer may have named it a better one. */
@@ -258,7 +262,8 @@ export class Asking {
     call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft, () => {
       if (call.state !== 'sent' || call.attempt !== attempt) return;
       call.cancelWait = undefined;
-      if (reach.isOpen(suspect)) return;
+      // News of a leader that came meanwhile found it being waited for.
+      if (reach.isOpen(suspect)) return this.#followLeader(call);
       const isOtherWay = (this.#leaderNow(call.shard) ?? suspect) !== suspect || reach.relayTo(suspect, []) !== null;
       if (!isOtherWay) return this.#watchSuspect(call, suspect);
       call.suspectsLeft++;

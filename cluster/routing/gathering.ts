@@ -99,7 +99,8 @@ export class Gathering {
       },
     );
     const there = asked.map(async (node): Promise<Share | null> => {
-      const answer = await this.#ask(node, topic, argument).catch((error: unknown) => {
+      // Where a share may be left out, one that was given up early would be missing without a word.
+      const answer = await this.#ask(node, topic, argument, how.needsAll === 'ifNothing').catch((error: unknown) => {
         // One that is too old, or full, or on its way out has not told: what that means is decided below.
         if (!(error instanceof OperationError)) throw error;
         return null;
@@ -159,8 +160,9 @@ export class Gathering {
     node: NodeId,
     topic: string,
     argument: unknown,
+    isPatient = true,
   ): Promise<(Omit<Share, 'node' | 'value'> & { value: unknown }) | null> {
-    const wait = { timeoutMs: nodeMsMax + withinMsOf(argument), isPatient: false };
+    const wait = { timeoutMs: nodeMsMax + withinMsOf(argument), isPatient };
     return new Promise((resolve, reject) => {
       this.#o.calls.call(node, kind.inspect, [topic, pack(argument)], wait, (ending) => {
         if (ending.kind !== 'answered') return resolve(null);

@@ -68,8 +68,8 @@ export class InFlight<T> {
     return this.#waiting.has(id);
   }
 
-  waitsFor(peer: NodeId): boolean {
-    return this.#perPeer.has(peer);
+  impatientFor(peer: NodeId): readonly [number, Waiting<T>][] {
+    return this.#of(peer).filter(([, { isPatient }]) => !isPatient);
   }
 
   /** @returns false when nothing with that id waits for an answer of that peer: it comes too late, or is made up */
@@ -96,8 +96,7 @@ export class InFlight<T> {
 
   /** The link to a machine that has lost its power stands for seconds more, and another node may answer long before. */
   suspected(peer: NodeId): void {
-    const impatient = this.#of(peer).filter(([, { isPatient }]) => !isPatient);
-    this.#endAll(impatient, lost);
+    this.#endAll(this.impatientFor(peer), lost);
   }
 
   /** All that wait are told that they are lost. */
@@ -107,7 +106,7 @@ export class InFlight<T> {
   }
 
   #of(peer: NodeId): [number, Waiting<T>][] {
-    return this.waitsFor(peer) ? this.#waiting.entries().filter(([, { to }]) => to === peer) : [];
+    return this.#perPeer.has(peer) ? this.#waiting.entries().filter(([, { to }]) => to === peer) : [];
   }
 
   /** All are forgotten before the first is told, since who is told may ask again at once. */

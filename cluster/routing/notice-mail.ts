@@ -93,8 +93,9 @@ export class NoticeMail implements NoticeRoute {
     return this.#inFlight.size;
   }
 
+  /** Whether a notice without large bodies waits for that peer. */
   waitsFor(peer: NodeId): boolean {
-    return this.#inFlight.waitsFor(peer);
+    return this.#inFlight.impatientFor(peer).length > 0;
   }
 
   deliver(target: ShardId, source: ShardId, seq: number, notice: Notice, done: (outcome: NoticeOutcome) => void): void {
@@ -141,7 +142,8 @@ export class NoticeMail implements NoticeRoute {
     done: (noticed: Noticed) => void,
   ): void {
     const { transport } = this.#o;
-    const wait = { timeoutMs: answerMsFor(sources), isPatient: false };
+    // Large bodies would begin anew at each false suspicion, and over a slow link never arrive.
+    const wait = { timeoutMs: answerMsFor(sources), isPatient: sources.length > 0 };
     const id = this.#inFlight.add(to, wait, (ending) => done(noticedOf(ending)));
     if (id === null) return done('failed');
     const sendNotice = (): void => transport.send(to, 'log', noticeFrame(id, onTo, of, sent));

@@ -27,7 +27,13 @@ export interface RemoteBodiesOptions {
   readonly sizeHere: (hash: string) => number | undefined;
 }
 
-const pieceWait = { timeoutMs: 5_000, isPatient: false };
+const pieceMsMax = 5_000;
+
+/** Who is asked, and whether he is waited for when he falls suspect. */
+interface Source {
+  readonly member: NodeId;
+  readonly isPatient: boolean;
+}
 
 export class RemoteBodies {
   readonly #o: RemoteBodiesOptions;
@@ -43,7 +49,7 @@ export class RemoteBodies {
     const members = this.#inOrder();
     const living = new Set(members.filter(this.#o.isAlive));
     for (const member of members) {
-      const read = await this.#readFrom(member, hash, range);
+      const read = await this.#readFrom({ member, isPatient: !living.has(member) }, hash, range);
       if (read instanceof Uint8Array) return read;
       // It fell suspect meanwhile, and may only be slow: it is asked once more, behind all others.
       if (read === null && !this.#o.isAlive(member) && living.delete(member)) members.push(member);
@@ -60,10 +66,10 @@ export class RemoteBodies {
   }
 
   /** An error, or null where no answer came or it was not the body. */
-  async #readFrom(member: NodeId, hash: string, range: BodyRange | undefined): Promise<Uint8Array | ErrorData | null> {
-    if (!this.#o.calls.isLinked(member)) return null;
+  async #readFrom(source: Source, hash: string, range: BodyRange | undefined): Promise<Uint8Array | ErrorData | null> {
+    if (!this.#o.calls.isLinked(source.member)) return null;
     const start = range?.offset ?? 0;
-    const first = await this.#piece(member, hash, start, Math.min(bodyReadBytesMax, range?.length ?? bodyReadBytesMax));
+    const first = await this.#piece(source, hash, start, Math.min(bodyReadBytesMax, range?.length ?? bodyReadBytesMax));
     if (first === null || 'code' in first) return first;
     const { sizeBytes } = first;
     const end = Math.min(sizeBytes, start + (range?.length ?? sizeBytes));
@@ -75,7 +81,7 @@ export class RemoteBodies {
       bytes.set(piece.bytes, at);
       at += piece.bytes.byteLength;
       if (at === bytes.byteLength) break;
-      const next = await this.#piece(member, hash, start + at, Math.min(bodyReadBytesMax, bytes.byteLength - at));
+      const next = await this.#piece(source, hash, start + at, Math.min(bodyReadBytesMax, bytes.byteLength - at));
       if (next === null || 'code' in next) return next;
       piece = next;
     }
@@ -83,14 +89,25 @@ export class RemoteBodies {
     return isWhole && bodyHash(bytes) !== hash ? null : bytes;
   }
 
-  #piece(member: NodeId, hash: string, offset: number, length: number): Promise<PieceRead | ErrorData | null> {
+  #piece(
+    { member, isPatient }: Source,
+    hash: string,
+    offset: number,
+    length: number,
+  ): Promise<PieceRead | ErrorData | null> {
     return new Promise((resolve) => {
-      this.#o.calls.call(member, kind.readBody, [hash, offset, length], pieceWait, (ending) => {
-        if (ending.kind !== 'answered') return resolve(null);
-        const { outcome } = ending.value;
-        if (!outcome.ok) return resolve(outcome.error);
-        resolve(pieceOf(outcome.answer));
-      });
+      this.#o.calls.call(
+        member,
+        kind.readBody,
+        [hash, offset, length],
+        { timeoutMs: pieceMsMax, isPatient },
+        (ending) => {
+          if (ending.kind !== 'answered') return resolve(null);
+          const { outcome } = ending.value;
+          if (!outcome.ok) return resolve(outcome.error);
+          resolve(pieceOf(outcome.answer));
+        },
+      );
     });
   }
 

@@ -251,3 +251,15 @@ void test('a list does not wait for a node that falls suspect, when others serve
   assert.deepEqual(await world.until(asked), inOrder);
   assert.ok(world.clock.monotonicMs() - begunMs < 600);
 });
+
+void test('what is not asked again waits for a node that was suspect for a moment: a story, and one node alone', async () => {
+  const world = threeNodes();
+  world.mesh.stall('n1', 'n2');
+  world.clock.after(500, () => world.suspect('n2'));
+  world.clock.after(600, () => world.mesh.unstall('n1', 'n2'));
+  const { gathering } = world.nodes[0]!;
+  const asked = [gathering.inspect('events', { subject: 'm' }), gathering.inspectAt(nodeId('n2'), 'status', null)];
+  const [events, status] = await world.until(Promise.all(asked));
+  assert.equal((events as unknown[]).length, shardCount);
+  assert.equal(status, 'status of n2');
+});

@@ -293,3 +293,19 @@ void test('a notice that lies with a node that falls suspect is given back at on
     assert.deepEqual(outcomes, ['notLeader']);
   }
 });
+
+void test('a notice whose large body is on its way outlasts a suspicion, or it might never arrive over a slow link', () => {
+  const world = new NoticeWorld(['n1', 'n2']);
+  world.leader = nodeId('n2');
+  const outcomes = world.deliver('n1', noticeOf([world.body(inlineBytesMax + 1)]));
+  world.pass();
+  world.mesh.stall('n1', 'n2');
+  world.received.get('n2')![0]!.done('bodyNotHere');
+  world.pass();
+  world.mails.get('n1')!.suspected(nodeId('n2'));
+  world.mesh.unstall('n1', 'n2');
+  world.pass(50);
+  world.received.get('n2')![1]?.done('applied');
+  world.pass();
+  assert.deepEqual(outcomes, ['applied']);
+});

@@ -146,3 +146,17 @@ void test('a leader that all suspect and that is only slow gets the time that it
   assert.ok(framesOf(world, kind.ask).filter((way) => way === 'n1>n2').length <= 3);
   assert.deepEqual([...world.effects.values()], [1]);
 });
+
+void test('a suspect that is back and deposed while its call is watched does not keep that call', () => {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2');
+  world.mesh.stall('n1', 'n2');
+  world.suspect('n1', 'n2');
+  world.suspect('n3', 'n2');
+  const asked = world.ask('n1', 0);
+  world.pass(80);
+  world.believesAlive('n1', 'n2');
+  world.lead(0, 'n3');
+  world.pass(300);
+  assert.equal(codeOf(asked), 'ok');
+});

@@ -89,6 +89,7 @@ void test('a node that falls suspect is not waited for while another has the bod
     for (const node of world.nodes.slice(1, isElsewhere ? 3 : 2)) node.bodies.set(hash, bytes);
     world.mesh.stall('n1', 'n2');
     world.clock.after(500, () => world.suspect('n2'));
+    world.clock.after(1_500, () => world.suspect('n2'));
     world.clock.after(2_000, () => world.mesh.unstall('n1', 'n2'));
     const begunMs = world.clock.monotonicMs();
     assert.equal(bodyHash(await world.until(world.nodes[0]!.remote.read(hash, undefined))), hash);
