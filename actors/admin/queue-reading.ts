@@ -103,7 +103,8 @@ export interface Located {
 
 /** The entries that an id stands for: those of a mail, by what their domains recorded, or the one of that name. */
 export async function locate(context: AdminContext, id: string): Promise<readonly Located[]> {
-  const events = (await context.core.inspect('events', { subject: id })) as readonly InspectedEvent[];
+  // Else a mail would be dropped or held in some of its queues, and it would be said to be done.
+  const events = (await context.core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
   const found = new Map<string, Located>();
   for (const { actor, key, detail } of events) {
     const itemId = actor === deliveryDomains.kind ? detail.item : null;

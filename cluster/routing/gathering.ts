@@ -15,7 +15,7 @@ import { pack, unpack } from '../../runtime/codec/codec.ts';
 import { RottenRowError } from '../../runtime/codec/row.ts';
 import { listIncomplete, notReached, outcomeUnknown, topicUnknown } from './codes.ts';
 import { Fields } from './fields.ts';
-import { type Gathered, gathered, type Share, withinMsOf } from './merging.ts';
+import { type Gathered, gathered, gatheredAs, type Share, withinMsOf } from './merging.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import { kind } from './wire.ts';
 
@@ -58,7 +58,7 @@ export class Gathering {
 
   /** As `CoreTarget.inspect`, of the whole cluster where the topic is about actors. */
   async inspect(topic: string, argument: unknown): Promise<unknown> {
-    const how = gathered.get(topic);
+    const how = gatheredAs(topic, argument);
     if (how !== undefined) return await this.#gatherAgain(topic, argument, how);
     if (atLeader.has(topic)) return await this.#atLeader(topic, argument);
     return await this.#o.inspectHere(topic, argument);

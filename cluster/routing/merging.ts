@@ -39,6 +39,13 @@ export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>
 ]);
 const keyCharactersMax = 320;
 
+/** Who acts on a list, or decides by it, says `isWhole`: a part of it is of no use to him. */
+export function gatheredAs(topic: string, argument: unknown): Gathered | undefined {
+  const how = gathered.get(topic);
+  const isWhole = (argument as { readonly isWhole?: unknown } | null)?.isWhole === true;
+  return how !== undefined && isWhole ? { ...how, needsAll: true } : how;
+}
+
 /** How long the asker lets a node read for an answer; 0 where that is soon done. */
 export function withinMsOf(argument: unknown): number {
   const withinMs = (argument as { readonly withinMs?: unknown } | null)?.withinMs;

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import { deliveryDomains, type DeliveryPolicy } from '../../../actors/delivery-domain/protocol.ts';
 import type { OutgoingMessage } from '../../../actors/mail/outgoing.ts';
+import { tryLater } from '../../../runtime/base/errors.ts';
 import { sampleMail } from '../../support/mail-samples.ts';
 import { type AdminWorld, adminWorld, say } from './admin-world.ts';
 
@@ -307,6 +308,22 @@ void test('queue list: a long queue of many domains is listed whole, each entry 
     assert.equal((await world.json(['queue', 'domains'])).length, 231);
     const held = await world.json(['queue', 'hold', '--all', '--yes']);
     assert.deepEqual([held.count, held.domains.length], [1_430, 231]);
+  } finally {
+    await world.stop();
+  }
+});
+
+void test('queue drop: of a mail whose story is known in part, nothing is dropped', async () => {
+  const world = await adminWorld({
+    events(argument) {
+      if ((argument as { isWhole?: boolean }).isWhole === true) throw tryLater('listIncomplete', 'try again');
+      return [];
+    },
+  });
+  try {
+    const id = await enqueue(world, { domain: 'a.example' });
+    assert.match((await world.cli(['queue', 'drop', '--id', id, '--yes'])).err, /try again/);
+    assert.equal((await world.json(['queue', 'list'])).length, 1);
   } finally {
     await world.stop();
   }

@@ -263,3 +263,12 @@ void test('what is not asked again waits for a node that was suspect for a momen
   assert.equal((events as unknown[]).length, shardCount);
   assert.equal(status, 'status of n2');
 });
+
+void test('who asks for a whole story gets it when the next leader serves, or an error, and never a part', async () => {
+  const world = threeNodes();
+  const story = () => world.until(world.nodes[0]!.gathering.inspect('events', { subject: 'm1', isWhole: true }));
+  world.lead(1, null);
+  await assert.rejects(story(), { code: 'listIncomplete' });
+  world.clock.after(300, () => world.lead(1, 'n3'));
+  assert.equal(((await story()) as unknown[]).length, shardCount);
+});

@@ -48,7 +48,8 @@ const ofQueue: ReadonlySet<string> = new Set([
 /** @throws {OperationError} `noSuchMessage` */
 export async function storyFor({ core }: ApiContext, caller: Caller, id: string): Promise<Story> {
   if (!idForm.test(id)) throw noSuchMessage();
-  const found = (await core.inspect('events', { subject: id })) as readonly InspectedEvent[];
+  // A part may lack the event that says whose it is, and a program takes 404 for the last word.
+  const found = (await core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
   const events = [...found].sort((a, b) => a.atMs - b.atMs);
   const { facts, scopes } = caller;
   const isOwn = ({ detail }: InspectedEvent): boolean => detail['mailboxId'] === facts.mailboxId;

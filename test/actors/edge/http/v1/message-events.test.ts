@@ -114,3 +114,11 @@ void test('for everybody else, and for a token that may not see it, it is not th
     assert.equal((await story(ann, other)).status, 404, other);
   }
 });
+
+void test('it is not said of a part of a story that there is no such mail', async () => {
+  const incomplete = new Error('a shard has no leader');
+  const inspect = (_topic: string, { isWhole }: { isWhole?: boolean }) =>
+    isWhole === true ? Promise.reject(incomplete) : Promise.resolve([]);
+  const context = { core: { inspect } } as unknown as ApiContext;
+  await assert.rejects(storyFor(context, { facts: {}, scopes: ['mail'] } as unknown as Caller, id), incomplete);
+});
