@@ -31,7 +31,9 @@ export async function leave(world: SimWorld, machine: Machine): Promise<void> {
 export function hasGone(world: SimWorld, machine: Machine, isKnown: boolean): void {
   world.note(`${machine.id} ${isKnown ? 'has left' : 'could not say that it has gone'}`);
   for (let shard = 0; shard < world.plan.shardCount; shard++) {
-    if (isKnown && world.configurationOf(shard as ShardId)?.voters.includes(machine.id) === true)
+    // One that was paused may think that it leads still, in a term that this node has seen end.
+    const termMin = machine.node?.host.term(shard as ShardId);
+    if (isKnown && world.configurationOf(shard as ShardId, termMin)?.voters.includes(machine.id) === true)
       world.oracle.fail(`${machine.id} has left, and shard ${shard} counts on it`);
   }
   world.stop(machine, 0.5);

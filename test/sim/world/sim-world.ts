@@ -204,9 +204,9 @@ export class SimWorld {
     machine.nodesKnown = [];
   }
 
-  /** As the last leader has it; null: there is none. A change that is under way may still be undone. */
-  configurationOf(shard: ShardId): Configuration | null {
-    let term = -1;
+  /** As the last leader of `termMin` or later has it; null: there is none. A change that is under way may still be undone. */
+  configurationOf(shard: ShardId, termMin = 0): Configuration | null {
+    let term = termMin;
     let found: Configuration | null = null;
     for (const { node } of this.machines) {
       const status = node?.host.statusOf(shard);
