@@ -7,9 +7,9 @@
  *
  * Bodies are sent along only when the other end says that it lacks them: as a rule its copy of them came by the log.
  *
- * Promises: `done` is called once, also when the link is lost, the peer falls suspect, or nobody answers. 'applied' is told only when the leader of
- * the target said so of this very notice: an answer goes back over the link that brought the notice or not at all.
- * A notice is handed on once at most, by a third node where the straight way is cut.
+ * Promises: `done` is called once, also when the link is lost, the peer falls suspect, or nobody answers. 'applied' is told
+ * only when the leader of the target said so of this very notice: an answer goes back over the link that brought the notice
+ * or not at all. A notice is handed on once at most, by a third node where the straight way is cut.
  * Leaves to others: order, and trying again (the engine).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
