@@ -2,7 +2,7 @@
  * A shard is served while its majority is well, whatever goes on around it: voters that are up, have their way to each other,
  * sound clocks and disks, and whole logs, have a leader among them within so much time. Faults elsewhere go on meanwhile,
  * and so do joins and moves. And every node that is well and has its way to that majority gets an answer from the shard.
- * No notice lies with a node that its sender has given up.
+ * No notice lies with a node that its sender has given up, unless it carries large bodies.
  *
  * Leaves to others: that what is served is right.
  */
