@@ -6,7 +6,7 @@ import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
 import { type CliResult, runCommand } from '../support/process-command.ts';
 
 function drillOf(fault: string, kills: number): Promise<CliResult> {
-  const fake = join(repositoryRoot, 'test/drill/fake-node.ts');
+  const fake = join(repositoryRoot, 'test/drill/fake/fake-node.ts');
   const words = [
     'test/drill/main.ts',
     '--json',

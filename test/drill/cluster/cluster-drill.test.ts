@@ -6,7 +6,7 @@ import { nodeProgram, repositoryRoot } from '../../../bench/peers/child.ts';
 import { type CliResult, runCommand } from '../../support/process-command.ts';
 
 function drillOf(fault: string, faults: string, minutes = 0.1): Promise<CliResult> {
-  const fake = join(repositoryRoot, 'test/drill/cluster/fake-cluster.ts');
+  const fake = join(repositoryRoot, 'test/drill/fake/fake-cluster.ts');
   const words = [
     ...[
       'test/drill/main.ts',
