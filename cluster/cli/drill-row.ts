@@ -27,7 +27,7 @@ export function drillRow(start: StartDrill): CliRow {
       'p99, max}}.',
     options: [
       { flags: '--nodes <n>', summary: `nodes, three or more (${nodesDefault})` },
-      { flags: '--minutes <m>', summary: 'how long things break (2)' },
+      { flags: '--minutes <m>', summary: 'how long things break; each kind comes at least once (2)' },
       { flags: '--seed <n>', summary: 'draws the same mails and faults again (by chance; it is printed)' },
       { flags: '--faults <list>', summary: 'only these, e.g. kill,partition (all)' },
       { flags: '--in-only', summary: 'no mail for other servers' },

@@ -59,7 +59,7 @@ With several nodes it forms a cluster, sends mail in and out through all of them
 kill -9, SIGSTOP, restart, partitions, one-way cuts, delays, slow disks; never more than a minority at a time.
 
   --nodes N        nodes, 3 or more (1: the drill of a lone node, by --kills)
-  --minutes M      of faults (2)
+  --minutes M      of faults; longer if each kind has not come once by then (2)
   --faults LIST    only these, e.g. kill,partition
   --in-only        no mail for other servers
   --mail-program   mbsync keeps an account and a Maildir the same meanwhile: no UID may be used again, no mail vanish or return

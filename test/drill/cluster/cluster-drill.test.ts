@@ -1,25 +1,15 @@
 /** That the drill with several nodes sees what it is for: against a stand-in that is wrong on purpose. */
-import { equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodeProgram, repositoryRoot } from '../../../bench/peers/child.ts';
 import { type CliResult, runCommand } from '../../support/process-command.ts';
+import { faultKinds } from './fault-plan.ts';
 
-function drillOf(fault: string, faults: string, minutes = 0.1): Promise<CliResult> {
+function drillOf(fault: string, faults: string): Promise<CliResult> {
   const fake = join(repositoryRoot, 'test/drill/fake/fake-cluster.ts');
   const words = [
-    ...[
-      'test/drill/main.ts',
-      '--json',
-      '--nodes',
-      '3',
-      '--minutes',
-      String(minutes),
-      '--faults',
-      faults,
-      '--seed',
-      '7',
-    ],
+    ...['test/drill/main.ts', '--json', '--nodes', '3', '--minutes', '0.1', '--faults', faults, '--seed', '7'],
     ...['--recipients', '3', '--sample', '3', '--in-only', '--program', fake],
   ];
   return runCommand(nodeProgram(), words, '', { environment: { RINGPOST_FAKE: fault }, timeoutMs: 120_000 });
@@ -37,6 +27,9 @@ interface Counts {
   readonly differing: number;
   readonly wrongAnswers: number;
   readonly failures: readonly string[];
+  readonly wrong: readonly string[];
+  /** In place of all else: why the drill broke off. */
+  readonly error?: string;
 }
 
 function counts(result: CliResult): Counts {
@@ -45,18 +38,27 @@ function counts(result: CliResult): Counts {
 }
 
 void test('cluster drill: a sound cluster passes, through every kind of fault', async () => {
-  const result = await drillOf('', 'kill,stop,restart,partition,cutPair,oneWay,delay', 0.3);
-  const { accepted, found, lost, doubled, faults, failover, failures } = counts(result);
+  // A stalled disk needs strace, and the stand-in syncs nothing.
+  const kinds = faultKinds.filter((kind) => kind !== 'diskStall');
+  const result = await drillOf('', kinds.join());
+  const { accepted, found, lost, doubled, faults, failover, failures, wrong, error } = counts(result);
+  // As values: of a long failure, the end is what gets shown.
+  deepEqual({ error, failures, wrong }, { error: undefined, failures: [], wrong: [] }, result.stderr);
   equal(result.status, 0, result.stderr + result.stdout.toString('utf8'));
   equal(found, accepted);
   equal(accepted > 30, true, 'a drill of some 20 s sends more than a few mails');
-  equal([lost, doubled, failures.length].join(), '0,0,0');
-  equal(Number(faults['total']) >= 3, true, result.stderr);
+  equal([lost, doubled].join(), '0,0');
+  deepEqual(
+    kinds.filter((kind) => faults[kind] === 0),
+    [],
+    result.stderr,
+  );
   equal(failover.max > 0 && failover.p50 <= failover.p99 && failover.p99 <= failover.max, true);
 });
 
 void test('cluster drill: a node that answers before it has written is seen to lose', async () => {
-  const result = await drillOf('early', 'kill', 0.25);
+  // Not one alone: it may hit a node that took no mail in its last 0.3 s.
+  const result = await drillOf('early', 'kill,kill,kill,kill');
   equal(result.status, 1);
   equal(counts(result).lost > 0, true, result.stderr);
 });

@@ -67,10 +67,16 @@ export class FaultRounds {
     this.#onReply();
   }
 
-  /** @param between called after each round */
+  /**
+   * Each kind comes once, however long that takes: a short drill on a slow machine would else pass without having tried most.
+   * Then chance decides, until `endMs`.
+   * @param between called after each round
+   */
   async runUntil(endMs: number, between: () => Promise<void>): Promise<void> {
-    while (systemClock.monotonicMs() < endMs && this.#notBack < notBackMax) {
-      await this.#round(drawFault(this.#o.chance, this.#o.kinds));
+    const { chance, kinds } = this.#o;
+    const owed = [...kinds];
+    while ((owed.length > 0 || systemClock.monotonicMs() < endMs) && this.#notBack < notBackMax) {
+      await this.#round(drawFault(chance, owed.length > 0 ? owed.splice(0, 1) : kinds));
       await between();
     }
   }
