@@ -169,6 +169,25 @@ void test('bodies: what the leader cannot give is asked of another replica', asy
   assert.equal(world.host('n3').lastIndex(shardId(1)), 2);
 });
 
+void test('bodies: of the other replicas, one that is suspect is asked last', async () => {
+  const withoutN3 = { voters: ['n1', 'n2', 'n4'].map(nodeId), learners: [], witness: null };
+  const world = new GroupsWorld({ nodes: [...names, 'n4'], configurations: new Map([[0, withoutN3]]) });
+  await world.settle();
+  await world.elect('n1');
+  const mail = body(Buffer.from('in shard 0 only'));
+  world.append('n1', 0, { holds: mail.hold(0), bodies: [mail] });
+  await world.settle();
+  // Silent, and its links stand.
+  world.intercept(({ from, to, frame }) => {
+    if (from === 'n2') return undefined;
+    return from === 'n1' && to === 'n3' ? withoutBodies(frame) : frame;
+  });
+  world.suspect('n2');
+  world.append('n1', 1, { holds: mail.hold(1) });
+  await world.settle();
+  assert.equal(world.host('n3').lastIndex(shardId(1)), 2);
+});
+
 /** As of a node whose disk is rotten there. */
 function withoutBodies(frame: unknown): unknown {
   const [version, messages] = frame as [number, unknown[][]];
