@@ -25,7 +25,7 @@ import { callsBusy, notReached, outcomeUnknown, routerStopping } from './codes.t
 import type { Ending } from './in-flight.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import type { Reach } from './reach.ts';
-import { type Request, sendRequest } from './request-sending.ts';
+import { isCostly, type Request, sendRequest } from './request-sending.ts';
 import type { Doubt, PeerAnswer } from './wire.ts';
 
 export interface AskingOptions {
@@ -142,7 +142,12 @@ export class Asking {
 
   /** It is not known any more whether that node lives: what it was asked is asked where an answer may come from. */
   suspected(peer: NodeId): void {
-    for (const call of this.#all()) if (call.state === 'sent' && call.to === peer) this.#giveUp(call);
+    for (const call of this.#all()) {
+      if (call.state !== 'sent' || call.to !== peer) continue;
+      // A costly one goes on until somebody else leads, or the link breaks.
+      const staysLeader = (this.#leaderNow(call.shard) ?? call.leader) === call.leader;
+      if (!isCostly(call.of) || !staysLeader) this.#giveUp(call);
+    }
   }
 
   stop(): void {

@@ -15,6 +15,7 @@ import { pack, unpack } from '../../runtime/codec/codec.ts';
 import { RottenRowError } from '../../runtime/codec/row.ts';
 import { listIncomplete, notReached, outcomeUnknown, topicUnknown } from './codes.ts';
 import { Fields } from './fields.ts';
+import type { Wait } from './in-flight.ts';
 import { type Gathered, gathered, gatheredAs, type Share, withinMsOf } from './merging.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import { kind } from './wire.ts';
@@ -42,6 +43,8 @@ const nodeMsMax = 5_000;
 /** A takeover takes half a second: whoever lists something need not hear of it. */
 const againAfterMs = 250;
 const tries = 8;
+/** A suspect that still leads may be well, and is asked; if it is dead, nothing but the time would end the wait. */
+const waitForSuspect: Wait = { timeoutMs: 250, isPatient: false };
 const topicCharactersMax = 64;
 const argumentBytesMax = 64 * 1024;
 
@@ -88,7 +91,7 @@ export class Gathering {
 
   async #gather(topic: string, argument: unknown, how: Gathered): Promise<unknown> {
     const { self, members, isAlive, calls, shardCount } = this.#o;
-    const asked = members().filter((member) => calls.isLinked(member) && isAlive(member));
+    const asked = members().filter((member) => calls.isLinked(member) && (isAlive(member) || this.#leadsAny(member)));
     const failures: OperationError[] = [];
     const here = this.#share(topic, argument).then(
       (told): Share => ({ node: self, ...told }),
@@ -100,7 +103,8 @@ export class Gathering {
     );
     const there = asked.map(async (node): Promise<Share | null> => {
       // Where a share may be left out, one that was given up early would be missing without a word.
-      const answer = await this.#ask(node, topic, argument, how.needsAll === 'ifNothing').catch((error: unknown) => {
+      const wait = isAlive(node) ? waitFor(argument, how.needsAll === 'ifNothing') : waitForSuspect;
+      const answer = await this.#ask(node, topic, argument, wait).catch((error: unknown) => {
         // One that is too old, or full, or on its way out has not told: what that means is decided below.
         if (!(error instanceof OperationError)) throw error;
         return null;
@@ -120,6 +124,12 @@ export class Gathering {
       throw listIncomplete(`${shardCount - tellers.size} of ${shardCount} shards have no leader that answers${who}`);
     }
     return merged;
+  }
+
+  #leadsAny(node: NodeId): boolean {
+    const { shardCount, leaderOf } = this.#o;
+    for (let shard = 0; shard < shardCount; shard++) if (leaderOf(shardId(shard)) === node) return true;
+    return false;
   }
 
   /** Whom to believe of each shard: its leader as far as known, else anybody who says that he serves it. */
@@ -160,9 +170,8 @@ export class Gathering {
     node: NodeId,
     topic: string,
     argument: unknown,
-    isPatient = true,
+    wait = waitFor(argument, true),
   ): Promise<(Omit<Share, 'node' | 'value'> & { value: unknown }) | null> {
-    const wait = { timeoutMs: nodeMsMax + withinMsOf(argument), isPatient };
     return new Promise((resolve, reject) => {
       this.#o.calls.call(node, kind.inspect, [topic, pack(argument)], wait, (ending) => {
         if (ending.kind !== 'answered') return resolve(null);
@@ -194,6 +203,10 @@ export class Gathering {
       },
     );
   }
+}
+
+function waitFor(argument: unknown, isPatient: boolean): Wait {
+  return { timeoutMs: nodeMsMax + withinMsOf(argument), isPatient };
 }
 
 function unpacked(bytes: Uint8Array): unknown {

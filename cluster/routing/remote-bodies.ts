@@ -49,7 +49,9 @@ export class RemoteBodies {
     const members = this.#inOrder();
     const living = new Set(members.filter(this.#o.isAlive));
     for (const member of members) {
-      const read = await this.#readFrom({ member, isPatient: !living.has(member) }, hash, range);
+      // One that fell suspect while others were asked would not do so again, and nothing would end the wait.
+      const isPassedOver = living.has(member) && !this.#o.isAlive(member);
+      const read = isPassedOver ? null : await this.#readFrom({ member, isPatient: !living.has(member) }, hash, range);
       if (read instanceof Uint8Array) return read;
       // It fell suspect meanwhile, and may only be slow: it is asked once more, behind all others.
       if (read === null && !this.#o.isAlive(member) && living.delete(member)) members.push(member);

@@ -26,6 +26,13 @@ export interface Leg {
 
 /** Whoever asks has the deadline himself; this is for what he forgot. */
 const graceMs = 1_000;
+/** A second of a slow link: what takes longer might never get through between two false suspicions. */
+const costlyBytesMin = 1024 * 1024;
+
+/** Its bodies would begin anew: suspicion alone is no reason to send it again. */
+export function isCostly(of: Request): boolean {
+  return of.is === 'ask' && of.request.bodies.reduce((sum, { bytes }) => sum + bytes.byteLength, 0) >= costlyBytesMin;
+}
 
 /**
  * @returns the id to forget it by; null: too much is on its way, and `ended` is not called

@@ -3,6 +3,7 @@
  *
  * Promises: whether this node leads is asked of the engine's own log, never of the hint that brought the call. A call is
  * handed on once at most, and is not left with a node that falls suspect: whoever asked watches this node, and not that one.
+ * A costly one is: it comes back when the link breaks, and the asker takes it away when he hears of another leader.
  */
 import { notLeader } from '../../runtime/actor/codes.ts';
 import type { Outcome, Settle } from '../../runtime/actor/request.ts';
@@ -13,7 +14,7 @@ import { bodyHash } from '../../runtime/store/body-rows.ts';
 import { bodyBroken } from './codes.ts';
 import { type PeerCalls, type ReceivedCall, refusal } from './peer-calls.ts';
 import type { Reach } from './reach.ts';
-import { type Request, sendRequest } from './request-sending.ts';
+import { isCostly, type Request, sendRequest } from './request-sending.ts';
 import { decodeAsk, decodeQuery, kind } from './wire.ts';
 
 export interface ServingOptions {
@@ -87,7 +88,7 @@ export class Serving {
       node !== null && node !== self && node !== from && reach.isOpen(node);
     const to = onTo === null ? undefined : [onTo, hint].find(isWay);
     if (to === undefined) return reply({ outcome: ledElsewhere, hint, doubt: 'none' });
-    const id = sendRequest(calls, of, { to, onTo: null, leftMs, isPatient: false }, (ending) => {
+    const id = sendRequest(calls, of, { to, onTo: null, leftMs, isPatient: isCostly(of) }, (ending) => {
       if (ending.kind === 'answered') reply(ending.value);
       // It may be on its way to the engine there still.
       else reply({ outcome: ledElsewhere, hint: null, doubt: 'open' });

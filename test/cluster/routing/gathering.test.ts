@@ -272,3 +272,16 @@ void test('who asks for a whole story gets it when the next leader serves, or an
   world.clock.after(300, () => world.lead(1, 'n3'));
   assert.equal(((await story()) as unknown[]).length, shardCount);
 });
+
+void test('a suspect that still leads is asked, and holds a list up only for a moment when it is dead', async () => {
+  const world = threeNodes();
+  const story = () => world.until(world.nodes[0]!.gathering.inspect('events', { subject: 'm1', isWhole: true }));
+  world.suspect('n2');
+  assert.equal(((await story()) as unknown[]).length, shardCount);
+
+  world.mesh.stall('n1', 'n2');
+  world.clock.after(100, () => world.lead(1, 'n3'));
+  const begunMs = world.clock.monotonicMs();
+  assert.equal(((await story()) as unknown[]).length, shardCount);
+  assert.ok(world.clock.monotonicMs() - begunMs < 600);
+});

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { kind } from '../../../cluster/routing/wire.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
+import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { codeOf, framesOf, RoutingWorld } from './routing-world.ts';
 
 void test('where two nodes do not reach each other a third one hands the command on, once', () => {
@@ -158,5 +159,53 @@ void test('a suspect that is back and deposed while its call is watched does not
   world.believesAlive('n1', 'n2');
   world.lead(0, 'n3');
   world.pass(300);
+  assert.equal(codeOf(asked), 'ok');
+});
+
+/** A command of 2 MiB for n2, which is on its way still: the last link holds it up. */
+function costlyUnderWay(last: 'n1' | 'n3') {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2');
+  if (last === 'n3') world.mesh.cut('n1', 'n2');
+  world.pass(5);
+  world.mesh.stall(last, 'n2');
+  const bytes = new Uint8Array(2 * 1024 * 1024);
+  const asked = world.ask('n1', 0, { bodies: [{ hash: bodyHash(bytes), bytes }] });
+  world.pass(200);
+  return { world, asked };
+}
+
+for (const [way, last] of [
+  ['straight', 'n1'],
+  ['over a third node', 'n3'],
+] as const) {
+  void test(`a large command does not begin anew with each false suspicion: ${way}`, () => {
+    const { world, asked } = costlyUnderWay(last);
+    const sent = framesOf(world, kind.piece).length;
+    world.suspect(last, 'n2');
+    world.pass(500);
+    world.believesAlive(last, 'n2');
+    world.mesh.unstall(last, 'n2');
+    world.pass(300);
+    assert.equal(codeOf(asked), 'ok');
+    assert.equal(framesOf(world, kind.piece).length, sent);
+  });
+
+  void test(`a large command leaves a suspect as soon as another one leads: ${way}`, () => {
+    const { world, asked } = costlyUnderWay(last);
+    world.suspect(last, 'n2');
+    world.pass(300);
+    world.lead(0, 'n3');
+    world.pass(100);
+    assert.equal(codeOf(asked), 'ok');
+    assert.deepEqual([...world.effects.values()], [1]);
+  });
+}
+
+void test('a large command that waits for the last word of a deposed leader goes on when that one falls suspect', () => {
+  const { world, asked } = costlyUnderWay('n1');
+  world.lead(0, 'n3');
+  world.suspect('n1', 'n2');
+  world.pass(20);
   assert.equal(codeOf(asked), 'ok');
 });

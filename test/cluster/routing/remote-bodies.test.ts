@@ -96,3 +96,16 @@ void test('a node that falls suspect is not waited for while another has the bod
     assert.equal(world.clock.monotonicMs() - begunMs < 600, isElsewhere);
   }
 });
+
+void test('a node that fell suspect before its turn is asked behind all others', async () => {
+  const world = new ReadingWorld(['n1', 'n2', 'n3', 'n4']);
+  const bytes = bytesOf(9);
+  for (const node of world.nodes.slice(1)) node.bodies.set(bodyHash(bytes), bytes);
+  for (const silent of ['n2', 'n3']) {
+    world.mesh.stall('n1', silent);
+    world.clock.after(500, () => world.suspect(silent));
+  }
+  const begunMs = world.clock.monotonicMs();
+  await world.until(world.nodes[0]!.remote.read(bodyHash(bytes), undefined));
+  assert.ok(world.clock.monotonicMs() - begunMs < 600);
+});
