@@ -56,7 +56,7 @@ function pageOf(context: AdminContext, args: Place): Promise<QueuePage<QueueItem
 }
 
 async function pageById(context: AdminContext, id: string, domain: string | null): Promise<QueuePage<QueueItem>> {
-  const places = (await locate(context, id)).filter(
+  const places = (await locate(context, id)).places.filter(
     (place) => domain === null || domainOf(place.domain) === queueOf(domain),
   );
   const items = await mapBounded(places, domainsAtOnceMax, async (place) => {

@@ -46,7 +46,7 @@ const queueControl = adminRow({
       const { count } = await context.core.ask(deliveryDomains.ref(domain), command, options);
       if (count > 0) domains.push({ domain, count });
     }
-    return { domains, next: targets.next };
+    return { domains, next: targets.next, unplaced: targets.unplaced ?? 0 };
   },
 });
 
@@ -55,6 +55,7 @@ export const queueControlAdmin = [queueControl];
 interface Targets {
   readonly domains: readonly { readonly domain: string; readonly itemIds?: readonly string[] }[];
   readonly next: string | null;
+  readonly unplaced?: number;
 }
 
 async function targetsOf(
@@ -63,13 +64,14 @@ async function targetsOf(
   after: string | null,
 ): Promise<Targets> {
   if (id !== null) {
-    const places = await locate(context, id);
-    if (places.length === 0) throw noSuchQueued(id);
+    const { places, unplaced } = await locate(context, id);
+    if (places.length + unplaced === 0) throw noSuchQueued(id);
     const byDomain = Map.groupBy(places, (place) => place.domain);
     const wanted = [...byDomain].filter(([name]) => domain === null || domainOf(name) === queueOf(domain));
     return {
       domains: wanted.map(([name, there]) => ({ domain: name, itemIds: there.map(({ itemId }) => itemId) })),
       next: null,
+      unplaced,
     };
   }
   if (domain !== null) {
@@ -95,6 +97,8 @@ interface Outcome {
   readonly done: boolean;
   readonly count: number;
   readonly domains: readonly { readonly domain: string; readonly count: number }[];
+  /** Of a mail that is named by its id: as in `Whereabouts`. */
+  readonly unplaced: number;
 }
 
 interface Wording {
@@ -194,6 +198,7 @@ type ControlArgs = QueueSelection & {
 async function controlAll(cli: Cli, args: ControlArgs): Promise<Outcome> {
   const counts = new Map<string, number>();
   let after: string | null = null;
+  let unplaced = 0;
   do {
     const call: ControlArgs & { readonly after: string | null } = { ...args, after };
     const page = await cli.node.call(queueControl, call);
@@ -201,11 +206,12 @@ async function controlAll(cli: Cli, args: ControlArgs): Promise<Outcome> {
       const name = domainOf(domain);
       counts.set(name, (counts.get(name) ?? 0) + count);
     }
+    unplaced += page.unplaced;
     after = page.next;
   } while (after !== null);
   const domains = [...counts].map(([domain, count]) => ({ domain, count }));
   const count = domains.reduce((sum, each) => sum + each.count, 0);
-  return { action: args.action, done: !args.preview, count, domains };
+  return { action: args.action, done: !args.preview, count, domains, unplaced };
 }
 
 function routeOf(input: Input, action: QueueAction): string | null {
@@ -228,6 +234,13 @@ function countLine({ action, done, count, domains }: Outcome): string {
 }
 
 function formatOutcome(outcome: Outcome): string {
+  if (outcome.unplaced === 0) return formatCount(outcome);
+  const who = formatPlural(outcome.unplaced, 'recipient', 'recipients');
+  const warning = `Not among them: ${who} of this mail, in no queue or mailbox yet. Unless they had it before, it is on its way: repeat this in a moment.`;
+  return `${formatCount(outcome)}\n${warning}`;
+}
+
+function formatCount(outcome: Outcome): string {
   const { action, done, count } = outcome;
   if (count === 0) return `Nothing that waits is meant by that; nothing is ${wordings[action].result}.`;
   if (!done) return `${countLine(outcome)}. Nothing was changed. To do it: the same with --yes`;

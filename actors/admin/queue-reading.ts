@@ -10,6 +10,7 @@ import { isKeyText } from '../../runtime/store/keys.ts';
 import { domainOf, lanesMax } from '../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../delivery-domain/protocol.ts';
 import { parseDomain } from '../mail/address.ts';
+import { mailboxes } from '../mailbox/protocol.ts';
 import { mapBounded } from './bounded.ts';
 import { query } from './directory.ts';
 import type { InspectedEvent } from './trace.ts';
@@ -101,8 +102,14 @@ export interface Located {
   readonly itemId: ItemId;
 }
 
+export interface Whereabouts {
+  readonly places: readonly Located[];
+  /** Recipients that it was accepted for, and that no queue or mailbox has told of: on their way, unless they had the mail before. */
+  readonly unplaced: number;
+}
+
 /** The entries that an id stands for: those of a mail, by what their domains recorded, or the one of that name. */
-export async function locate(context: AdminContext, id: string): Promise<readonly Located[]> {
+export async function locate(context: AdminContext, id: string): Promise<Whereabouts> {
   // Else a mail would be dropped or held in some of its queues, and it would be said to be done.
   const events = (await context.core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
   const found = new Map<string, Located>();
@@ -110,7 +117,22 @@ export async function locate(context: AdminContext, id: string): Promise<readonl
     const itemId = actor === deliveryDomains.kind ? detail.item : null;
     if (typeof itemId === 'string') found.set(`${key} ${itemId}`, { domain: key, itemId });
   }
-  if (found.size > 0) return [...found.values()];
+  const places = found.size > 0 ? [...found.values()] : await entryNamed(context, id);
+  return { places, unplaced: unplacedIn(events) };
+}
+
+/** A spool or a domain's first lane accepts a mail before the queues have it. */
+function unplacedIn(events: readonly InspectedEvent[]): number {
+  let unplaced = 0;
+  for (const { actor, kind, detail } of events) {
+    if (kind === 'accepted') unplaced += Number(detail.recipients);
+    else if (kind === 'queued') unplaced -= Number(detail.recipients);
+    else if (actor === mailboxes.kind) unplaced--;
+  }
+  return Math.max(0, unplaced);
+}
+
+async function entryNamed(context: AdminContext, id: string): Promise<readonly Located[]> {
   let after: string | null = null;
   do {
     const domains: readonly string[] = await queueDomains(context, after, domainsPerPage);

@@ -1,5 +1,6 @@
 /** `ringpost trace`: the story of a mail, from what its actors recorded in the same write that did it. */
 import { z } from 'zod';
+import { OperationError } from '../../runtime/base/errors.ts';
 import { type AdminContext, adminRow } from '../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
 import { formatTime, safeText } from '../../runtime/cli/units.ts';
@@ -25,6 +26,8 @@ export interface InspectedEvent {
 
 export interface MailStory {
   readonly mailId: string;
+  /** False: some shards did not answer, and what they know is missing. */
+  readonly isWhole: boolean;
   readonly events: readonly (Omit<InspectedEvent, 'atMs' | 'subject'> & { readonly at: string })[];
 }
 
@@ -58,7 +61,13 @@ const trace = adminRow({
   args: z.strictObject({ subject: z.string().min(1).max(1_000), limit: z.int().min(1).max(100) }),
   async run(context, { subject, limit }): Promise<readonly MailStory[]> {
     const mailIds = await mailIdsOf(context, subject, limit);
-    const stories = await mapBounded(mailIds, storiesAtOnceMax, (mailId) => storyOf(context, mailId));
+    const tell = (isWhole: boolean): Promise<readonly MailStory[]> =>
+      mapBounded(mailIds, storiesAtOnceMax, (mailId) => storyOf(context, mailId, isWhole));
+    const stories = await tell(true).catch((error: unknown) => {
+      // Who looks for a mail in an outage is helped by a part, if he knows that it is one.
+      if (error instanceof OperationError && error.code === 'listIncomplete') return tell(false);
+      throw error;
+    });
     const known = stories.filter((story) => story.events.length > 0);
     if (known.length === 0) throw noTrace(subject);
     return known;
@@ -110,18 +119,21 @@ function addressOrNull(text: string): Address | null {
   }
 }
 
-async function storyOf(context: AdminContext, mailId: string): Promise<MailStory> {
-  const events = (await context.core.inspect('events', { subject: mailId })) as readonly InspectedEvent[];
+async function storyOf(context: AdminContext, mailId: string, isWhole: boolean): Promise<MailStory> {
+  const events = (await context.core.inspect('events', { subject: mailId, isWhole })) as readonly InspectedEvent[];
   const inOrder = [...events].sort((a, b) => a.atMs - b.atMs);
   return {
     mailId,
+    isWhole,
     events: inOrder.map(({ kind, atMs, shard, actor, key, detail }) => {
       return { kind, at: formatTime(atMs), shard, actor, key, detail };
     }),
   };
 }
 
-function formatStory({ mailId, events }: MailStory): string {
+const inPart = '  This may not be all: some shards do not answer. Which: ringpost cluster status';
+
+function formatStory({ mailId, isWhole, events }: MailStory): string {
   const width = Math.max(...events.map(({ kind }) => kind.length));
   const lines = events.map(({ at, kind, actor, key, detail }) => {
     const words = actor === deliveryDomains.kind ? outboundWords[kind]?.(key) : undefined;
@@ -132,7 +144,7 @@ function formatStory({ mailId, events }: MailStory): string {
     const text = [...(words === undefined ? [] : [safeText(words)]), ...named].join(' · ');
     return `  ${at}  ${kind.padEnd(width)}  ${text}`.trimEnd();
   });
-  return [mailId, ...lines].join('\n');
+  return [mailId, ...lines, ...(isWhole ? [] : [inPart])].join('\n');
 }
 
 export const traceCli: readonly CliRow[] = [

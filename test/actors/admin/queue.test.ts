@@ -205,7 +205,13 @@ void describe('queue: changing', () => {
 
   void test('with --yes, or on a terminal after a question, it is done', async () => {
     const held = await world.json(['queue', 'hold', '--domain', 'a.example', '--yes']);
-    assert.deepEqual(held, { action: 'hold', done: true, count: 2, domains: [{ domain: 'a.example', count: 2 }] });
+    assert.deepEqual(held, {
+      action: 'hold',
+      done: true,
+      count: 2,
+      domains: [{ domain: 'a.example', count: 2 }],
+      unplaced: 0,
+    });
     assert.deepEqual(await states(), ['held', 'held', 'queued']);
     const onTerminal = (answer: string) => say(['queue', 'release', '--all', '--data', world.directory], answer, true);
     const refusal = await onTerminal('no\n');
