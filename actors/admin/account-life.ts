@@ -5,7 +5,7 @@
  * Promises: each can be interrupted after any step and be repeated; a repetition finishes it. Of two additions of one
  * address exactly one succeeds, and its password holds.
  *
- *      add:     reserve (gives the ids) > mailbox > account > mailbox knows address > CLAIM > password, if it was a rest
+ *      add:     reserve (gives the ids) > mailbox, which knows the address > account > CLAIM > password, if it was a rest
  *      remove:  disable > release addresses, end copies > purge mailbox > remove account > FORGET the reservation
  *
  * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, since
@@ -24,7 +24,7 @@ import { type Address, parseAddress } from '../mail/address.ts';
 import { mailboxes } from '../mailbox/protocol.ts';
 import { mapBounded } from './bounded.ts';
 import { accountExists, addressTaken, isAccountAddress, noSuchAccount, removalUnfinished } from './codes.ts';
-import { ask, query, domainEntries, domainsOf, findEntry, targetOf } from './directory.ts';
+import { ask, query, domainEntries, domainPolicy, domainsOf, findEntry, targetOf } from './directory.ts';
 
 export interface NewAccount {
   readonly address: Address;
@@ -81,9 +81,8 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   };
   // First, since only what is missing tells a repetition that there is something to finish.
   if (isMending && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
-  await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes });
+  await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes, address });
   const { created } = await ask(context, accounts.ref(accountId), create);
-  await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
   // Somebody else finished it meanwhile, and that one's password holds.
@@ -117,6 +116,8 @@ export interface RemovedAccount {
   readonly releasedAddresses: readonly string[];
   /** Aliases and forwards that still name one of the released addresses: mail to them now has one target less. */
   readonly danglingAliases: readonly string[];
+  /** Domains whose catch-all or postmaster still is one of them. */
+  readonly danglingDomains: readonly string[];
 }
 
 /** @throws {OperationError} `noSuchAccount`, `isAccountAddress` when it is a further address of an account */
@@ -148,7 +149,21 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
   await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
   const releasedAddresses = [address, ...further].map((one) => one.normalised);
-  return { address: address.normalised, removedMessages: purge.removed, releasedAddresses, danglingAliases };
+  const danglingDomains = await domainsThatName(context, releasedAddresses);
+  return {
+    address: address.normalised,
+    removedMessages: purge.removed,
+    releasedAddresses,
+    danglingAliases,
+    danglingDomains,
+  };
+}
+
+/** To be asked behind `forget`, by which an account's own domain finds another postmaster. */
+async function domainsThatName(context: AdminContext, gone: readonly string[]): Promise<readonly string[]> {
+  const domains = await domainsOf(context, null);
+  const policies = await mapBounded(domains, addressesAtOnceMax, (domain) => domainPolicy(context, domain));
+  return domains.filter((_, i) => gone.some((one) => one === policies[i]?.catchAll || one === policies[i]?.postmaster));
 }
 
 /**

@@ -158,8 +158,14 @@ const remove: CliRow = {
     const answer = await cli.node.call(accountRemove, { address: text });
     await cli.print(answer, (gone) => {
       const mails = formatPlural(gone.removedMessages, 'mail');
-      const dangling = gone.danglingAliases.map((alias) => `\nThe alias ${alias} still names it.`).join('');
-      return `${gone.releasedAddresses.join(', ')} and ${mails} are removed.${dangling}`;
+      return [
+        `${gone.releasedAddresses.join(', ')} and ${mails} are removed.`,
+        ...gone.danglingAliases.map((alias) => `The alias ${alias} still names it.`),
+        ...gone.danglingDomains.map(
+          (domain) =>
+            `The catch-all or postmaster of ${domain} still names it. To name another: ringpost domain set ${domain} --help`,
+        ),
+      ].join('\n');
     });
   },
 };

@@ -100,7 +100,13 @@ export interface FeedPage {
 
 export type MailboxCommand =
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
-  | { readonly kind: 'create'; readonly accountId: string; readonly quotaBytes: number }
+  | {
+      readonly kind: 'create';
+      readonly accountId: string;
+      readonly quotaBytes: number;
+      /** Entered as by `addAddress`, in the same turn, also where the mailbox is there already. */
+      readonly address?: string;
+    }
   | { readonly kind: 'deliver'; readonly message: IncomingMessage; readonly recipient: Recipient }
   /** IMAP APPEND and import: own date and flags; refused with `overQuota`. */
   | {

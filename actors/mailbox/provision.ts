@@ -23,7 +23,13 @@ const firstFolders: readonly (readonly [name: string, specialUse: string | null]
   ['Archive', '\\Archive'],
 ];
 
-export function create(turn: Turn, { accountId, quotaBytes }: Command<'create'>): { readonly created: boolean } {
+export function create(turn: Turn, command: Command<'create'>): { readonly created: boolean } {
+  const made = makeIfMissing(turn, command);
+  if (command.address !== undefined) addAddress(turn, { kind: 'addAddress', address: command.address });
+  return made;
+}
+
+function makeIfMissing(turn: Turn, { accountId, quotaBytes }: Command<'create'>): { readonly created: boolean } {
   checkQuota(quotaBytes);
   const there = turn.get<HeadRow>(headKey);
   if (there?.isPurging) throw mailboxPurging();

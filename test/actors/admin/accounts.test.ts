@@ -5,6 +5,7 @@ import { addresses } from '../../../actors/address/protocol.ts';
 import { ask, type ListPage, listPage } from '../../../actors/admin/directory.ts';
 import { localDomains } from '../../../actors/local-domain/protocol.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { until } from '../../../bench/measure/wait.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
@@ -253,7 +254,7 @@ void test('account add: wherever it is cut off, repeating it finishes it', async
     assert.match((await world.cli(['account', 'add', 'ann@x.example'])).err, /accountExists/);
     return false;
   });
-  assert.equal(steps, 5);
+  assert.equal(steps, 4);
 });
 
 void test('account add: whichever part a promotion has lost, the account is whole again with the mailbox that it had', async (t) => {
@@ -277,7 +278,7 @@ void test('account add: whichever part a promotion has lost, the account is whol
   }
 });
 
-void test('account add: wherever the mending of a lost mailbox is cut off, the new password holds in the end', async () => {
+void test('account add: wherever the mending of a lost mailbox is cut off, the new password and the quota hold in the end', async () => {
   await cutAnywhere(async (world, cut) => {
     const { core, principal } = world.context;
     await world.json(['domain', 'add', 'x.example']);
@@ -289,6 +290,15 @@ void test('account add: wherever the mending of a lost mailbox is cut off, the n
     if (!isDone) await add();
     const [held] = await core.query(accounts.ref(accountId), { kind: 'credentials', scope: 'mail' }, { principal });
     assert.ok(held?.hash.endsWith(Buffer.from('the new one').toString('base64url')), `cut ${cut}`);
+    world.failAfterAsks(Number.POSITIVE_INFINITY);
+    await world.json(['send', '--from', address, '--to', address], 'more than a byte');
+    while ((await world.json(['mailbox', 'list', address])).length === 0) await new Promise(setImmediate);
+    await ask(world.context, mailboxes.ref(mailboxId), { kind: 'setQuota', quotaBytes: 1 });
+    const isFull = async () => {
+      const found = await core.query(addresses.ref(address), { kind: 'resolve' }, { principal });
+      return found.known && found.full;
+    };
+    await until(`cut ${cut}: the address hears that its mailbox is full`, isFull, 10_000);
     return isDone;
   });
 });
