@@ -58,6 +58,11 @@ interface Sealed {
   readonly positions: Positions;
   /** That are in no slice yet. */
   rowsLeft: number;
+  /**
+   * It is too large, so it goes at full pace. A start puts all that no checkpoint has ended for into one layer: at the pace
+   * of what comes in, a node that dies again and again under load would never end one, and have more to replay each time.
+   */
+  readonly isOverdue: boolean;
 }
 
 export class Checkpoints {
@@ -140,7 +145,7 @@ export class Checkpoints {
     const positions = new Map([...this.#changed].map((shard) => [shard, applied(shard)] as const));
     this.#changed = new Set();
     this.#batches = 0;
-    this.#sealed = { batch, saidBy, positions, rowsLeft };
+    this.#sealed = { batch, saidBy, positions, rowsLeft, isOverdue: rowsLeft >= overrunBy * this.#rows.layer };
   }
 
   /** So many rows came into the layer since the batch before. */
@@ -163,10 +168,10 @@ export class Checkpoints {
     return isLast ? [...ops, ...appliedRows(batch, positions)] : ops;
   }
 
-  #rowsDue({ rowsLeft }: Sealed): number {
+  #rowsDue({ rowsLeft, isOverdue }: Sealed): number {
     const { slice } = this.#rows;
     const most = slicesAtOnce * slice;
-    if (this.#isOverrun) return most;
+    if (this.#isOverrun || isOverdue) return most;
     // There is no use in waiting with the rest, which may be nothing but the marks.
     const isRest = rowsLeft < slice;
     if (this.#isIdle || this.#isHurried || isRest) return slice;

@@ -105,3 +105,24 @@ void test('checkpoints: a witness, whose entries bring no rows, lets go of old b
   const kept = world.node('w').disk.range(start, end, 10_000, false).length / 2;
   assert.ok(kept < 40, `${kept} batches are kept`);
 });
+
+void test('checkpoints: what a start has to replay is bounded, though no life is long or idle enough for one at the usual pace', async () => {
+  const world = new GroupsWorld({ nodes: ['n1'], shardCount: 1, checkpointRows: rows });
+  for (let life = 0; life < 30; life++) {
+    await world.settle();
+    for (const half of [0, 1]) {
+      world.append('n1', 0, { rows: rowsOf(2 * life + half, 10) });
+      await world.settle();
+    }
+    world.crash('n1');
+    world.start('n1');
+    const { activeRows } = world.node('n1').store;
+    assert.ok(activeRows <= 3 * rows.layer, `${activeRows} rows after life ${life}`);
+  }
+  // The last entry is applied when Raft has committed it again.
+  await world.settle();
+  const { store } = world.node('n1');
+  for (let batch = 0; batch < 60; batch++) {
+    for (const { key } of rowsOf(batch, 10)) assert.ok(store.has(key), `batch ${batch}`);
+  }
+});
