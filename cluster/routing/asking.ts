@@ -147,6 +147,8 @@ export class Asking {
       // A costly one goes on until somebody else leads, or the link breaks.
       const staysLeader = (this.#leaderNow(call.shard) ?? call.leader) === call.leader;
       if (!isCostly(call.of) || !staysLeader) this.#giveUp(call);
+      // Any other leader is news from now on, also one that was believed when it was sent.
+      else call.believed = call.leader;
     }
   }
 

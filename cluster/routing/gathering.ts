@@ -43,6 +43,8 @@ const nodeMsMax = 5_000;
 /** A takeover takes half a second: whoever lists something need not hear of it. */
 const againAfterMs = 250;
 const tries = 8;
+/** Tries that each wait for a node in vain would outlast whoever asks. */
+const againMsMax = 8_000;
 /** A suspect that still leads may be well, and is asked; if it is dead, nothing but the time would end the wait. */
 const waitForSuspect: Wait = { timeoutMs: 250, isPatient: false };
 const topicCharactersMax = 64;
@@ -76,6 +78,8 @@ export class Gathering {
   }
 
   async #gatherAgain(topic: string, argument: unknown, how: Gathered): Promise<unknown> {
+    const { clock } = this.#o;
+    const untilMs = clock.monotonicMs() + againMsMax;
     for (let left = tries - 1; ; left--) {
       try {
         return await this.#gather(topic, argument, how);
@@ -83,14 +87,14 @@ export class Gathering {
         // Shards are between two leaders; it is said only when they stay there.
         const isIncomplete = error instanceof OperationError && error.code === 'listIncomplete';
         // A search may have taken long.
-        if (!isIncomplete || left === 0 || how.needsAll === 'ifNothing') throw error;
-        await new Promise<void>((resolve) => void this.#o.clock.after(againAfterMs, resolve));
+        if (!isIncomplete || left === 0 || clock.monotonicMs() > untilMs || how.needsAll === 'ifNothing') throw error;
+        await new Promise<void>((resolve) => void clock.after(againAfterMs, resolve));
       }
     }
   }
 
   async #gather(topic: string, argument: unknown, how: Gathered): Promise<unknown> {
-    const { self, members, isAlive, calls, shardCount } = this.#o;
+    const { self, members, isAlive, calls, shardCount, leaderOf } = this.#o;
     const asked = members().filter((member) => calls.isLinked(member) && (isAlive(member) || this.#leadsAny(member)));
     const failures: OperationError[] = [];
     const here = this.#share(topic, argument).then(
@@ -103,13 +107,19 @@ export class Gathering {
     );
     const there = asked.map(async (node): Promise<Share | null> => {
       // Where a share may be left out, one that was given up early would be missing without a word.
-      const wait = isAlive(node) ? waitFor(argument, how.needsAll === 'ifNothing') : waitForSuspect;
+      const isSuspect = !isAlive(node);
+      const wait = isSuspect ? waitForSuspect : waitFor(argument, how.needsAll === 'ifNothing');
       const answer = await this.#ask(node, topic, argument, wait).catch((error: unknown) => {
         // One that is too old, or full, or on its way out has not told: what that means is decided below.
         if (!(error instanceof OperationError)) throw error;
         return null;
       });
-      return answer === null || !Array.isArray(answer.value) ? null : { node, ...answer, value: answer.value };
+      if (answer === null || !Array.isArray(answer.value)) return null;
+      // A suspect may not have heard yet that it was deposed.
+      const shards = isSuspect
+        ? new Set([...answer.shards].filter((shard) => leaderOf(shardId(shard)) === node))
+        : answer.shards;
+      return { node, shards, value: answer.value };
     });
     const all = await Promise.all([here, ...there]);
     const shares = all.filter((share) => share !== null);

@@ -285,3 +285,14 @@ void test('a suspect that still leads is asked, and holds a list up only for a m
   assert.equal(((await story()) as unknown[]).length, shardCount);
   assert.ok(world.clock.monotonicMs() - begunMs < 600);
 });
+
+void test('a suspect is not believed of a shard that another one is known to lead', async () => {
+  const world = threeNodes();
+  world.suspect('n2');
+  world.nodes[1]!.serves.add(2);
+  world.mesh.stall('n3', 'n1');
+  const begunMs = world.clock.monotonicMs();
+  const story = world.nodes[0]!.gathering.inspect('events', { subject: 'm1', isWhole: true });
+  await assert.rejects(world.until(story), { code: 'listIncomplete' });
+  assert.ok(world.clock.monotonicMs() - begunMs < 15_000, 'it is said while somebody still waits for it');
+});

@@ -209,3 +209,18 @@ void test('a large command that waits for the last word of a deposed leader goes
   world.pass(20);
   assert.equal(codeOf(asked), 'ok');
 });
+
+void test('a large command leaves a suspect also for the leader that was believed when it was sent', () => {
+  const world = new RoutingWorld(['n1', 'n2', 'n3']);
+  world.lead(0, 'n2', ['n2', 'n3']);
+  world.believe('n1', 0, 'n3');
+  world.mesh.stall('n1', 'n2');
+  const bytes = new Uint8Array(2 * 1024 * 1024);
+  const asked = world.ask('n1', 0, { bodies: [{ hash: bodyHash(bytes), bytes }] });
+  world.pass(100);
+  world.believe('n1', 0, 'n2');
+  world.suspect('n1', 'n2');
+  world.lead(0, 'n3');
+  world.pass(100);
+  assert.equal(codeOf(asked), 'ok');
+});
