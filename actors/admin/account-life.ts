@@ -81,7 +81,12 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   };
   // First, since only what is missing tells a repetition that there is something to finish.
   if (isMending && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
-  await ask(context, mailboxes.ref(mailboxId), { kind: 'create', accountId, quotaBytes: account.quotaBytes, address });
+  const box = await ask(context, mailboxes.ref(mailboxId), {
+    kind: 'create',
+    accountId,
+    quotaBytes: account.quotaBytes,
+    address,
+  });
   const { created } = await ask(context, accounts.ref(accountId), create);
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
@@ -89,6 +94,8 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   if (!claim.created && !isMending) throw accountExists(address);
   // The account is a rest of an interrupted addition, so it still has that one's password.
   if (!created && !isMending) await setPassword();
+  // A mailbox that was there may be full, and an address hears of that only once it leads there.
+  if (!box.created && claim.created) await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
   return { address, accountId, mailboxId };
 }
 
@@ -147,9 +154,9 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     ? await ask(context, mailboxes.ref(mailboxId), { kind: 'purge' }, purgeMsMax)
     : { removed: 0 };
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
-  await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
   const releasedAddresses = [address, ...further].map((one) => one.normalised);
-  const danglingDomains = await domainsThatName(context, releasedAddresses);
+  const danglingDomains = await domainsThatName(context, releasedAddresses, address);
+  await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
   return {
     address: address.normalised,
     removedMessages: purge.removed,
@@ -159,11 +166,18 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   };
 }
 
-/** To be asked behind `forget`, by which an account's own domain finds another postmaster. */
-async function domainsThatName(context: AdminContext, gone: readonly string[]): Promise<readonly string[]> {
-  const domains = await domainsOf(context, null);
-  const policies = await mapBounded(domains, addressesAtOnceMax, (domain) => domainPolicy(context, domain));
-  return domains.filter((_, i) => gone.some((one) => one === policies[i]?.catchAll || one === policies[i]?.postmaster));
+/** @param primary where it is postmaster of its own domain, that finds another one by itself */
+async function domainsThatName(
+  context: AdminContext,
+  gone: readonly string[],
+  primary: Address,
+): Promise<readonly string[]> {
+  const named = await mapBounded(await domainsOf(context, null), addressesAtOnceMax, async (domain) => {
+    const { catchAll = null, postmaster = null } = (await domainPolicy(context, domain)) ?? {};
+    const isMended = domain === primary.domain && postmaster === primary.normalised;
+    return gone.some((one) => one === catchAll || (one === postmaster && !isMended)) ? [domain] : [];
+  });
+  return named.flat();
 }
 
 /**
