@@ -1,11 +1,11 @@
 /**
  * Lists of actors, events and dead letters of the whole cluster: each node tells those of the shards that it serves.
  *
- *     inspect(topic) --> every living member: "your shards, and what you have of them" --> merged, a shard from one node
+ *     inspect(topic) --> who lives or still leads: "your shards, and what you have of them" --> merged, a shard from one node
  *
  * Promises: a shard's share comes from one node that serves it. Where a list without some shards would be wrong (`actors`,
  * dead letters) it fails with an error that time cures; a story told in part is still of use, so `events` and `findEvents`
- * give what they have. That nothing was found is said only when all have looked.
+ * give what they have, unless asked with `isWhole`. That nothing was found is said only when all have looked.
  * Leaves to others: topics about one node alone.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
