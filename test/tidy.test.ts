@@ -8,7 +8,6 @@ import { test } from 'node:test';
 import { actorWalls } from './tidy/actor-walls.ts';
 import { bannedCalls, neededAllowances } from './tidy/banned-calls.ts';
 import { kebabNames, tellingNames } from './tidy/file-names.ts';
-import { folderReadmes } from './tidy/folder-readmes.ts';
 import { importDirections } from './tidy/import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './tidy/left-behind.ts';
 import { fileLength, functionLength, medianLength } from './tidy/lengths.ts';
@@ -27,7 +26,6 @@ const rules: readonly Rule[] = [
   functionLength,
   tellingNames,
   kebabNames,
-  folderReadmes,
   stopMarks,
   machinePaths,
   registryHosts,

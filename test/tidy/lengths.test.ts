@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { fileLength, functionLength, medianLength } from './lengths.ts';
 import { lines, plant } from './plant.ts';
 
-void test('rule: a file of 401 lines is found, one of 400 is not', () => {
-  const found = plant(fileLength, { 'actors/a.ts': lines(400), 'test/b.test.ts': lines(401) });
-  deepEqual(found, ['test/b.test.ts:401 has 401 lines']);
+void test('rule: a file of 601 lines is found, one of 600 is not', () => {
+  const found = plant(fileLength, { 'actors/a.ts': lines(600), 'test/b.test.ts': lines(601) });
+  deepEqual(found, ['test/b.test.ts:601 has 601 lines']);
 });
 
 void test('rule: a median of 150 lines is found', () => {

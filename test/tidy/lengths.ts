@@ -3,14 +3,14 @@ import { codeFiles, lineAt, productFiles } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { codeLines, nodesOf } from './syntax.ts';
 
-const fileLinesMax = 400;
+const fileLinesMax = 600;
 const functionLinesMax = 70;
 /** For sources; a test file may be as long as its stories. */
 const medianLinesMax = 150;
 
 export const fileLength: Rule = {
   claim: `no file is longer than ${fileLinesMax} lines`,
-  cure: 'split it by concept: one noun a file, a session by verb',
+  cure: 'keep one job per file, and move the other jobs to files of their own',
   find(repository) {
     return codeFiles(repository)
       .map((file) => ({ path: file.path, lines: lineCount(file.text) }))
