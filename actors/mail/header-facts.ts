@@ -8,6 +8,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
 import { decodeEncodedWords } from './encoded-words.ts';
 import { endOfField, endOfLine, headerBytesMax, isEmptyLine } from './header-fields.ts';
+import { referenceKeysOf } from './message-ids.ts';
 import type { HeaderFacts } from './message.ts';
 
 export interface ScannedHeader {
@@ -33,10 +34,10 @@ const space = 0x20;
 const tab = 0x09;
 const colon = 0x3a;
 
-const names = ['subject', 'from', 'message-id', 'received', seenByName] as const;
+const names = ['subject', 'from', 'message-id', 'received', 'references', 'in-reply-to', seenByName] as const;
 type FieldName = (typeof names)[number];
 /** By the first letter in lower case, so that most fields cost one comparison. */
-const wanted: ReadonlyMap<number, FieldName> = new Map(names.map((name) => [name.charCodeAt(0), name]));
+const wanted: ReadonlyMap<number, readonly FieldName[]> = Map.groupBy(names, (name) => name.charCodeAt(0));
 
 /** @param bytes the message from its first byte on; the body may be missing or be there */
 export function headerFacts(bytes: Uint8Array): ScannedHeader {
@@ -56,6 +57,7 @@ export function headerFacts(bytes: Uint8Array): ScannedHeader {
     const next = name === null ? lineEnd : endOfField(header, lineEnd);
     if (name === 'received') receivedCount++;
     else if (name === seenByName) addWords((seenBy ??= new Set()), header.subarray(at + name.length, next));
+    else if (name === 'references' || name === 'in-reply-to') found[name] ??= idsText(header, at, next);
     // RFC 5322 §3.6: each of them at most once. Of several, the first is what most programs show.
     else if (name !== null) found[name] ??= fieldText(header, at + name.length, next);
     at = next;
@@ -64,22 +66,32 @@ export function headerFacts(bytes: Uint8Array): ScannedHeader {
     subject: found.subject ?? '',
     from: found.from ?? '',
     messageId: found['message-id'] ? bareMessageId(found['message-id']) : null,
+    referenceKeys: referenceKeysOf(found.references ?? '', found['in-reply-to'] ?? ''),
   };
   return { facts, receivedCount, hasHeaderEnd, isInternational: !isAscii(header.subarray(0, at)), seenBy };
 }
 
 /** The wanted field that begins at `at`, or null. RFC 5322 §4.5 has white space in front of the colon. */
 function fieldName(header: Buffer, at: number, lineEnd: number): FieldName | null {
-  const name = wanted.get((header[at] as number) | 0x20);
-  if (name === undefined || at + name.length >= lineEnd) return null;
+  return wanted.get((header[at] as number) | 0x20)?.find((name) => hasName(header, at, lineEnd, name)) ?? null;
+}
+
+function hasName(header: Buffer, at: number, lineEnd: number, name: FieldName): boolean {
+  if (at + name.length >= lineEnd) return false;
   for (let i = 1; i < name.length; i++) {
     const byte = header[at + i] as number;
     const lower = byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
-    if (lower !== name.charCodeAt(i)) return null;
+    if (lower !== name.charCodeAt(i)) return false;
   }
   let after = at + name.length;
   while (after < lineEnd && (header[after] === space || header[after] === tab)) after++;
-  return header[after] === colon ? name : null;
+  return header[after] === colon;
+}
+
+/** The value of a field that lists message identifiers. Some clients wrap a long one in encoded words. */
+function idsText(header: Buffer, from: number, to: number): string {
+  const text = header.toString('utf8', header.indexOf(colon, from) + 1, to);
+  return text.length > fieldBytesMax ? text : decodeEncodedWords(text);
 }
 
 /** @param field from behind its name on: the colon, the value, line ends within and behind */

@@ -26,6 +26,8 @@ export interface HeaderFacts {
   readonly from: string;
   /** Message-ID without angle brackets; null when there is none. */
   readonly messageId: string | null;
+  /** Its ancestors, oldest first (`message-ids.ts`). Absent if an earlier release accepted the message. */
+  readonly referenceKeys?: readonly string[];
 }
 
 export interface IncomingMessage {

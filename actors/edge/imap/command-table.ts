@@ -20,9 +20,11 @@ import { check, noop } from './commands/noop.ts';
 import { getQuota, getQuotaRoot, setQuota } from './commands/quota.ts';
 import { search } from './commands/search.ts';
 import { examine, select } from './commands/select.ts';
+import { sort } from './commands/sort.ts';
 import { startTls } from './commands/starttls.ts';
 import { status } from './commands/status.ts';
 import { store } from './commands/store.ts';
+import { thread } from './commands/thread.ts';
 
 export const commands: ReadonlyMap<string, Command> = new Map([
   ['CAPABILITY', capability],
@@ -58,6 +60,8 @@ export const commands: ReadonlyMap<string, Command> = new Map([
   ['UNSELECT', unselect],
   ['EXPUNGE', expunge],
   ['SEARCH', search],
+  ['SORT', sort],
+  ['THREAD', thread],
   ['FETCH', fetch],
   ['STORE', store],
   ['COPY', copy],

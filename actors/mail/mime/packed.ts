@@ -7,7 +7,7 @@
  * never looks into it. Most mails have neither Sender nor Reply-To, for which IMAP repeats From: that list stands there once.
  */
 import { structureOf } from './read-structure.ts';
-import type { Part, Structure } from './structure.ts';
+import type { EnvelopeFields, Part, Structure } from './structure.ts';
 import { envelopeTexts, formatPart } from './structure-text.ts';
 import { readEnvelope, readPart, StructureTextReader } from './structure-text-reader.ts';
 
@@ -48,6 +48,12 @@ export function unpackStructure(packed: PackedStructure): Structure | null {
   const envelope = readEnvelope(new StructureTextReader(envelopeOf(packed, layout)));
   const root = readPart(new StructureTextReader(packed.slice(layout.envelopeEnd, layout.partsEnd)), places.values());
   return { envelope, root };
+}
+
+/** The envelope alone. Null as for `unpackStructure`. */
+export function unpackEnvelope(packed: PackedStructure): EnvelopeFields | null {
+  const text = envelopeText(packed);
+  return text === null ? null : readEnvelope(new StructureTextReader(text));
 }
 
 /**

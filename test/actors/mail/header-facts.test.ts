@@ -20,7 +20,7 @@ void test('facts are found in any case, folded, and with blanks in front of the 
       '',
     ) + 'Subject: in the body\r\nReceived: in the body\r\n',
   );
-  assert.deepEqual(facts, { subject: 'one  two', from: 'Ann <ann@example.org>', messageId: 'id@x' });
+  assert.deepEqual(facts, { subject: 'one  two', from: 'Ann <ann@example.org>', messageId: 'id@x', referenceKeys: [] });
   assert.equal(receivedCount, 2);
   assert.equal(hasHeaderEnd, true);
 });
@@ -35,7 +35,7 @@ void test('names that only begin alike are other fields', () => {
   const { facts, receivedCount } = scan(
     lines('Subject-Extra: a', 'Fromage: b', 'Message-IDs: c', 'Received-SPF: pass', 'Sub', ''),
   );
-  assert.deepEqual(facts, { subject: '', from: '', messageId: null });
+  assert.deepEqual(facts, { subject: '', from: '', messageId: null, referenceKeys: [] });
   assert.equal(receivedCount, 0);
 });
 

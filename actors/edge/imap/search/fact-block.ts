@@ -10,7 +10,7 @@ import { fieldText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';
 import { folded } from './fold.ts';
 import type { Marks } from './marks.ts';
-import { sentDayOf } from './sent-day.ts';
+import { sentDayOf } from './sent-date.ts';
 
 /** Of the texts of one message. */
 export interface TextMarks {
@@ -48,7 +48,7 @@ export class FactBlock {
   /** About what it takes of the memory. */
   bytes = 0;
   readonly uids: Uid[] = [];
-  readonly internalDays: number[] = [];
+  readonly internalSeconds: number[] = [];
   /** NaN where the mail does not say. */
   readonly sentDays: number[] = [];
   readonly sizes: number[] = [];
@@ -63,7 +63,7 @@ export class FactBlock {
   add({ uid, internalDateMs, sizeBytes }: MessageFacts, envelope: EnvelopeFields): void {
     if (uid <= this.lastUid) return;
     this.uids.push(uid);
-    this.internalDays.push(Math.floor(internalDateMs / 86_400_000));
+    this.internalSeconds.push(Math.floor(internalDateMs / 1_000));
     this.sentDays.push(sentDayOf(envelope.date));
     this.sizes.push(sizeBytes);
     this.marks.push(null);

@@ -8,37 +8,25 @@
  * Promises: the answer is that of reading every message; flags, dates, sizes and the usual header fields open no body; other
  * sessions have their turns meanwhile.
  */
-import { OperationError } from '../../../../runtime/base/errors.ts';
-import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import type { Uid } from '../../../mailbox/protocol.ts';
-import type { MessageFacts, NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
-import type { StructureMemory } from '../structure-memory.ts';
+import type { MessageFacts, NumberRange } from '../mirror/selected-folder.ts';
 import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';
+import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-memory.ts';
 import { type FactBlock, isKept, type TextMarks } from './fact-block.ts';
 import { folded } from './fold.ts';
 import { marksOf, mayContain, placesOf } from './marks.ts';
 import { readField, readText } from './message-text.ts';
-import { blockOf, type SearchMemory } from './search-memory.ts';
+import type { SearchMemory } from './search-memory.ts';
 
-export interface SearchContext {
-  readonly core: Pick<CoreApi, 'readBody'>;
-  readonly mailboxId: string;
-  readonly folder: SelectedFolder;
+export interface SearchContext extends FolderContext {
   /** UIDs that `$` stands for. */
   readonly saved: readonly NumberRange[];
-  /** Both one a worker, shared by its sessions. */
+  /** One per worker, shared by its sessions. */
   readonly memory: SearchMemory;
-  readonly structures: StructureMemory;
-  /** Lets others have a turn, when it is time. */
-  rest(): Promise<void>;
+  /** OLDER and YOUNGER count back from here. */
+  readonly nowMs: number;
 }
-
-/** Messages whose facts are held at a time, however large the folder is. */
-const messagesAtOnce = 10_000;
-/** Messages that are read at the same time, and their bytes. */
-const readsAtOnce = 32;
-const readBytesAtOnce = 4 * 1024 * 1024;
 
 /** @returns matching UIDs, ascending. @throws {OperationError} what the core says when the mailbox cannot be reached */
 export async function search(context: SearchContext, key: SearchKey): Promise<readonly Uid[]> {
@@ -90,6 +78,9 @@ class Search {
         return among.filter((number) => folder.modSeqAt(number) >= key.modSeq);
       case 'date':
         return await this.#byFacts(among, dayTest(key));
+      case 'older':
+      case 'younger':
+        return await this.#byFacts(among, ageTest(key, this.#o.nowMs));
       case 'larger':
       case 'smaller':
         return await this.#byFacts(among, sizeTest(key));
@@ -219,41 +210,13 @@ class Search {
     if (among.length === 0) return found;
     for await (const page of folder.read(rangesOf(among))) {
       for (const some of together(page)) {
-        const matches = await Promise.all(some.map((message) => unlessDamaged(test, message)));
+        const matches = await Promise.all(some.map((message) => unlessDamaged(() => test(message), false)));
         some.forEach(({ uid }, i) => void (matches[i] === true && found.push(folder.sequenceOf(uid))));
         await this.#o.rest();
       }
     }
     return found;
   }
-}
-
-/** One message that cannot be read any more does not hide the others. */
-async function unlessDamaged(
-  test: (message: MessageFacts) => boolean | Promise<boolean>,
-  message: MessageFacts,
-): Promise<boolean> {
-  try {
-    return await test(message);
-  } catch (error) {
-    if (error instanceof OperationError && !error.transient) return false;
-    throw error;
-  }
-}
-
-function* together(page: readonly MessageFacts[]): Iterable<readonly MessageFacts[]> {
-  let some: MessageFacts[] = [];
-  let bytes = 0;
-  for (const message of page) {
-    if (some.length >= readsAtOnce || (some.length > 0 && bytes + message.sizeBytes > readBytesAtOnce)) {
-      yield some;
-      some = [];
-      bytes = 0;
-    }
-    some.push(message);
-    bytes += message.sizeBytes;
-  }
-  if (some.length > 0) yield some;
 }
 
 type FactTest = (block: FactBlock) => (at: number) => boolean;
@@ -265,10 +228,18 @@ function sizeTest({ kind, sizeBytes }: KeyOf<'larger' | 'smaller'>): FactTest {
       isLarger ? sizes[at]! > sizeBytes : sizes[at]! < sizeBytes;
 }
 
+/** RFC 5032 §2: a message of exactly that age matches both keys. */
+function ageTest({ kind, seconds }: KeyOf<'older' | 'younger'>, nowMs: number): FactTest {
+  const limit = Math.floor(nowMs / 1_000) - seconds;
+  return ({ internalSeconds }) =>
+    (at) =>
+      kind === 'older' ? internalSeconds[at]! <= limit : internalSeconds[at]! >= limit;
+}
+
 /** A message without a Date was sent on no day: NaN is neither before nor after one. */
 function dayTest({ of, is, day }: KeyOf<'date'>): FactTest {
-  return ({ internalDays, sentDays }) => {
-    const days = of === 'internal' ? internalDays : sentDays;
+  return ({ internalSeconds, sentDays }) => {
+    const days = of === 'internal' ? internalSeconds.map((seconds) => Math.floor(seconds / 86_400)) : sentDays;
     if (is === 'on') return (at) => days[at] === day;
     return is === 'before' ? (at) => days[at]! < day : (at) => days[at]! >= day;
   };
@@ -283,6 +254,8 @@ function costOf(key: SearchKey): number {
     case 'not':
       return costOf(key.key);
     case 'date':
+    case 'older':
+    case 'younger':
     case 'larger':
     case 'smaller':
       return 1;

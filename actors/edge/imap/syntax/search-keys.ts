@@ -1,4 +1,4 @@
-/** What SEARCH may be asked (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4), as a tree. */
+/** What SEARCH may be asked (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4, RFC 5032), as a tree. */
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadCharset, BadSyntax, shown } from './bad-syntax.ts';
 import type { SequenceSet } from './sequence-set.ts';
@@ -23,6 +23,8 @@ export type SearchKey =
       readonly is: 'before' | 'on' | 'since';
       readonly day: number;
     }
+  /** By the time since the message arrived. */
+  | { readonly kind: 'older' | 'younger'; readonly seconds: number }
   | { readonly kind: 'larger' | 'smaller'; readonly sizeBytes: number }
   /** This mod-sequence or a later one. */
   | { readonly kind: 'modSeq'; readonly modSeq: number }
@@ -44,7 +46,6 @@ const returnOptions: ReadonlySet<string> = new Set(['MIN', 'MAX', 'ALL', 'COUNT'
 
 /** Reads the arguments of SEARCH to the end. @throws {BadSyntax} also {BadCharset} */
 export function parseSearch(reader: ArgumentReader): SearchRequest {
-  const state: ReadState = { reader, depth: 0, hasModSeq: false };
   let returns: readonly SearchReturn[] | null = null;
   let first = isSet(reader) || reader.isNext('(') ? null : reader.keyword();
   if (first === 'RETURN') {
@@ -54,17 +55,28 @@ export function parseSearch(reader: ArgumentReader): SearchRequest {
     first = isSet(reader) || reader.isNext('(') ? null : reader.keyword();
   }
   if (first === 'CHARSET') {
-    reader.space();
-    const charset = reader.astring().toUpperCase();
-    if (charset !== 'UTF-8' && charset !== 'US-ASCII')
-      throw new BadCharset(`text to search for is taken in UTF-8, not in ${shown(charset)}`);
-    reader.space();
+    readCharset(reader);
     first = null;
   }
+  return { returns, ...readSearchKeys(reader, first) };
+}
+
+/** Reads the name of a charset with the spaces around it. @throws {BadCharset} */
+export function readCharset(reader: ArgumentReader): void {
+  reader.space();
+  const charset = reader.astring().toUpperCase();
+  if (charset !== 'UTF-8' && charset !== 'US-ASCII')
+    throw new BadCharset(`text to search for is taken in UTF-8, not in ${shown(charset)}`);
+  reader.space();
+}
+
+/** Reads keys to the end. @param first name of the first key, if the caller has read it already */
+export function readSearchKeys(reader: ArgumentReader, first: string | null = null): Omit<SearchRequest, 'returns'> {
+  const state: ReadState = { reader, depth: 0, hasModSeq: false };
   const keys = [first === null ? readKey(state) : readNamed(state, first)];
   while (reader.take(' ')) keys.push(readKey(state));
   reader.end();
-  return { returns, key: all(keys), hasModSeq: state.hasModSeq };
+  return { key: all(keys), hasModSeq: state.hasModSeq };
 }
 
 interface ReadState {
@@ -77,11 +89,10 @@ const all = (keys: readonly SearchKey[]): SearchKey => (keys.length === 1 ? keys
 
 const isSet = (reader: ArgumentReader): boolean => reader.isNextOf('0123456789*$');
 
-function readReturns(reader: ArgumentReader): readonly SearchReturn[] {
+export function readReturns(reader: ArgumentReader): readonly SearchReturn[] {
   const names = reader.listOf(() => {
     const name = reader.keyword();
-    if (!returnOptions.has(name))
-      throw new BadSyntax(`SEARCH RETURN takes MIN, MAX, ALL, COUNT and SAVE, not ${shown(name)}`);
+    if (!returnOptions.has(name)) throw new BadSyntax(`RETURN takes MIN, MAX, ALL, COUNT and SAVE, not ${shown(name)}`);
     return name.toLowerCase() as SearchReturn;
   }, true);
   // RFC 9051 §6.4.4: () is the same as (ALL).
@@ -149,6 +160,8 @@ const keysWithArguments: ReadonlyMap<string, ReadArguments> = new Map<string, Re
   ['UNKEYWORD', ({ reader }) => not(flag(reader.atom()))],
   ['LARGER', ({ reader }) => ({ kind: 'larger', sizeBytes: reader.number() })],
   ['SMALLER', ({ reader }) => ({ kind: 'smaller', sizeBytes: reader.number() })],
+  ['OLDER', ({ reader }) => ({ kind: 'older', seconds: readInterval(reader) })],
+  ['YOUNGER', ({ reader }) => ({ kind: 'younger', seconds: readInterval(reader) })],
   ['UID', ({ reader }) => ({ kind: 'uid', set: reader.sequenceSet() })],
   ['EMAILID', ({ reader }) => ({ kind: 'emailId', id: reader.atom() })],
   ['THREADID', ({ reader }) => ({ kind: 'threadId', id: reader.atom() })],
@@ -156,6 +169,12 @@ const keysWithArguments: ReadonlyMap<string, ReadArguments> = new Map<string, Re
   ['NOT', (state) => deeper(state, () => not(readKey(state)))],
   ['OR', (state) => deeper(state, () => readOr(state))],
 ]);
+
+function readInterval(reader: ArgumentReader): number {
+  const seconds = reader.number();
+  if (seconds === 0) throw new BadSyntax('OLDER and YOUNGER take a number of seconds from 1 up, not 0');
+  return seconds;
+}
 
 function readHeaderKey({ reader }: ReadState): SearchKey {
   const field = reader.astring();

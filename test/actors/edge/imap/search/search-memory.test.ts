@@ -42,7 +42,16 @@ void test('a search for a text in a large folder remembers a bounded part, which
     most = Math.max(most, memory.bytes);
     return Promise.resolve();
   };
-  const context = { core, mailboxId: 'm', folder, saved: [], memory, structures: new StructureMemory(core), rest };
+  const context = {
+    core,
+    mailboxId: 'm',
+    folder,
+    saved: [],
+    memory,
+    structures: new StructureMemory(core),
+    nowMs: 0,
+    rest,
+  };
   assert.deepEqual(await search(context, { kind: 'body', text: 'absent' }), []);
   assert.equal(reads, messages);
   assert.ok(memory.bytes <= memory.bytesMax);

@@ -1,0 +1,60 @@
+/** The arguments of SORT (RFC 5256 §5, RFC 5957, RFC 5267 §3) and THREAD (RFC 5256 §5). */
+import type { ArgumentReader } from './argument-reader.ts';
+import { BadSyntax, shown } from './bad-syntax.ts';
+import { readCharset, readReturns, readSearchKeys, type SearchRequest } from './search-keys.ts';
+
+const sortKeys = ['arrival', 'cc', 'date', 'from', 'size', 'subject', 'to', 'displayFrom', 'displayTo'] as const;
+const threadAlgorithms = ['REFERENCES', 'REFS', 'ORDEREDSUBJECT'] as const;
+
+export interface SortCriterion {
+  readonly key: (typeof sortKeys)[number];
+  readonly isReverse: boolean;
+}
+
+export type ThreadAlgorithm = (typeof threadAlgorithms)[number];
+
+export interface SortRequest extends SearchRequest {
+  readonly criteria: readonly SortCriterion[];
+}
+
+export interface ThreadRequest extends SearchRequest {
+  readonly algorithm: ThreadAlgorithm;
+}
+
+/** @throws {BadSyntax} also {BadCharset} */
+export function parseSort(reader: ArgumentReader): SortRequest {
+  let returns: SearchRequest['returns'] = null;
+  if (!reader.isNext('(')) {
+    const name = reader.keyword();
+    if (name !== 'RETURN') throw new BadSyntax(`SORT takes its criteria in parentheses, not ${shown(name)}`);
+    reader.space();
+    returns = readReturns(reader);
+    reader.space();
+  }
+  const listed = reader.listOf(() => readCriterion(reader));
+  // A repeated key cannot change the order, and would slow down every comparison.
+  const criteria = listed.filter(({ key }, at) => listed.findIndex((other) => other.key === key) === at);
+  readCharset(reader);
+  return { ...readSearchKeys(reader), returns, criteria };
+}
+
+/** @throws {BadSyntax} also {BadCharset} */
+export function parseThread(reader: ArgumentReader): ThreadRequest {
+  const name = reader.keyword();
+  const algorithm = threadAlgorithms.find((each) => each === name);
+  if (algorithm === undefined) throw new BadSyntax(`THREAD takes ${threadAlgorithms.join(', ')}, not ${shown(name)}`);
+  readCharset(reader);
+  return { ...readSearchKeys(reader), returns: null, algorithm };
+}
+
+function readCriterion(reader: ArgumentReader): SortCriterion {
+  let name = reader.keyword();
+  const isReverse = name === 'REVERSE';
+  if (isReverse) {
+    reader.space();
+    name = reader.keyword();
+  }
+  const key = sortKeys.find((each) => each.toUpperCase() === name);
+  if (key === undefined) throw new BadSyntax(`SORT takes ${sortKeys.join(', ').toUpperCase()}, not ${shown(name)}`);
+  return { key, isReverse };
+}
