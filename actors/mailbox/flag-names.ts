@@ -1,5 +1,5 @@
 /**
- * Which flags there are (RFC 9051 §2.3.2). \Recent is not among them: it was a fact of a session, and is no more.
+ * Which flags there are (RFC 9051 §2.3.2). \Recent is not among them: it belongs to a session (`recent.ts`).
  */
 import { isKeyword, systemFlags } from './protocol.ts';
 import { badFlag, tooManyFlags } from './refusals.ts';

@@ -6,6 +6,7 @@
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
+import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
@@ -18,6 +19,7 @@ import { leaps } from './messages.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
 import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
 import { folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
+import { claimRecent, recentBoundary } from './recent.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { transfer } from './transfer.ts';
 
@@ -25,6 +27,8 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   create,
   deliver,
   append,
+  appendMany,
+  claimRecent,
   setFlags,
   copy: transfer,
   move: transfer,
@@ -49,6 +53,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   changes,
   feed,
   vanished,
+  recentBoundary,
   subscriptions,
   recentMail,
 };

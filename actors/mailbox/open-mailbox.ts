@@ -7,7 +7,7 @@ import type { Turn } from '../../runtime/actor/actor.ts';
 import type { FolderId, ModSeq } from './protocol.ts';
 import { tellIfCrossed } from './quota.ts';
 import { noSuchFolder, noSuchMailbox } from './refusals.ts';
-import { type FolderRow, folderKey, type HeadRow, headKey, type Mutable } from './rows.ts';
+import { type FolderRow, folderKey, type HeadRow, headKey, type Mutable, recentKey } from './rows.ts';
 
 export interface OpenFolder {
   readonly id: FolderId;
@@ -62,6 +62,7 @@ export class OpenMailbox {
     this.#changed.delete(folder);
     this.#folders.delete(folder.id);
     this.turn.delete(folderKey(folder.id));
+    if (this.turn.get(recentKey(folder.id)) !== undefined) this.turn.delete(recentKey(folder.id));
     this.head.folders--;
   }
 

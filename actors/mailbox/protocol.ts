@@ -98,6 +98,18 @@ export interface FeedPage {
   readonly folder: Folder | null;
 }
 
+/** One message of a MULTIAPPEND. */
+export interface AppendedMessage {
+  readonly message: IncomingMessage;
+  readonly flags: readonly string[];
+  readonly internalDateMs: number;
+}
+
+export interface RecentBoundary {
+  /** An IMAP4rev1 session has claimed the messages up to this UID; later ones are still \Recent. */
+  readonly claimedUid: Uid;
+}
+
 export type MailboxCommand =
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
   | {
@@ -121,6 +133,10 @@ export type MailboxCommand =
       readonly again?: boolean;
       readonly createFolder: boolean;
     }
+  /** Adds all messages or none. They must fit into one turn. */
+  | { readonly kind: 'appendMany'; readonly folder: string; readonly messages: readonly AppendedMessage[] }
+  /** Moves the \Recent boundary up to `uid`, and answers with the previous boundary. */
+  | { readonly kind: 'claimRecent'; readonly folderId: FolderId; readonly uid: Uid }
   | {
       readonly kind: 'setFlags';
       readonly folderId: FolderId;
@@ -192,6 +208,7 @@ export type MailboxQuery =
     }
   /** UIDs of a folder that were removed since: VANISHED (EARLIER) of RFC 7162. */
   | { readonly kind: 'vanished'; readonly folderId: FolderId; readonly since: ModSeq }
+  | { readonly kind: 'recentBoundary'; readonly folderId: FolderId }
   /** Names that are subscribed (RFC 9051 §6.3.9). INBOX and the folders with a special use are, until somebody says no. */
   | { readonly kind: 'subscriptions' }
   /** Newest first, over all folders, by mail id: for traces. */
@@ -221,6 +238,9 @@ export interface MailboxAnswers {
     /** With `resend`: it was deleted or moved since, and nothing is under that UID. */
     readonly isGone: boolean;
   };
+  appendMany: readonly MailboxAnswers['append'][];
+  claimRecent: RecentBoundary;
+  recentBoundary: RecentBoundary;
   setFlags: { readonly changed: readonly Uid[]; readonly modified: readonly Uid[]; readonly modSeq: ModSeq };
   copy: Uids;
   move: Uids;

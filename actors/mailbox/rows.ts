@@ -35,6 +35,8 @@ export const fingerprintKey = (day: number, fingerprint: string): Key => ['fp', 
 export const addressKey = (address: string): Key => ['a', address];
 /** By name in lower case: a subscription, or the word that there is none. */
 export const subscriptionKey = (foldedName: string): Key => ['s', foldedName];
+/** The highest UID of a folder that is no longer \Recent; no row means 0. */
+export const recentKey = (folderId: FolderId): Key => ['recent', folderId];
 /** Deleted folders whose messages are still to be removed. */
 export const sweepKey = (folderId: FolderId): Key => ['z', folderId];
 

@@ -8,6 +8,7 @@ import type { Authentication } from '../../account/authenticate.ts';
 import type { LoginThrottle } from '../../account/login-throttle.ts';
 import type { MailMemory } from '../door/mail-memory.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
+import type { FlagResponses } from './flag-responses.ts';
 import type { ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import type { NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
@@ -45,11 +46,14 @@ export type Extension = 'IMAP4REV2' | 'UTF8=ACCEPT' | 'CONDSTORE' | 'QRESYNC';
 /** The folder that a session has open (RFC 9051 §3.3). */
 export interface Selection {
   readonly folder: SelectedFolder;
+  readonly flags: FlagResponses;
   readonly name: string;
   /** By EXAMINE. */
   readonly isReadOnly: boolean;
   /** `$`: UIDs of the last SEARCH that saved some (RFC 5182). */
   saved: readonly NumberRange[];
+  /** The count in the last RECENT response. */
+  reportedRecent: number;
 }
 
 export interface Dialogue {

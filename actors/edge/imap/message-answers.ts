@@ -7,11 +7,10 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { bodyStructureText, envelopeText, type PackedStructure } from '../../mail/mime/packed.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
-import { type ContentItem, isContent, needsStructure, type Piece, PieceReader } from './message-pieces.ts';
-import type { MessageFacts, NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
+import { type ContentItem, isContent, needsStructure, type Piece, PieceReader, withoutNul } from './message-pieces.ts';
+import type { MessageFacts, NumberRange } from './mirror/selected-folder.ts';
 import { formatDateTime } from './syntax/date-time.ts';
 import type { FetchItem } from './syntax/fetch-items.ts';
-import { formatFlags } from './syntax/response.ts';
 
 /** Messages whose pieces are read while those before them are sent. */
 const aheadMax = 32;
@@ -20,11 +19,12 @@ const aheadBytesMax = 4 * 1024 * 1024;
 
 export async function tellMessages(
   dialogue: Dialogue,
-  { folder }: Selection,
+  selection: Selection,
   chosen: readonly NumberRange[],
   items: readonly FetchItem[],
 ): Promise<void> {
-  const writer = new MessageWriter(dialogue, folder, items);
+  const { folder } = selection;
+  const writer = new MessageWriter(dialogue, selection, items);
   const hasContent = items.some(isContent);
   const line = new WaitingAnswers(writer);
   for await (const page of folder.read(chosen)) {
@@ -34,7 +34,7 @@ export async function tellMessages(
       const known = hasContent ? null : writer.writeNow(number, message);
       // Behind one that is still read, it waits too.
       if (known !== null && line.isEmpty) {
-        dialogue.send(known);
+        dialogue.send(selection.flags.takeAnnouncement() + known);
         await dialogue.rest();
       } else await line.add(number, writer.prepare(number, message), hasContent ? message.sizeBytes : 0);
     }
@@ -89,14 +89,14 @@ class WaitingAnswers {
 /** Writes the answer of one message after another. */
 class MessageWriter {
   readonly #dialogue: Dialogue;
-  readonly #folder: SelectedFolder;
+  readonly #selection: Selection;
   readonly #items: readonly FetchItem[];
   readonly #reader: PieceReader;
   readonly #needsStructure: boolean;
 
-  constructor(dialogue: Dialogue, folder: SelectedFolder, items: readonly FetchItem[]) {
+  constructor(dialogue: Dialogue, selection: Selection, items: readonly FetchItem[]) {
     this.#dialogue = dialogue;
-    this.#folder = folder;
+    this.#selection = selection;
     this.#items = items;
     this.#reader = new PieceReader(dialogue.edge.core);
     this.#needsStructure = items.some((item) =>
@@ -131,12 +131,12 @@ class MessageWriter {
   async tell(number: number, pieces: readonly Piece[]): Promise<void> {
     const dialogue = this.#dialogue;
     await dialogue.inOnePiece(async () => {
-      dialogue.send(`* ${number} FETCH (`);
+      dialogue.send(`${this.#selection.flags.takeAnnouncement()}* ${number} FETCH (`);
       for (const piece of pieces) {
         if (typeof piece === 'string' || piece instanceof Uint8Array) dialogue.send(piece);
         else {
           for await (const slice of this.#reader.slices(piece.message, piece.range)) {
-            dialogue.send(slice);
+            dialogue.send(withoutNul(slice));
             await dialogue.rest();
           }
         }
@@ -147,10 +147,10 @@ class MessageWriter {
   }
 
   #fact(item: FetchItem, number: number, message: MessageFacts, packed: PackedStructure | null): string {
-    const folder = this.#folder;
+    const { folder, flags } = this.#selection;
     switch (item.kind) {
       case 'flags':
-        return `FLAGS ${formatFlags(folder.flagsAt(number))}`;
+        return flags.item(number);
       case 'uid':
         return `UID ${message.uid}`;
       case 'modSeq':

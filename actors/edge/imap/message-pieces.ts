@@ -32,6 +32,15 @@ export function needsStructure(item: ContentItem): boolean {
   return item.kind !== 'section' || item.section.part.length > 0 || item.section.text !== null;
 }
 
+/**
+ * An ordinary literal must not contain NUL (RFC 9051 §9 CHAR8). Each becomes 0x80, which keeps sizes and offsets. The stored
+ * message is unchanged, and BINARY returns its real bytes.
+ */
+export function withoutNul(bytes: Uint8Array): Uint8Array {
+  const hasNul = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(0);
+  return hasNul ? bytes.map((byte) => (byte === 0 ? 0x80 : byte)) : bytes;
+}
+
 export class PieceReader {
   readonly #core: Pick<CoreApi, 'readBody'>;
 
@@ -51,7 +60,7 @@ export class PieceReader {
       return [`{${part.to - part.from}}\r\n`, ...(await this.#bytes(message, part))];
     }
     const header = Buffer.concat(await this.#whole(message, range));
-    return literal(cut(chosenFields(header, fields, text === 'HEADER.FIELDS.NOT'), item.partial));
+    return literal(withoutNul(cut(chosenFields(header, fields, text === 'HEADER.FIELDS.NOT'), item.partial)));
   }
 
   /** A piece of a long message, slice by slice. */
@@ -62,7 +71,7 @@ export class PieceReader {
   }
 
   async #bytes(message: MessageFacts, range: ByteRange): Promise<readonly Piece[]> {
-    if (range.to - range.from <= readWholeBytesMax) return await this.#whole(message, range);
+    if (range.to - range.from <= readWholeBytesMax) return (await this.#whole(message, range)).map(withoutNul);
     // A damaged or missing body is found out here, in front of the answer. Its last byte is never one of the prefix.
     await this.#whole(message, { from: range.to - 1, to: range.to });
     return [{ message, range }];
@@ -87,7 +96,7 @@ export class PieceReader {
   ): Promise<readonly Piece[]> {
     const range =
       structure === null ? null : sectionRange(structure, message.prefix.length, { path: item.part, what: 'all' });
-    if (structure === null || range === null) return ['NIL'];
+    if (structure === null || range === null) return [item.kind === 'binarySize' ? '0' : 'NIL'];
     // RFC 3516 §4.3: without a part it is the message itself, in which nothing is decoded.
     const encoding = item.part.length === 0 ? 'binary' : (partAt(structure, item.part)?.encoding ?? '7bit');
     const decoder = contentDecoder(encoding);

@@ -1,29 +1,36 @@
-/** What has happened in the selected folder, as untagged answers (RFC 9051 §7.5, RFC 7162 §3.2.10). */
-import type { Extension, NewsOptions } from './dialogue.ts';
-import type { SelectedFolder } from './mirror/selected-folder.ts';
-import { formatFlags } from './syntax/response.ts';
+/** Changes in the selected folder, as complete untagged responses (RFC 9051 §7.5, RFC 7162 §3.2.10). */
+import type { Extension, NewsOptions, Selection } from './dialogue.ts';
 import { formatRanges, rangesOf } from './syntax/sequence-set.ts';
 
-/** Takes the news over: from here on the numbers are the new ones. */
+/** Applies the changes to the session's view: from here on the sequence numbers are the new ones. */
 export function* newsLines(
-  folder: SelectedFolder,
+  selection: Selection,
   { mayExpunge, isNews, withUid = false }: NewsOptions,
   enabled: ReadonlySet<Extension>,
 ): Iterable<string> {
-  const { expunged, vanished, exists, flags } = folder.refresh({ mayExpunge });
+  const { expunged, vanished, exists, flags } = selection.folder.refresh({ mayExpunge });
   if (enabled.has('QRESYNC')) {
-    if (vanished.length > 0) yield `VANISHED ${formatRanges(rangesOf(vanished))}`;
-  } else for (const number of expunged) yield `${number} EXPUNGE`;
-  if (exists !== null) yield `${exists} EXISTS`;
-  const hasUid = withUid || enabled.has('QRESYNC') || enabled.has('IMAP4REV2');
+    if (vanished.length > 0) yield `* VANISHED ${formatRanges(rangesOf(vanished))}\r\n`;
+  } else for (const number of expunged) yield `* ${number} EXPUNGE\r\n`;
+  if (exists !== null) yield `* ${exists} EXISTS\r\n`;
   for (const number of flags) {
-    if (isNews?.(number) !== false) yield flagsLine(folder, number, hasUid, enabled.has('CONDSTORE'));
+    if (isNews?.(number) !== false) yield flagsLine(selection, number, withUid || enabled.has('IMAP4REV2'), enabled);
   }
 }
 
-/** `3 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))`. */
-export function flagsLine(folder: SelectedFolder, number: number, hasUid: boolean, hasModSeq: boolean): string {
-  const uid = hasUid ? `UID ${folder.uidAt(number)} ` : '';
+/** `* 3 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))`. RFC 7162 §3.1: with CONDSTORE it always has UID and MODSEQ. */
+export function flagsLine(
+  { folder, flags }: Selection,
+  number: number,
+  withUid: boolean,
+  enabled: ReadonlySet<Extension>,
+): string {
+  const hasModSeq = enabled.has('CONDSTORE');
+  const uid = withUid || hasModSeq ? `UID ${folder.uidAt(number)} ` : '';
   const modSeq = hasModSeq ? ` MODSEQ (${folder.modSeqAt(number)})` : '';
-  return `${number} FETCH (${uid}FLAGS ${formatFlags(folder.flagsAt(number))}${modSeq})`;
+  const item = flags.item(number);
+  return `${flags.takeAnnouncement()}* ${number} FETCH (${uid}${item}${modSeq})\r\n`;
 }
+
+/** The response code for the MODSEQ up to which the client has been told every change. */
+export const highestModSeqCode = ({ folder }: Selection): string => `[HIGHESTMODSEQ ${folder.highestModSeq}]`;

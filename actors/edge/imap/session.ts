@@ -26,7 +26,8 @@ import {
   SessionOver,
 } from './dialogue.ts';
 import { failureText } from './failures.ts';
-import { newsLines } from './news-lines.ts';
+import { highestModSeqCode, newsLines } from './news-lines.ts';
+import { updateRecent } from './recent-messages.ts';
 import { countIn } from './stats.ts';
 import { ArgumentReader } from './syntax/argument-reader.ts';
 import { BadSyntax } from './syntax/bad-syntax.ts';
@@ -141,6 +142,8 @@ export class ImapSession implements Dialogue, ConnectionHost {
 
   enable(extension: Extension): void {
     this.#enabled ??= new Set();
+    // RFC 7162 §3.1: the first command that enables CONDSTORE reports HIGHESTMODSEQ of the selected folder.
+    if (extension === 'CONDSTORE' && !this.#enabled.has(extension)) this.#tellHighestModSeq();
     this.#enabled.add(extension);
   }
 
@@ -186,15 +189,20 @@ export class ImapSession implements Dialogue, ConnectionHost {
 
   async tellNews(options: NewsOptions): Promise<void> {
     // What is not told now is told later: to whom does not read, nothing is added.
-    if (this.#selection === null || this.#connection.isFull) return;
+    const selection = this.#selection;
+    if (selection === null || this.#connection.isFull) return;
     let characters = 0;
-    for (const line of newsLines(this.#selection.folder, options, this.enabled)) {
-      this.untagged(line);
+    for (const line of newsLines(selection, options, this.enabled)) {
+      this.send(line);
       characters += line.length;
       if (characters < restEachCharacters) continue;
       characters = 0;
       await this.rest();
     }
+    if (this.enabled.has('IMAP4REV2')) return;
+    const recent = await updateRecent(this, selection);
+    if (recent !== selection.reportedRecent) this.untagged(`${recent} RECENT`);
+    selection.reportedRecent = recent;
   }
 
   leaveAfterAnswer(farewell: string): void {
@@ -364,11 +372,18 @@ export class ImapSession implements Dialogue, ConnectionHost {
         return;
       }
     }
+    // RFC 7162 §3.2.10, §6: without this, the client resumes from the highest MODSEQ it has seen and misses a withheld expunge.
+    if (this.enabled.has('CONDSTORE') && this.#selection?.folder.hasUnreportedChanges === true && !this.#isLeaving)
+      this.#tellHighestModSeq();
     this.send(`${tag} ${answer}\r\n`);
     const after = this.#afterAnswer;
     this.#afterAnswer = null;
     await after?.();
     if (this.#isLeaving) this.#end();
+  }
+
+  #tellHighestModSeq(): void {
+    if (this.#selection !== null) this.untagged(`OK ${highestModSeqCode(this.#selection)} Reported up to here`);
   }
 
   #stateProblem({ needs }: Command): string | null {

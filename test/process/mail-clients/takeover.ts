@@ -85,7 +85,7 @@ async function newsCome(idle: ImapClient, other: ImapClient): Promise<number[]> 
   const took: number[] = [];
   for (const [command, news] of [
     ['STORE 3 +FLAGS (\\Flagged)', /\* 3 FETCH .*\\Flagged/],
-    ['STORE 3 -FLAGS (\\Flagged)', /\* 3 FETCH .*FLAGS \(\)/],
+    ['STORE 3 -FLAGS (\\Flagged)', /\* 3 FETCH .*FLAGS \((?:\\Recent)?\)/],
     ['UID MOVE 30 Trash', /\* 30 EXPUNGE/],
   ] as const) {
     assert.match(await other.ask(command), /^t OK/m);
@@ -130,6 +130,6 @@ async function listed(client: ImapClient): Promise<Listed> {
   const rows = said.matchAll(/^\* \d+ FETCH \(UID (\d+) (.*)\)\r$/gm);
   return {
     uidValidity: Number(/UIDVALIDITY (\d+)/.exec(selected)?.[1]),
-    messages: new Map([...rows].map(([, uid, facts]) => [Number(uid), String(facts)])),
+    messages: new Map([...rows].map(([, uid, facts]) => [Number(uid), String(facts).replace(/ ?\\Recent/, '')])),
   };
 }

@@ -5,6 +5,7 @@ import { command, type Command, type Dialogue, Refusal, requireAccount, requireS
 import { requireFolder } from '../folder-names.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
+import { reportExpunges } from './expunge.ts';
 
 export const copy = transferring('copy');
 export const move = transferring('move');
@@ -13,6 +14,7 @@ function transferring(kind: 'copy' | 'move'): Command {
   return command({
     needs: 'selection',
     hasUidForm: true,
+    news: kind === 'move' ? 'none' : 'all',
     parse(reader) {
       const set = reader.sequenceSet();
       reader.space();
@@ -36,14 +38,13 @@ function transferring(kind: 'copy' | 'move'): Command {
       }
       // It may have happened in the folder that is open here.
       await folder.syncIfPossible();
-      if (pairs.length === 0) return undefined;
       const uids = pairs.map(([from]) => from);
       const copies = pairs.map(([, to]) => to);
       const said = `[COPYUID ${target.uidValidity} ${formatRanges(rangesOf(uids))} ${formatRanges(rangesOf(copies))}]`;
-      if (kind === 'copy') return `${said} Copied`;
+      if (kind === 'copy') return pairs.length === 0 ? undefined : `${said} Copied`;
       // RFC 9051 §6.4.8: in front of the EXPUNGEs.
-      dialogue.untagged(`OK ${said} Moved`);
-      return undefined;
+      if (pairs.length > 0) dialogue.untagged(`OK ${said} Moved`);
+      return await reportExpunges(dialogue, selection, isUid, 'Moved');
     },
   });
 }

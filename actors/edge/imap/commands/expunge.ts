@@ -2,11 +2,13 @@
 import { type FolderId, mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
+import { highestModSeqCode } from '../news-lines.ts';
 import { command, type Dialogue, Refusal, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
 
 export const expunge = command({
   needs: 'selection',
   hasUidForm: true,
+  news: 'none',
   parse: (reader, isUid) => (isUid ? reader.sequenceSet() : null),
   async run(dialogue, set) {
     const selection = requireSelection(dialogue);
@@ -17,11 +19,24 @@ export const expunge = command({
       for (const uids of uidLists(dialogue, ranges)) await remove(dialogue, selection.folder.folderId, uids);
     }
     await selection.folder.sync();
-    // RFC 7162 §3.2.7: so that the client knows up to where it is.
-    const { highestModSeq } = selection.folder;
-    return dialogue.enabled.has('CONDSTORE') && set !== null ? `[HIGHESTMODSEQ ${highestModSeq}] Expunged` : undefined;
+    return await reportExpunges(dialogue, selection, set !== null, 'Expunged');
   },
 });
+
+/**
+ * Ends EXPUNGE and MOVE. RFC 7162 §3.2.7, §3.2.9: the tagged OK has the HIGHESTMODSEQ that includes the removals.
+ * @returns the text of the tagged OK
+ */
+export async function reportExpunges(
+  dialogue: Dialogue,
+  selection: Selection,
+  withUid: boolean,
+  text: string,
+): Promise<string | undefined> {
+  await dialogue.rest();
+  await dialogue.tellNews({ mayExpunge: true, withUid });
+  return dialogue.enabled.has('CONDSTORE') ? `${highestModSeqCode(selection)} ${text}` : undefined;
+}
 
 /**
  * All that have \Deleted. Where they are many, first those that are known here, in lists: one command for a hundred thousand

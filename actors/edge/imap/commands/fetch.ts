@@ -9,9 +9,9 @@ import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf } from '../chosen-messages.ts';
 import { command, type Dialogue, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
 import { tellMessages } from '../message-answers.ts';
-import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
+import type { NumberRange } from '../mirror/selected-folder.ts';
+import { BadSyntax } from '../syntax/bad-syntax.ts';
 import { type FetchItem, parseFetch } from '../syntax/fetch-items.ts';
-import { formatFlags } from '../syntax/response.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 
 export const fetch = command({
@@ -26,19 +26,22 @@ export const fetch = command({
   async run(dialogue, { set, items: asked, changedSince, isVanishedWanted }, isUid) {
     const selection = requireSelection(dialogue);
     const { folder } = selection;
+    // RFC 7162 §3.2.6.
+    if (isVanishedWanted && !(isUid && dialogue.enabled.has('QRESYNC')))
+      throw new BadSyntax('VANISHED needs UID FETCH, after ENABLE QRESYNC');
     let chosen = chosenMessages(selection, set, isUid);
     if (asked.some(({ kind }) => kind === 'modSeq')) dialogue.enable('CONDSTORE');
     if (changedSince !== null) {
       chosen = both(chosen, folder.changedSince(changedSince));
-      if (isVanishedWanted && isUid) {
-        const vanished = await folder.vanishedSince(changedSince, set.ranges);
+      if (isVanishedWanted) {
+        const vanished = await folder.vanishedSince(changedSince, set.isSaved ? selection.saved : set.ranges);
         if (vanished.length > 0) dialogue.untagged(`VANISHED (EARLIER) ${formatRanges(vanished)}`);
       }
     }
     const needsUid = isUid || dialogue.enabled.has('QRESYNC');
     const hasUid = !needsUid || asked.some(({ kind }) => kind === 'uid');
     const items: readonly FetchItem[] = hasUid ? asked : [{ kind: 'uid', label: 'UID' }, ...asked];
-    if (items.every(({ kind }) => isOfFolder(kind))) return await tellFolderFacts(dialogue, folder, chosen, items);
+    if (items.every(({ kind }) => isOfFolder(kind))) return await tellFolderFacts(dialogue, selection, chosen, items);
     await tellMessages(dialogue, selection, chosen, items);
     if (items.some((item) => (item.kind === 'section' || item.kind === 'binary') && !item.isPeek))
       await markSeen(dialogue, selection, chosen);
@@ -60,33 +63,25 @@ function both(ranges: readonly NumberRange[], numbers: readonly number[]): reado
 
 async function tellFolderFacts(
   dialogue: Dialogue,
-  folder: SelectedFolder,
+  selection: Selection,
   chosen: readonly NumberRange[],
   items: readonly FetchItem[],
 ): Promise<void> {
-  const write = folderFactWriter(folder, items);
+  const write = folderFactWriter(selection, items);
   let text = '';
   for (const number of numbersOf(chosen)) {
     text += `* ${number} FETCH (${write(number)})\r\n`;
     if (text.length < 32_768) continue;
-    dialogue.send(text);
+    dialogue.send(selection.flags.takeAnnouncement() + text);
     text = '';
     await dialogue.rest();
   }
-  dialogue.send(text);
+  dialogue.send(selection.flags.takeAnnouncement() + text);
 }
 
-function folderFactWriter(folder: SelectedFolder, items: readonly FetchItem[]): (number: number) => string {
-  // Most messages share a few lists of flags.
-  const written = new Map<readonly string[], string>();
-  const flags = (number: number): string => {
-    const list = folder.flagsAt(number);
-    let text = written.get(list);
-    if (text === undefined) written.set(list, (text = `FLAGS ${formatFlags(list)}`));
-    return text;
-  };
+function folderFactWriter({ folder, flags }: Selection, items: readonly FetchItem[]): (number: number) => string {
   const writers = items.map(({ kind }) => {
-    if (kind === 'flags') return flags;
+    if (kind === 'flags') return (number: number) => flags.item(number);
     if (kind === 'uid') return (number: number) => `UID ${folder.uidAt(number)}`;
     return (number: number) => `MODSEQ (${folder.modSeqAt(number)})`;
   });

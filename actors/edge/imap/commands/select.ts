@@ -1,12 +1,14 @@
 /** SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3), with CONDSTORE and QRESYNC (RFC 7162 §3.1.8, §3.2.5). */
-import { command, type Command, type Dialogue, Refusal, requireAccount } from '../dialogue.ts';
+import { command, type Command, type Dialogue, Refusal, requireAccount, type Selection } from '../dialogue.ts';
+import { FlagResponses } from '../flag-responses.ts';
 import { mailboxIdOf } from '../folder-names.ts';
 import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
 import { flagsLine } from '../news-lines.ts';
+import { updateRecent } from '../recent-messages.ts';
 import type { ArgumentReader } from '../syntax/argument-reader.ts';
 import { BadSyntax, shown } from '../syntax/bad-syntax.ts';
 import { formatMailboxName } from '../syntax/response.ts';
-import { formatRanges, hasNumber } from '../syntax/sequence-set.ts';
+import { formatRanges, hasNumber, mergeRanges } from '../syntax/sequence-set.ts';
 
 /** What the client knew when it was here last. */
 interface Known {
@@ -24,8 +26,6 @@ interface Arguments {
 export const select = opening(false);
 export const examine = opening(true);
 
-const systemFlags = '\\Answered \\Flagged \\Deleted \\Seen \\Draft';
-
 function opening(isReadOnly: boolean): Command {
   return command({
     needs: 'login',
@@ -40,10 +40,21 @@ function opening(isReadOnly: boolean): Command {
       if (hadOne) dialogue.untagged('OK [CLOSED] The folder of before');
       const folder = await edge.mirrors.select(requireAccount(dialogue).facts.mailboxId, args.name);
       if (folder === null) throw new Refusal('NONEXISTENT', 'There is no such folder');
-      dialogue.selection = { folder, name: args.name, isReadOnly, saved: [] };
       if (args.hasCondStore) dialogue.enable('CONDSTORE');
-      tellFolder(dialogue, folder, args.name, isReadOnly);
-      if (args.known !== null) await tellChanges(dialogue, folder, args.known);
+      const flags = new FlagResponses(folder, isReadOnly);
+      const selection: Selection = { folder, flags, name: args.name, isReadOnly, saved: [], reportedRecent: 0 };
+      dialogue.selection = selection;
+      try {
+        if (!enabled.has('IMAP4REV2')) selection.reportedRecent = await updateRecent(dialogue, selection);
+        // Read first: a client must not see the new HIGHESTMODSEQ unless the expunges below it follow.
+        const known = args.known?.uidValidity === folder.uidValidity ? args.known : null;
+        const vanished = known === null ? [] : await folder.vanishedSince(known.modSeq, known.uids);
+        tellFolder(dialogue, selection);
+        if (known !== null) await tellChanges(dialogue, selection, known, vanished);
+      } catch (error) {
+        dialogue.selection = null;
+        throw error;
+      }
       return `[READ-${isReadOnly ? 'ONLY' : 'WRITE'}] It is open`;
     },
   });
@@ -85,14 +96,13 @@ function readKnown(reader: ArgumentReader): Known {
   return { uidValidity, modSeq, uids };
 }
 
-function tellFolder(dialogue: Dialogue, folder: SelectedFolder, name: string, isReadOnly: boolean): void {
+function tellFolder(dialogue: Dialogue, { folder, flags, name, reportedRecent }: Selection): void {
   const { enabled, hasUtf8 } = dialogue;
-  dialogue.untagged(`FLAGS (${systemFlags})`);
-  dialogue.untagged(`OK [PERMANENTFLAGS (${isReadOnly ? '' : `${systemFlags} \\*`})] Flags that stay`);
+  dialogue.send(flags.takeAnnouncement());
   dialogue.untagged(`${folder.messages} EXISTS`);
   // RFC 9051 appendix E: these two are no more, and old clients wait for them.
   if (!enabled.has('IMAP4REV2')) {
-    dialogue.untagged('0 RECENT');
+    dialogue.untagged(`${reportedRecent} RECENT`);
     const unseen = firstUnseen(folder);
     if (unseen > 0) dialogue.untagged(`OK [UNSEEN ${unseen}] The first one`);
   }
@@ -111,20 +121,21 @@ function firstUnseen(folder: SelectedFolder): number {
 }
 
 /** RFC 7162 §3.2.5.1: what is gone since, then what has changed. */
-async function tellChanges(dialogue: Dialogue, folder: SelectedFolder, known: Known): Promise<void> {
-  // Other UIDs than it knows: it has to read all anew.
-  if (known.uidValidity !== folder.uidValidity) return;
-  const vanished = await folder.vanishedSince(known.modSeq, known.uids);
+async function tellChanges(
+  dialogue: Dialogue,
+  selection: Selection,
+  known: Known,
+  vanished: readonly NumberRange[],
+): Promise<void> {
+  const { folder } = selection;
   if (vanished.length > 0) dialogue.untagged(`VANISHED (EARLIER) ${formatRanges(vanished)}`);
+  const uids = mergeRanges(known.uids ?? []);
+  // Messages that arrived since are reported too, although the client does not know them.
+  const lastKnown = uids.at(-1)?.[1] ?? 0;
   for (const number of folder.changedSince(known.modSeq)) {
-    if (known.uids !== null && !isAmong(folder.uidAt(number), known.uids)) continue;
-    dialogue.untagged(flagsLine(folder, number, true, true));
+    const uid = folder.uidAt(number);
+    if (uid <= lastKnown && !hasNumber(uids, uid)) continue;
+    dialogue.send(flagsLine(selection, number, true, dialogue.enabled));
     await dialogue.rest();
   }
-}
-
-/** RFC 7162 §3.2.5.2: messages that came since are told too, though the client does not know them. */
-function isAmong(uid: number, known: readonly NumberRange[]): boolean {
-  const largest = known.reduce((max, [, to]) => Math.max(max, to), 0);
-  return uid > largest || known.some((range) => hasNumber([range], uid));
 }

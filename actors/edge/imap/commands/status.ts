@@ -2,6 +2,8 @@
 import type { Folder } from '../../../mailbox/protocol.ts';
 import { command, type Dialogue, requireAccount } from '../dialogue.ts';
 import { mailboxIdOf, requireFolder } from '../folder-names.ts';
+import type { SelectedFolder } from '../mirror/selected-folder.ts';
+import { claimedUid } from '../recent-messages.ts';
 import { parseStatusItems, type StatusItem } from '../syntax/list-options.ts';
 import { formatMailboxName } from '../syntax/response.ts';
 
@@ -14,8 +16,6 @@ export const status = command({
   },
   async run(dialogue, { name, items }) {
     const folder = await requireFolder(dialogue, name);
-    // RFC 7162 §3.1.7.
-    if (items.includes('HIGHESTMODSEQ')) dialogue.enable('CONDSTORE');
     dialogue.untagged(await statusLine(dialogue, folder, items, name));
   },
 });
@@ -27,10 +27,13 @@ export async function statusLine(
   items: readonly StatusItem[],
   name: string,
 ): Promise<string> {
+  // RFC 7162 §3.1.7.
+  if (items.includes('HIGHESTMODSEQ')) dialogue.enable('CONDSTORE');
+  const recent = items.includes('RECENT') ? await countRecent(dialogue, folder) : 0;
   const deleted = items.includes('DELETED') ? await countDeleted(dialogue, folder) : 0;
   const values: Readonly<Record<StatusItem, string | number>> = {
     MESSAGES: folder.messages,
-    RECENT: 0,
+    RECENT: recent,
     UIDNEXT: folder.uidNext,
     UIDVALIDITY: folder.uidValidity,
     UNSEEN: folder.unseen,
@@ -44,18 +47,31 @@ export async function statusLine(
   return `STATUS ${formatMailboxName(name, dialogue.hasUtf8)} (${text})`;
 }
 
-/** The only number that the folder itself does not keep. */
-async function countDeleted(dialogue: Dialogue, { messages, name }: Folder): Promise<number> {
+/** The messages that the next SELECT would report as recent. */
+async function countRecent(dialogue: Dialogue, folder: Folder): Promise<number> {
+  const claimed = folder.messages === 0 ? null : await claimedUid(dialogue, folder.folderId, null);
+  if (claimed === null || claimed >= folder.uidNext - 1) return 0;
+  if (claimed === 0) return folder.messages;
+  return await countMessages(dialogue, folder, (view, number) => view.uidAt(number) > claimed);
+}
+
+const countDeleted = (dialogue: Dialogue, folder: Folder): Promise<number> =>
+  countMessages(dialogue, folder, (view, number) => view.flagsAt(number).includes('\\Deleted'));
+
+/** For the counts that the folder does not store. */
+async function countMessages(
+  dialogue: Dialogue,
+  { messages, name }: Folder,
+  isCounted: (view: SelectedFolder, number: number) => boolean,
+): Promise<number> {
   if (messages === 0) return 0;
-  const folder = await dialogue.edge.mirrors.select(requireAccount(dialogue).facts.mailboxId, name);
-  if (folder === null) return 0;
+  const view = await dialogue.edge.mirrors.select(requireAccount(dialogue).facts.mailboxId, name);
+  if (view === null) return 0;
   try {
     let count = 0;
-    for (let number = 1; number <= folder.messages; number++) {
-      if (folder.flagsAt(number).includes('\\Deleted')) count++;
-    }
+    for (let number = 1; number <= view.messages; number++) if (isCounted(view, number)) count++;
     return count;
   } finally {
-    folder.close();
+    view.close();
   }
 }

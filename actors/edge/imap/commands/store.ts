@@ -21,7 +21,9 @@ export const store = command({
     if (selection.isReadOnly) throw new Refusal('CANNOT', 'The folder was opened for reading only');
     if (request.unchangedSince !== null) dialogue.enable('CONDSTORE');
     const chosen = chosenMessages(selection, set, isUid);
-    const expected = request.isSilent ? expectedFlags(selection, chosen, request) : null;
+    // RFC 7162 §3.1.3: a conditional STORE reports each message even with .SILENT.
+    const isSilent = request.isSilent && request.unchangedSince === null;
+    const expected = isSilent ? expectedFlags(selection, chosen, request) : null;
     const modified = await change(dialogue, selection, chosen, request);
     await selection.folder.sync();
     await tellFlags(dialogue, selection, chosen, expected, isUid);
@@ -78,11 +80,12 @@ const nameOf = (flags: readonly string[]): string =>
 
 async function tellFlags(
   dialogue: Dialogue,
-  { folder }: Selection,
+  selection: Selection,
   chosen: readonly NumberRange[],
   expected: ReadonlyMap<number, string> | null,
   withUid: boolean,
 ): Promise<void> {
+  const { folder } = selection;
   const hasModSeq = dialogue.enabled.has('CONDSTORE');
   const told = new Set<number>();
   const isNews = (number: number): boolean => {
@@ -95,7 +98,7 @@ async function tellFlags(
   if (expected !== null) return;
   // What was as wanted before is told too: the client asked how it is now.
   for (const number of numbersOf(chosen)) {
-    if (!told.has(number)) dialogue.untagged(flagsLine(folder, number, withUid, hasModSeq));
+    if (!told.has(number)) dialogue.send(flagsLine(selection, number, withUid, dialogue.enabled));
     await dialogue.rest();
   }
 }

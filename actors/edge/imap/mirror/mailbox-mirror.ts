@@ -11,9 +11,16 @@
  */
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { type FeedPage, type Folder, type FolderId, mailboxes, type ModSeq } from '../../../mailbox/protocol.ts';
+import {
+  type FeedPage,
+  type Folder,
+  type FolderId,
+  mailboxes,
+  type ModSeq,
+  type Uid,
+} from '../../../mailbox/protocol.ts';
 import { FlagSets } from './flag-sets.ts';
-import { applied, changesMax, gone, MessageColumns } from './message-columns.ts';
+import { applied, changesMax, gone, keepLastState, MessageColumns } from './message-columns.ts';
 
 const principal: Principal = { kind: 'node', id: 'imap' };
 /** Some milliseconds of the core. */
@@ -27,6 +34,10 @@ export interface MirroredFolder {
   highestModSeq: ModSeq;
   /** Of the last change of a message that was known: when it is told, no flag has to be looked for. */
   flagsModSeq: ModSeq;
+  /** A lower bound of the \Recent boundary: no message up to here can become recent in another session. */
+  claimedUid: Uid;
+  /** One function per session, which returns the list that its sequence numbers refer to. */
+  readonly views: Set<() => MessageColumns>;
 }
 
 interface Pull {
@@ -71,7 +82,8 @@ export class MailboxMirror {
   folder(folderId: FolderId): MirroredFolder {
     const known = this.#folders.get(folderId);
     if (known !== undefined) return known;
-    const folder = { messages: new MessageColumns(this.#sets), highestModSeq: 0, flagsModSeq: 0 };
+    const messages = new MessageColumns(this.#sets);
+    const folder: MirroredFolder = { messages, highestModSeq: 0, flagsModSeq: 0, claimedUid: 0, views: new Set() };
     this.#folders.set(folderId, folder);
     return folder;
   }
@@ -165,7 +177,12 @@ export class MailboxMirror {
         if (modSeq > folder.highestModSeq) folder.highestModSeq = modSeq;
         if (changes.uids[i]! <= lastUid && modSeq > folder.flagsModSeq) folder.flagsModSeq = modSeq;
       }
-      folder.messages = applied(folder.messages, changes);
+      const before = folder.messages;
+      folder.messages = applied(before, changes);
+      if (folder.messages === before) continue;
+      for (const view of new Set([...folder.views].map((shown) => shown()))) {
+        if (view !== before) keepLastState(view, before, changes);
+      }
     }
     this.#pending.clear();
     if (this.#sets.size > 2 * this.#flagSetsInUse + idleFlagSetsMax) this.#forgetFlagSets();

@@ -104,6 +104,21 @@ export function applied(messages: MessageColumns, changes: MessageColumns): Mess
   return merged(messages, sorted);
 }
 
+/**
+ * Copies the last known flags and MODSEQ of removed messages into an older list. A session that still numbers these messages may
+ * have reported that state, and a MODSEQ must never decrease (RFC 7162 §3.1).
+ * @param latest the list to which `changes` were applied
+ */
+export function keepLastState(older: MessageColumns, latest: MessageColumns, changes: MessageColumns): void {
+  for (let i = 0; i < changes.length; i++) {
+    if (changes.flags[i] !== gone) continue;
+    const [from, to] = [latest.indexOf(changes.uids[i]!), older.indexOf(changes.uids[i]!)];
+    if (from < 0 || to < 0) continue;
+    older.modSeqs[to] = latest.modSeqs[from]!;
+    older.flags[to] = older.sets.indexOf(latest.sets.at(latest.flags[from]!));
+  }
+}
+
 /** No message goes, and none comes between others. The latter happens only to a folder that is read for the first time. */
 function keepsPlaces(messages: MessageColumns, changes: MessageColumns): boolean {
   const last = messages.lastUid;

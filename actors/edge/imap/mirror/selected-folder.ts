@@ -61,6 +61,11 @@ export class SelectedFolder {
   /** Changes of flags up to here are told. */
   #toldModSeq: ModSeq;
   readonly #ends = new Set<() => void>();
+  readonly #view = (): MessageColumns => this.#shown;
+  /** UIDs that are \Recent in this session, ascending. */
+  #recent: readonly NumberRange[] = [];
+  /** It is decided for all messages up to here whether they are recent. */
+  #recentDecidedUid: Uid = 0;
   #isClosed = false;
 
   /** @param facts of the moment that the mirror shows, or of one before */
@@ -74,6 +79,47 @@ export class SelectedFolder {
     this.messages = this.#shown.length;
     this.highestModSeq = Math.max(highestModSeq, this.#folder.highestModSeq);
     this.#toldModSeq = source.mirror.modSeq;
+    this.#folder.views.add(this.#view);
+  }
+
+  /** True if a MODSEQ read from here can lie beyond a change that the client has not been told. */
+  get hasUnreportedChanges(): boolean {
+    return this.#folder.highestModSeq > this.highestModSeq;
+  }
+
+  /** The last UID of this view, if messages up to it may still become recent; else null. */
+  get undecidedRecentUid(): Uid | null {
+    const uid = this.messages === 0 ? 0 : this.uidAt(this.messages);
+    return uid > Math.max(this.#recentDecidedUid, this.#folder.claimedUid) ? uid : null;
+  }
+
+  get recentCount(): number {
+    return this.#recent.reduce((count, range) => count + this.#countIn(range), 0);
+  }
+
+  /**
+   * Makes the undecided messages after `claimedUid`, up to `uid`, recent in this session.
+   * @param claimedUid the boundary that the mailbox reported; null if unknown, which makes none recent
+   * @param hasClaimed this session has moved the boundary to `uid`
+   */
+  decideRecent(claimedUid: Uid | null, uid: Uid, hasClaimed: boolean): void {
+    const first = Math.max(claimedUid ?? uid, this.#recentDecidedUid) + 1;
+    this.#recentDecidedUid = uid;
+    if (claimedUid === null) return;
+    this.#folder.claimedUid = Math.max(this.#folder.claimedUid, claimedUid, hasClaimed ? uid : 0);
+    if (first > uid) return;
+    this.#recent = mergeRanges([...this.#recent.filter((range) => this.#countIn(range) > 0), [first, uid]]);
+  }
+
+  isRecent(sequence: number): boolean {
+    return hasNumber(this.#recent, this.uidAt(sequence));
+  }
+
+  /** The distinct flag lists of the messages. */
+  flagLists(): ReadonlySet<readonly string[]> {
+    const lists = new Set<readonly string[]>();
+    for (let number = 1; number <= this.messages; number++) lists.add(this.flagsAt(number));
+    return lists;
   }
 
   uidAt(sequence: number): Uid {
@@ -220,7 +266,12 @@ export class SelectedFolder {
     this.#isClosed = true;
     for (const end of this.#ends) end();
     this.#ends.clear();
+    this.#folder.views.delete(this.#view);
     this.#source.close();
+  }
+
+  #countIn([from, to]: NumberRange): number {
+    return this.#shown.placeOf(to + 1) - this.#shown.placeOf(from);
   }
 
   #hasNews(): boolean {

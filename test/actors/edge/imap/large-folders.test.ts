@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '../../../../actors/edge/door/connection.ts';
 import type { ImapEdge } from '../../../../actors/edge/imap/dialogue.ts';
+import { FlagResponses } from '../../../../actors/edge/imap/flag-responses.ts';
 import type { SelectedFolder } from '../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { ImapSession } from '../../../../actors/edge/imap/session.ts';
 import { type MailboxAnswers, mailboxes } from '../../../../actors/mailbox/protocol.ts';
@@ -67,7 +68,7 @@ void test('what adds mails is waited for longer than any takeover lasts: who giv
   const { ask } = LocalCore.prototype;
   t.mock.method(LocalCore.prototype, 'ask', function (this: LocalCore, ...args: Parameters<typeof ask>) {
     const [{ kind: actor }, { kind }, { timeoutMs }] = args;
-    if (actor === 'mailbox') asked.push([kind, timeoutMs]);
+    if (actor === 'mailbox' && kind !== 'claimRecent') asked.push([kind, timeoutMs]);
     return ask.apply(this, args);
   });
   const client = new ImapClient(world.port);
@@ -76,7 +77,7 @@ void test('what adds mails is waited for longer than any takeover lasts: who giv
   // Other servers have such flags, and whoever copies a mailbox here sends them along.
   assert.match(await client.ask('APPEND INBOX (\\Seen \\Forwarded) {4+}\r\nmail'), /^t OK/m);
   await client.ask('SELECT INBOX');
-  assert.match(await client.ask('FETCH 2 FLAGS'), /FLAGS \(\\Seen\)/);
+  assert.match(await client.ask('FETCH 2 FLAGS'), /FLAGS \(\\Seen \\Recent\)/);
   for (const line of ['STORE 1 +FLAGS (\\Seen)', 'COPY 1 Archive', 'MOVE 1 Archive']) {
     assert.match(await client.ask(line), /^t OK/m);
   }
@@ -146,9 +147,14 @@ void test('news of very many messages wait for a client that reads slowly', asyn
   const folder = {
     refresh: () => ({ expunged: [], vanished: [], exists: null, flags }),
     flagsAt: () => ['\\Seen'],
+    flagLists: () => [],
+    isRecent: () => false,
+    undecidedRecentUid: null,
+    recentCount: 0,
     close: () => undefined,
   } as unknown as SelectedFolder;
-  session.selection = { folder, name: 'INBOX', isReadOnly: false, saved: [] };
+  const responses = new FlagResponses(folder, false);
+  session.selection = { folder, flags: responses, name: 'INBOX', isReadOnly: false, saved: [], reportedRecent: 0 };
   await session.tellNews({ mayExpunge: true });
   assert.equal(said, count);
   assert.ok(most < 128 * 1024, `${most} characters waited`);

@@ -97,7 +97,7 @@ void suite('imap sessions', () => {
     const made = await client(address);
     await made.ask('SELECT INBOX');
     const set = Array.from({ length: 10_000 }, (_, i) => `${i % 9}`.replace('0', '1')).join(',');
-    assert.match(await made.ask(`FETCH ${set},1:* FLAGS`), /^\* 1 FETCH \(FLAGS \(\)\)\r\nt OK/);
+    assert.match(await made.ask(`FETCH ${set},1:* FLAGS`), /^\* 1 FETCH \(FLAGS \(\\Recent\)\)\r\nt OK/);
     made.hangUp();
   });
 
@@ -164,7 +164,7 @@ void suite('imap sessions', () => {
     await world.deliver(mailboxId, 'two');
     await idle.until(/\* 2 EXISTS/);
     await other.ask('STORE 1 +FLAGS (\\Flagged)');
-    await idle.until(/\* 1 FETCH \(FLAGS \(\\Flagged\)\)/);
+    await idle.until(/\* 1 FETCH \(FLAGS \(\\Flagged \\Recent\)\)/);
     idle.write('DONE\r\n');
     await idle.until(/i OK/);
     idle.hangUp();

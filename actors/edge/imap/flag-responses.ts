@@ -1,0 +1,56 @@
+/**
+ * Formats the flags of messages for one session, and announces each keyword in `* FLAGS` before the client sees it on a message
+ * (RFC 9051 §7.3.5).
+ */
+import type { SelectedFolder } from './mirror/selected-folder.ts';
+import { formatFlags } from './syntax/response.ts';
+
+const systemFlags = ['\\Answered', '\\Flagged', '\\Deleted', '\\Seen', '\\Draft'];
+/** Bounds the FLAGS response. Further keywords still work, but are not listed. */
+const keywordsMax = 1_000;
+
+export class FlagResponses {
+  readonly #folder: SelectedFolder;
+  readonly #isReadOnly: boolean;
+  /** By lower-case name. */
+  readonly #keywords = new Map<string, string>();
+  /** Most messages share a few flag lists. */
+  readonly #texts = new WeakMap<readonly string[], string>();
+  #isAnnounced = false;
+
+  constructor(folder: SelectedFolder, isReadOnly: boolean) {
+    this.#folder = folder;
+    this.#isReadOnly = isReadOnly;
+    for (const flags of folder.flagLists()) this.#format(flags);
+  }
+
+  /** `FLAGS (\Seen Work)`. Send `takeAnnouncement()` before the response that contains it. */
+  item(sequence: number): string {
+    const flags = this.#folder.flagsAt(sequence);
+    const text = this.#format(flags);
+    return this.#folder.isRecent(sequence) ? `FLAGS ${formatFlags([...flags, '\\Recent'])}` : text;
+  }
+
+  /** Complete FLAGS and PERMANENTFLAGS responses; empty if the client already knows every keyword. */
+  takeAnnouncement(): string {
+    if (this.#isAnnounced) return '';
+    this.#isAnnounced = true;
+    const flags = [...systemFlags, ...this.#keywords.values()];
+    const permanent = this.#isReadOnly ? [] : [...flags, '\\*'];
+    return `* FLAGS ${formatFlags(flags)}\r\n* OK [PERMANENTFLAGS ${formatFlags(permanent)}] Flags that stay\r\n`;
+  }
+
+  #format(flags: readonly string[]): string {
+    const known = this.#texts.get(flags);
+    if (known !== undefined) return known;
+    for (const flag of flags) {
+      const name = flag.toLowerCase();
+      if (flag.startsWith('\\') || this.#keywords.has(name) || this.#keywords.size >= keywordsMax) continue;
+      this.#keywords.set(name, flag);
+      this.#isAnnounced = false;
+    }
+    const text = `FLAGS ${formatFlags(flags)}`;
+    this.#texts.set(flags, text);
+    return text;
+  }
+}
