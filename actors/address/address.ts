@@ -7,7 +7,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
-import { parseAddress } from '../mail/address.ts';
+import { hasRoute, parseSender } from '../mail/address.ts';
+import { addressRoute } from '../mail/refusals.ts';
 import {
   type AddressAnswers,
   type AddressCommand,
@@ -78,13 +79,15 @@ export const address: ActorKind<AddressProtocol> = {
   },
 };
 
-/** @throws {OperationError} `badTarget`, and what `parseAddress` throws */
+/** @throws {OperationError} `badTarget`, `addressRoute`, and what `parseSender` throws */
 function checkTarget(own: string, target: AddressTarget): void {
   if (target.type === 'mailbox') return;
   if (target.targets.length === 0) throw refused('badTarget', `${own} needs at least one address to go to`);
   if (target.targets.length > targetsMax) throw refused('badTarget', `an address goes to at most ${targetsMax} others`);
   for (const text of target.targets) {
+    const parsed = parseSender(text);
+    if (hasRoute(parsed)) throw addressRoute();
     // Longer loops are found by whoever follows the aliases.
-    if (parseAddress(text).normalised === own) throw refused('badTarget', `${own} cannot go to itself`);
+    if (parsed.normalised === own) throw refused('badTarget', `${own} cannot go to itself`);
   }
 }

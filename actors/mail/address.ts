@@ -1,13 +1,15 @@
 /**
  * What an e-mail address is, and which spellings name the same one.
  *
- * Promises: a normalised address is a fixed point (parsed again it stays itself), is at most 320 bytes, holds no
- * control characters, and is equal for all spellings of one mailbox here: letter case, quotes that are not needed,
- * NFC or NFD, U-labels or A-labels.
+ * Promises: a normalised address is a fixed point (parsed again it stays itself), holds no control characters, and is
+ * equal for all spellings of one mailbox here: letter case, quotes that are not needed, NFC or NFD, U-labels or A-labels.
+ * `parseAddress` is for addresses that we host: they are well-formed and fit an actor key (320 bytes). `parseSender` is
+ * for any sender or recipient: it accepts up to 900 bytes, so check `isHostable` before using its result as a key.
  * Leaves to others: what an address leads to (`address/`), `<` and `>` of a path, and the bare `postmaster` of RCPT.
  */
 import { domainToASCII } from 'node:url';
-import { addressLiteral, addressRoute, addressTooLong, badAddress } from './refusals.ts';
+import type { OperationError } from '../../runtime/base/errors.ts';
+import { addressLiteral, addressRoute, addressTooLong, badAddress, pathTooLong } from './refusals.ts';
 
 export interface Address {
   /** Without quotes, lower-case, NFC. May hold any printable character. */
@@ -21,6 +23,8 @@ export interface Address {
 /** RFC 5321 §4.5.3.1.1 and §4.5.3.1.2, in bytes. */
 const localBytesMax = 64;
 const domainBytesMax = 255;
+/** Limit for any address. With its field name it still fits one header line (RFC 5322 §2.1.1). */
+const addressBytesMax = 900;
 /** RFC 1035 §2.3.4. */
 const labelBytesMax = 63;
 /** No spelling of a legal address is longer than this; what is longer is not looked at. */
@@ -28,6 +32,11 @@ const textCharactersMax = 1024;
 
 /** RFC 5322 atext, without the route characters % and !, and RFC 6531 §3.3 UTF8-non-ascii. */
 const atoms = /^[A-Za-z0-9#$&'*+/=?^_`{|}~\u0080-\u{10FFFF}-]+(?:\.[A-Za-z0-9#$&'*+/=?^_`{|}~\u0080-\u{10FFFF}-]+)*$/u;
+/** A local part that needs quotes only because of misplaced dots or colons. */
+const unquotedText = /^[A-Za-z0-9!#$%&'*+/=?^_`{|}~.:\u0080-\u{10FFFF}-]+$/u;
+const quotedString = /^"(?:[^"\\]|\\[^])*"$/;
+/** A quoted word between dots (RFC 5322 §4.4, obs-local-part), or one escaped character (RFC 821 §4.1.2). */
+const quotedPart = /(?<=^|\.)"((?:[^"\\]|\\[^])*)"(?=\.|$)|\\([^])/g;
 const plainLocal = /^[a-z0-9#$&'*+/=?^_`{|}~-]+(?:\.[a-z0-9#$&'*+/=?^_`{|}~-]+)*$/;
 const plainDomain = /^[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*$/;
 /** Nearly all: its own normal form, and within all limits when it is no longer than one label may be. */
@@ -36,17 +45,47 @@ const usualAddress = /^[a-z0-9_+=-]+(?:\.[a-z0-9_+=-]+)*@(?:[a-z0-9]+(?:-[a-z0-9
 const unprintable = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\uFFFD\u202A-\u202E\u2066-\u2069]/u;
 
 /**
- * Parses the address of a mailbox (RFC 5321 §4.1.2, RFC 6531 §3.3), without angle brackets.
+ * Parses an address that this cluster can host (RFC 5321 §4.1.2, RFC 6531 §3.3), without angle brackets.
  * @throws {OperationError} `badAddress`, `addressTooLong`, `addressLiteral`, `addressRoute`
  */
 export function parseAddress(text: string): Address {
   const address = parseSender(text);
-  // Neither needs quotes, so `"x%y"@local` is the same route in other clothes.
-  if (/[%!]/.test(address.local)) throw addressRoute();
+  if (!isWellFormed(localPartOf(text))) throw malformedLocalPart();
+  if (!isHostable(address)) throw addressTooLong();
+  if (hasRoute(address)) throw addressRoute();
   return address;
 }
 
-/** As `parseAddress`, but takes % and ! in the local part: a reverse path is not relayed through, and VERP has them. */
+/** True if the address is short enough for an account or alias, and so for an actor key. */
+export function isHostable({ normalised, domain }: Address): boolean {
+  return Buffer.byteLength(normalised) - domain.length - 1 <= localBytesMax;
+}
+
+/** True for `x%y@local` and `y!x@local`, quoted or not: old ways to ask for relaying. */
+export function hasRoute({ local }: Address): boolean {
+  return /[%!]/.test(local);
+}
+
+/**
+ * Returns the address as it must be sent (RFC 5321 §4.1.2): the local part in its original case and quoted if it needs
+ * quotes, the domain in A-labels.
+ * @throws {OperationError} as `parseSender`
+ */
+export function conformantAddress(text: string, { domain }: Address = parseSender(text)): string {
+  const written = localPartOf(text);
+  return isWellFormed(written) ? `${written}@${domain}` : formatAddress(unquote(written), domain);
+}
+
+/** True if the address needs SMTPUTF8 (RFC 6531). Its domain never does, because it has A-labels. */
+export function hasNonAsciiLocalPart(text: string): boolean {
+  return /[^\0-\x7f]/.test(localPartOf(text));
+}
+
+/**
+ * Parses any sender or recipient. Unlike `parseAddress` it accepts long local parts (VERP, SRS), misplaced dots, missing
+ * quotes, and % and !, because only the receiving server interprets a local part (RFC 5321 §2.3.11).
+ * @throws {OperationError} `badAddress`, `addressTooLong`, `addressLiteral`, `addressRoute`
+ */
 export function parseSender(text: string): Address {
   if (text.length > labelBytesMax || !usualAddress.test(text)) return parseAnySender(text);
   const at = text.indexOf('@');
@@ -56,25 +95,26 @@ export function parseSender(text: string): Address {
 }
 
 function parseAnySender(text: string): Address {
-  if (text.length > textCharactersMax) throw addressTooLong();
+  if (text.length > textCharactersMax) throw pathTooLong(addressBytesMax);
   if (text.startsWith('@')) throw addressRoute();
-  const quoted = text.startsWith('"');
-  const at = quoted ? endOfQuotes(text) : text.lastIndexOf('@');
-  if (at <= 0 || text[at] !== '@') throw badAddress('it has no @');
-  const written = text.slice(0, at);
-  const local = quoted ? unquote(written) : written;
-  if (!quoted && !atoms.test(local.replace(/[%!]/g, '+'))) throw badAddress('the part before the @ is malformed');
-  return addressOf(foldLocal(local, quoted), parseDomain(text.slice(at + 1)));
+  if (!text.includes('@')) throw badAddress('it has no @');
+  const written = localPartOf(text);
+  const local = foldLocal(unquote(written), written);
+  const domain = parseDomain(text.slice(written.length + 1));
+  const normalised = formatAddress(local, domain);
+  const bytes = Math.max(Buffer.byteLength(normalised), Buffer.byteLength(written) + 1 + domain.length);
+  if (bytes > addressBytesMax) throw pathTooLong(addressBytesMax);
+  return { local, domain, normalised };
 }
 
 /**
- * A domain name as the DNS and our keys have it: lower-case A-labels, no final dot.
+ * A domain name as the DNS and our keys have it: lower-case A-labels, no final dot (one is accepted).
  * Underscores are taken: RFC 5321 has none, but the DNS has, and so have the names of some senders.
  * @throws {OperationError} `badAddress`, `addressTooLong`, `addressLiteral`
  */
 export function parseDomain(text: string): string {
   if (text.startsWith('[')) throw addressLiteral();
-  let domain = text.toLowerCase();
+  let domain = text.toLowerCase().replace(/\.$/, '');
   if (!plainDomain.test(domain) || domain.includes('xn--')) {
     // domainToASCII parses its input as the host of a URL, so what means something in a URL must not reach it.
     if (!/^[a-z0-9_.\u0080-\u{10FFFF}-]+$/u.test(domain) || unprintable.test(domain))
@@ -92,7 +132,7 @@ export function parseDomain(text: string): string {
 
 /** The written form: quoted (RFC 5321 §4.1.2 Quoted-string) only where it must be. */
 export function formatAddress(local: string, domain: string): string {
-  if (plainLocal.test(local) || atoms.test(local.replace(/[%!]/g, '+'))) return `${local}@${domain}`;
+  if (plainLocal.test(local) || isDotString(local)) return `${local}@${domain}`;
   return `"${local.replace(/["\\]/g, '\\$&')}"@${domain}`;
 }
 
@@ -109,33 +149,33 @@ export function splitDetail(
   return { base: local.slice(0, at), detail: local.slice(at + (separator as string).length) };
 }
 
-function addressOf(local: string, domain: string): Address {
-  const normalised = formatAddress(local, domain);
-  if (Buffer.byteLength(normalised) - domain.length - 1 > localBytesMax) throw addressTooLong();
-  return { local, domain, normalised };
-}
+/** The text before the last @, which no domain contains. */
+const localPartOf = (text: string): string => text.slice(0, Math.max(0, text.lastIndexOf('@')));
+
+const isDotString = (local: string): boolean => atoms.test(local.replace(/[%!]/g, '+'));
+
+/** RFC 5321 §4.1.2, Local-part. */
+const isWellFormed = (written: string): boolean => isDotString(written) || quotedString.test(written);
+
+const malformedLocalPart = (): OperationError => badAddress('the part before the @ is malformed');
 
 /** The one spelling of a local part. Composed before and after, since some characters compose to capitals (K, Å). */
-function foldLocal(local: string, quoted: boolean): string {
+function foldLocal(local: string, written: string): string {
   if (plainLocal.test(local)) return local;
   const folded = local.normalize('NFC').toLowerCase().normalize('NFC');
   // Composing can make ASCII of what was none (U+037E is a semicolon), which may then need quotes that it has not got.
-  if (!quoted && !atoms.test(folded.replace(/[%!]/g, '+'))) throw badAddress('the part before the @ is malformed');
+  if (written === local && !unquotedText.test(folded)) throw malformedLocalPart();
   if (unprintable.test(folded) || /[^\S ]/u.test(folded)) throw badAddress('it holds unprintable characters');
   return folded;
 }
 
-/** Index behind the closing quote of a text that begins with one; -1 when there is none. */
-function endOfQuotes(text: string): number {
-  for (let i = 1; i < text.length; i++) {
-    if (text[i] === '\\') i++;
-    else if (text[i] === '"') return i + 1;
-  }
-  return -1;
-}
-
+/** Returns the local part without quotes and escapes. */
 function unquote(written: string): string {
-  const local = written.slice(1, -1).replace(/\\([^])/g, '$1');
+  if (!unquotedText.test(written.replace(quotedPart, 'x'))) throw malformedLocalPart();
+  const local = written.replace(
+    quotedPart,
+    (_, quoted: string | undefined, escaped: string) => quoted?.replace(/\\([^])/g, '$1') ?? escaped,
+  );
   if (local === '') throw badAddress('the part before the @ is empty');
   return local;
 }

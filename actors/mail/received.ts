@@ -58,13 +58,16 @@ function addressLiteralOf(ip: string): string {
   return ip.includes(':') && isIPv6(ip) ? `[IPv6:${ip}]` : `[${word(ip)}]`;
 }
 
-/** One word that a comment or a clause can hold, at most 255 characters. */
+/** One ASCII word that a comment or a clause can hold, at most 255 characters. */
 function word(text: string): string {
-  const clean = text.replace(/[\p{Cc}\p{Zs}\p{Zl}\p{Zp}()<>\\";,]+/gu, '_').slice(0, 255);
+  const clean = text.replace(/(?:[^!-~]|[()<>\\";,])+/g, '_').slice(0, 255);
   return clean === '' ? 'unknown' : clean;
 }
 
+/** More than any accepted address, and less than a header line (RFC 5322 §2.1.1). */
+const pathCharactersMax = 960;
+
 /** Quoted local parts may hold spaces and brackets; a control would have been refused by `parseAddress`. */
 function inBrackets(path: string): string {
-  return path.replace(/\p{Cc}+/gu, '').slice(0, 512);
+  return path.replace(/\p{Cc}+/gu, '').slice(0, pathCharactersMax);
 }

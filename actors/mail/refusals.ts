@@ -8,6 +8,10 @@ export const badAddress = (what: string): OperationError => refused('badAddress'
 export const addressTooLong = (): OperationError =>
   refused('addressTooLong', 'address too long: at most 64 bytes before the @ and 255 behind it');
 
+/** As `addressTooLong`, for an address that this cluster does not host. */
+export const pathTooLong = (bytesMax: number): OperationError =>
+  refused('addressTooLong', `address too long: at most ${bytesMax} bytes`);
+
 /** RFC 5321 §4.1.3: SMTP 553. We are reached by name only. */
 export const addressLiteral = (): OperationError =>
   refused('addressLiteral', 'address literals are not accepted; use a domain name');
@@ -28,6 +32,13 @@ export const notAField = (line: number): OperationError =>
   refused(
     'notAField',
     `line ${line} of the header is no field. Cure: begin each with a name and a colon, and end the header with an empty line`,
+  );
+
+/** RFC 5322 §3.6: SMTP 554, RFC 3463 X.6.0. */
+export const duplicateField = (name: string): OperationError =>
+  refused(
+    'duplicateField',
+    `the header has more than one ${name} field, which RFC 5322 3.6 forbids. Cure: merge them or remove all but one`,
   );
 
 /** RFC 5322 §2.1: what ends the header is missing. */

@@ -113,6 +113,9 @@ function fingerprintFor({ message, contentHash }: CopiedMail, recipient: string)
 }
 
 /** RFC 3461 §5.2.1: what is added says to whom the mail was sent before it was sent on. RFC 6533 §3 for UTF-8. */
-function originalOf(given: string): string {
-  return `${/[^\0-\x7f]/.test(given) ? 'utf-8' : 'rfc822'};${given}`;
+function originalOf(given: string): string | null {
+  const original = `${/[^\0-\x7f]/.test(given) ? 'utf-8' : 'rfc822'};${given}`;
+  // RFC 3461 §4.2 allows 500 characters of xtext, in which some bytes take three.
+  const escapedBytes = Buffer.byteLength(original.replace(/[!-*,-<>-~]/g, ''));
+  return Buffer.byteLength(original) + 2 * escapedBytes <= 500 ? original : null;
 }

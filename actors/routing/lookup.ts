@@ -9,7 +9,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { addresses, type AddressTarget, type Resolution } from '../address/protocol.ts';
 import { type DomainPolicy, type LocalDomainAnswers, localDomains } from '../local-domain/protocol.ts';
-import { type Address, splitDetail } from '../mail/address.ts';
+import { type Address, formatAddress, isHostable, splitDetail } from '../mail/address.ts';
 
 export type Found =
   | { readonly kind: 'target'; readonly target: AddressTarget; readonly full: boolean }
@@ -44,12 +44,12 @@ export class AddressLookup {
   async find(address: Address): Promise<Found> {
     if (this.#memory?.isForeign(address.domain)) return { kind: 'notLocal' };
     if (address.local.includes(usualSeparator)) return this.#findWithDetail(address);
-    const exact = await this.#resolve(address.normalised);
+    const exact = await this.#resolveLocalPart(address.local, address);
     if (exact.known) return { kind: 'target', target: exact.target, full: exact.full };
     const { exists, policy } = await this.#policyOf(address.domain);
     if (!exists) return { kind: 'notLocal' };
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
-    const plain = detail === null ? null : await this.#resolve(`${base}@${address.domain}`);
+    const plain = detail === null ? null : await this.#resolveLocalPart(base, address);
     return this.#fallBack(address, plain, base, policy);
   }
 
@@ -64,15 +64,15 @@ export class AddressLookup {
   async #findWithDetail(address: Address): Promise<Found> {
     const guess = splitDetail(address.local, usualSeparator).base;
     const [exact, guessed, { exists, policy }] = await Promise.all([
-      this.#resolve(address.normalised),
-      this.#resolve(`${guess}@${address.domain}`),
+      this.#resolveLocalPart(address.local, address),
+      this.#resolveLocalPart(guess, address),
       this.#policyOf(address.domain),
     ]);
     if (exact.known) return { kind: 'target', target: exact.target, full: exact.full };
     if (!exists) return { kind: 'notLocal' };
     const { base, detail } = splitDetail(address.local, policy.detailSeparator);
     if (detail === null) return this.#fallBack(address, null, address.local, policy);
-    const plain = base === guess ? guessed : await this.#resolve(`${base}@${address.domain}`);
+    const plain = base === guess ? guessed : await this.#resolveLocalPart(base, address);
     return this.#fallBack(address, plain, base, policy);
   }
 
@@ -83,6 +83,12 @@ export class AddressLookup {
     const instead = base === 'postmaster' ? (policy.postmaster ?? policy.catchAll) : policy.catchAll;
     if (instead === null || instead === address.normalised) return { kind: 'unknown' };
     return { kind: 'target', target: { type: 'alias', targets: [instead] }, full: false };
+  }
+
+  /** An address that is too long to be hosted is unknown without a query: it may not fit an actor key. */
+  #resolveLocalPart(local: string, { domain }: Address): Promise<Resolution> {
+    const normalised = formatAddress(local, domain);
+    return isHostable({ local, domain, normalised }) ? this.#resolve(normalised) : Promise.resolve({ known: false });
   }
 
   async #resolve(normalised: string): Promise<Resolution> {

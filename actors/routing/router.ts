@@ -10,7 +10,7 @@
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { mailboxBehind } from '../address/protocol.ts';
-import { type Address, parseAddress } from '../mail/address.ts';
+import { type Address, conformantAddress, parseAddress, parseSender } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { AddressLookup, type AddressMemory, type Found } from './lookup.ts';
 
@@ -117,19 +117,29 @@ export class Router {
   async routeOfStranger(address: Address): Promise<Route | { readonly kind: 'noDomains' }> {
     const route = this.knownRoute(address) ?? (await this.route(address));
     if (route.kind !== 'elsewhere' || this.#hasDomains) return route;
-    const domains = await this.#core.query(clusterSettings, { kind: 'domains' } as const, this.#options);
-    this.#hasDomains = domains.length > 0;
+    this.#hasDomains = (await this.localDomains()).length > 0;
     return this.#hasDomains ? route : { kind: 'noDomains' };
   }
 
   /** RFC 5321 §4.1.1.3: `postmaster` without a domain is taken; the first local domain's postmaster has it. */
   async routePostmaster(): Promise<Route> {
-    const domains = await this.#core.query(clusterSettings, { kind: 'domains' } as const, this.#options);
-    for (const domain of domains) {
+    for (const domain of await this.localDomains()) {
       const route = await this.route(parseAddress(`postmaster@${domain}`));
       if (route.kind !== 'refused' || route.why !== 'unknownUser') return route;
     }
     return refuse('unknownUser');
+  }
+
+  /** Routes a recipient without a domain. Its meaning is clear only if the cluster has exactly one domain. */
+  async routeLocalPart(local: string): Promise<Route | { readonly kind: 'noDomains' }> {
+    const [domain, ...others] = await this.localDomains();
+    if (domain === undefined) return { kind: 'noDomains' };
+    return others.length > 0 ? refuse('unknownUser') : this.route(parseSender(`${local}@${domain}`));
+  }
+
+  /** Returns the domains that this cluster hosts. */
+  localDomains(): Promise<readonly string[]> {
+    return this.#core.query(clusterSettings, { kind: 'domains' } as const, this.#options);
   }
 
   /**
@@ -166,9 +176,8 @@ export class Router {
 }
 
 /** @param text the address as it was given */
-export function remoteAddress(text: string, { normalised, domain }: Address): RemoteAddress {
-  // RFC 5321 §2.4: the case of a local part is its own server's affair. A domain holds no @.
-  return { address: `${text.slice(0, text.lastIndexOf('@'))}@${domain}`, normalised, domain };
+export function remoteAddress(text: string, address: Address): RemoteAddress {
+  return { address: conformantAddress(text, address), normalised: address.normalised, domain: address.domain };
 }
 
 /** Adds a mailbox, and gives the addresses behind an alias or forward that were not seen yet. */
@@ -182,7 +191,7 @@ function members({ target, full }: Target, gathered: Gathered): Member[] {
   if (target.type === 'forward' && target.keepIn !== null) mailboxIds.add(target.keepIn);
   const fresh: Member[] = [];
   for (const text of target.targets) {
-    const address = parseAddress(text);
+    const address = parseSender(text);
     const { address: outgoing } = remoteAddress(text, address);
     if (seen.has(outgoing)) continue;
     seen.add(outgoing);

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { formatAddress, parseAddress, parseDomain, parseSender, splitDetail } from '../../../actors/mail/address.ts';
+import {
+  conformantAddress,
+  formatAddress,
+  parseAddress,
+  parseDomain,
+  parseSender,
+  splitDetail,
+} from '../../../actors/mail/address.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 
@@ -23,6 +30,7 @@ void test('all spellings of one mailbox are one address', () => {
     ['"a@b"@example.org', '"a@b"@example.org'],
     ['ann+Lists@example.org', 'ann+lists@example.org'],
     ['user@mail_host.example.org', 'user@mail_host.example.org'],
+    ['ann@example.org.', 'ann@example.org'],
     ['postmaster@localhost', 'postmaster@localhost'],
   ];
   for (const [text, normalised] of spellings) assert.equal(parseAddress(text).normalised, normalised, text);
@@ -50,7 +58,7 @@ void test('what is no mailbox address is refused, with a code that says why', ()
       '<a@example.org>',
     ].map((text) => [text, 'badAddress'] as const),
     ...[
-      'a@example.org.',
+      'a@example.org..',
       'a@.example.org',
       'a@exa mple.org',
       'a@-a.org',
@@ -98,6 +106,27 @@ void test('a sender may have % and !, for no mail is relayed by them', () => {
   assert.equal(parseSender('prvs=x!y%z@example.net').normalised, 'prvs=x!y%z@example.net');
 });
 
+void test('a foreign address may be long or lack quotes, and is sent well-formed in its own case', () => {
+  const long = `Bounces+${'c0ffee12'.repeat(100)}=example.org`;
+  for (const [given, sent] of [
+    [long, long],
+    ['Taro..y.', '"Taro..y."'],
+    ['.a', '".a"'],
+    ['"Taro..y."', '"Taro..y."'],
+    ['bounce:12', '"bounce:12"'],
+    ['a\\ b', '"a b"'],
+    ['"a".b', 'a.b'],
+    ['a."b\\"c"', '"a.b\\"c"'],
+  ]) {
+    assert.equal(conformantAddress(`${given}@Bücher.example.`), `${sent}@xn--bcher-kva.example`);
+    assert.deepEqual(parseSender(`${given}@example.net`), parseSender(`${sent}@example.net`));
+  }
+  assert.throws(() => parseSender(`${'a'.repeat(889)}@example.net`), refusal('addressTooLong'));
+  for (const local of ['a b', 'a@b', 'a,b', 'a<b', '"a"b', 'a\\', 'a\\\r', '']) {
+    assert.throws(() => conformantAddress(`${local}@example.net`), OperationError, local);
+  }
+});
+
 void test('a domain is lower-case A-labels', () => {
   assert.equal(parseDomain('Example.ORG'), 'example.org');
   assert.equal(parseDomain('\u00c9.example'), 'xn--9ca.example');
@@ -135,7 +164,7 @@ void test('a normalised address parses to itself, whatever it was made of', () =
       }
       assert.deepEqual(parseSender(address.normalised), address);
       assert.equal(formatAddress(address.local, address.domain), address.normalised);
-      assert.ok(Buffer.byteLength(address.normalised) <= 320);
+      assert.ok(Buffer.byteLength(address.normalised) <= 900);
       assert.doesNotMatch(address.normalised, /\p{Cc}/u);
       assert.equal(address.normalised.isWellFormed(), true);
     }),
