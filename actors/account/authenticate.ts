@@ -11,6 +11,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { addresses } from '../address/protocol.ts';
 import { parseAddress } from '../mail/address.ts';
+import { clusterSettings } from '../settings/protocol.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
@@ -18,7 +19,7 @@ import { parseToken, type Token } from './token.ts';
 import { matchToken } from './token-match.ts';
 
 export interface Login {
-  /** An address of the account, or its id. */
+  /** An address of the account, the local part of one in `auth.defaultDomain`, or the account's id. */
   readonly login: string;
   readonly password: string;
   /** What it is for: a credential must have this scope, or `all`. Null: whoever asks looks at its scopes. */
@@ -54,7 +55,7 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
   const beganMs = clock.monotonicMs();
   const waitMs = throttle.clientWaitMs(login.clientAddress);
   if (waitMs > 0) return { kind: 'tooManyFailures', retryAfterMs: waitMs };
-  const name = nameOf(login.login);
+  const name = nameOf(await withDefaultDomain(core, login.login));
   // Counted under its id, so that an account with many addresses cannot be guessed at so many times.
   const accountId = name === null ? null : await accountIdOf(core, name);
   const attempt = await throttle.start(
@@ -104,6 +105,23 @@ async function matchTokenOf(core: CoreApi, token: Token, accountId: string | nul
   const { scopes } = found.credential;
   if (scope !== null && !scopes.includes(scope) && !scopes.includes('all')) return null;
   return { kind: 'authenticated', principal: { kind: 'account', id: accountId }, ...found } as const;
+}
+
+/** Qualifies a login without a domain, so that both spellings find one account and share one failure count. */
+async function withDefaultDomain(core: CoreApi, login: string): Promise<string> {
+  if (login.includes('@')) return login;
+  const options = { principal: asker, timeoutMs: askMsMax };
+  // An id wins over a local part of the same shape. Logins by id then do not depend on the settings.
+  if (
+    accountIdShape.test(login) &&
+    (await core.query(accounts.ref(login), { kind: 'facts' } as const, options)).exists
+  ) {
+    return login;
+  }
+  // Not the query for one setting: a leader of an earlier version refuses a key that it does not know.
+  const settings = await core.query(clusterSettings, { kind: 'all' } as const, options);
+  const domain = settings['auth.defaultDomain']?.value ?? '';
+  return domain === '' ? login : `${login}@${domain}`;
 }
 
 /** The spelling under which it is looked for; null when it can be no account's. */

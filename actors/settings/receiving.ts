@@ -1,6 +1,28 @@
 /** Settings for mail that arrives, and for logins. */
+import { OperationError } from '../../runtime/base/errors.ts';
+import { parseDomain } from '../mail/address.ts';
 import { permission, type Setting } from './setting.ts';
-import { count, separator, size } from './setting-kinds.ts';
+import { choice, count, separator, type SettingKind, size } from './setting-kinds.ts';
+
+const lineEndChoice = choice('normalise', 'refuse');
+const bareLineEnds: SettingKind = {
+  ...lineEndChoice,
+  canonical: (text) => lineEndChoice.canonical(text.replace(/^normalize$/i, 'normalise')),
+};
+
+/** Stored as '' when there is none. */
+const domainOrNone: SettingKind = {
+  what: 'a domain name, such as example.org, or none',
+  canonical(text) {
+    if (/^(?:none)?$/i.test(text)) return '';
+    try {
+      return parseDomain(text.replace(/^@/, ''));
+    } catch (error) {
+      if (error instanceof OperationError) return null;
+      throw error;
+    }
+  },
+};
 
 export const receiving: Readonly<Record<string, Setting>> = {
   'mailbox.quotaBytes': {
@@ -25,6 +47,24 @@ export const receiving: Readonly<Record<string, Setting>> = {
     is: separator,
     byDefault: '+',
     does: 'What begins the detail of ann+lists@… in domains that are made from now on; none switches it off.',
+    permission,
+  },
+  'smtp.bareLineEnds': {
+    is: bareLineEnds,
+    byDefault: 'normalise',
+    does: 'Handling of a bare CR or LF in DATA: normalise converts it to CRLF, refuse answers 554 5.6.0. It never ends DATA.',
+    permission,
+  },
+  'smtp.overQuotaIsPermanent': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does: 'true: a full mailbox answers RCPT with 552, so the message bounces at once. false: with 452, so the sender retries.',
+    permission,
+  },
+  'auth.defaultDomain': {
+    is: domainOrNone,
+    byDefault: '',
+    does: 'Domain added to a login name without one, for SMTP, IMAP, POP3 and HTTP. none: logins need the full address.',
     permission,
   },
 };

@@ -55,6 +55,8 @@ export class FakeCore implements CoreApi {
   /** When set, asks wait for it. */
   gate: Promise<void> | null = null;
   isKeeping = true;
+  /** Cluster settings that are set. */
+  readonly settings: Record<string, { value: string; isDefault: boolean }> = {};
 
   domain(name: string, policy: Partial<DomainPolicy> = {}): this {
     this.#domains.set(name, { catchAll: null, postmaster: null, detailSeparator: '+', tenant: null, ...policy });
@@ -166,6 +168,7 @@ export class FakeCore implements CoreApi {
       return found === undefined ? { known: false } : { known: true, ...found };
     }
     if (ref.kind === 'settings' && kind === 'domains') return [...this.#domains.keys()];
+    if (ref.kind === 'settings' && kind === 'all') return this.settings;
     const policy = this.#domains.get(ref.key);
     return {
       exists: policy !== undefined,

@@ -45,6 +45,31 @@ void test('the id of the account is a name too', async () => {
   assert.equal((await ask({ login: accountId })).kind, 'authenticated');
 });
 
+void test('a login without a domain works only with auth.defaultDomain', async () => {
+  const { core, ask } = world();
+  assert.equal((await ask({ login: 'ann' })).kind, 'refused');
+  core.settings['auth.defaultDomain'] = { value: 'example.org', isDefault: false };
+  core.account('ann@example.org', 'm-ann', hashOfSecret, ['all'], accountId);
+  const idLike = 'a'.repeat(26);
+  core.address(`${idLike}@example.org`, 'm-ann');
+  for (const login of ['ann', 'ANN', 'ann@minus.example', accountId, idLike]) {
+    assert.equal((await ask({ login })).kind, 'authenticated', login);
+  }
+  assert.equal((await ask({ login: 'ann', password: 'wrong' })).kind, 'refused');
+});
+
+void test('both spellings of a login share one failure count, whether or not the account exists', async () => {
+  const { core, ask } = world({ ...throttleLimits, accountFailuresMax: 2 });
+  core.settings['auth.defaultDomain'] = { value: 'example.org', isDefault: false };
+  for (const name of ['ann', 'nobody']) {
+    const kinds: string[] = [];
+    for (const [i, login] of [name, `${name}@example.org`, name].entries()) {
+      kinds.push((await ask({ login, password: 'wrong', clientAddress: `192.0.2.${i}` })).kind);
+    }
+    assert.deepEqual(kinds, ['refused', 'refused', 'tooManyFailures'], name);
+  }
+});
+
 void test('whatever is wrong, the answer is the same and takes the same time', async () => {
   const { core, clock, ask } = world({ ...throttleLimits, failureMsMin: longMs, failureMsMax: longMs }, longMs / 1e4);
   core.account('eve@example.org', 'm-eve', hashOfSecret);
