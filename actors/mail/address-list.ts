@@ -4,7 +4,7 @@
  * Promises: what it answers is what any reader of mail can see in the field, or null: a field that could be read in two
  * ways is not read at all, since permissions hang on it. A group (RFC 6854) is not either: what readers show of it is its
  * name, which may be another's address.
- * Leaves to others: the obsolete forms with routes (RFC 5322 §4.4), display names.
+ * Leaves to others: the obsolete forms with routes (RFC 5322 §4.4), display names, and repairs (`mailbox-repair.ts`).
  */
 
 /** Of a field; more is nobody's list of authors. */
@@ -19,7 +19,7 @@ type Token = { readonly kind: 'word' | 'quoted' | 'mark'; readonly text: string;
 
 /** @returns the addresses as written, at least one; null when the value is malformed */
 export function addressList(value: string): readonly string[] | null {
-  const tokens = value.length > valueCharactersMax ? null : tokensOf(value);
+  const tokens = value.length > valueCharactersMax ? null : tokensOf(unfolded(value));
   if (tokens === null) return null;
   const found: string[] = [];
   let entry: Token[] = [];
@@ -37,6 +37,9 @@ export function addressList(value: string): readonly string[] | null {
   }
   return found.length === 0 ? null : found;
 }
+
+/** RFC 5322 §2.2.3. A field may also be folded inside a quoted string (§3.2.4). */
+export const unfolded = (value: string): string => value.replace(/\r?\n(?=[ \t])/g, '');
 
 /** `display name <address>` or `address`; null when it is neither. */
 function addressOf(entry: readonly Token[]): string | null {

@@ -1,5 +1,4 @@
 /** Who a mail says it is from (RFC 5322 §3.6.2): what a submission must be allowed to say, and whose domain signs it. */
-import { isUtf8 } from 'node:buffer';
 import { addressList } from './address-list.ts';
 import { headerFields } from './header-fields.ts';
 
@@ -14,9 +13,7 @@ export interface Authors {
 
 export function authorsOf(bytes: Uint8Array): Authors {
   const values = (wanted: string): (readonly string[] | null)[] =>
-    fields
-      .filter(({ name }) => name === wanted)
-      .map(({ valueFrom, to }) => addressList(textOf(bytes.subarray(valueFrom, to))));
+    fields.filter(({ name }) => name === wanted).map(({ valueFrom, to }) => addressesIn(bytes.subarray(valueFrom, to)));
   const { fields } = headerFields(bytes);
   const [from = null, ...otherFrom] = values('from');
   const [sender = [], ...otherSender] = values('sender');
@@ -28,7 +25,25 @@ export function authorsOf(bytes: Uint8Array): Authors {
   };
 }
 
-/** RFC 6532 has UTF-8 in headers; bytes that are neither that nor ASCII are no part of an address. */
-function textOf(value: Uint8Array): string {
-  return isUtf8(value) ? Buffer.from(value).toString('utf8') : '\uFFFF\0';
+/**
+ * Returns who redirected the message last (RFC 5322 §3.6.6): the addresses of the first Resent-From, and of a
+ * Resent-Sender in the same block. Empty if the message has no valid Resent-From.
+ */
+export function resendersOf(bytes: Uint8Array): readonly string[] {
+  const resent = headerFields(bytes).fields.filter(({ name }) => name === 'resent-from' || name === 'resent-sender');
+  const [newest, older] = resent.filter(({ name }) => name === 'resent-from');
+  if (newest === undefined) return [];
+  return resent
+    .filter(({ from }) => older === undefined || from < older.from)
+    .flatMap(({ valueFrom, to }) => addressesIn(bytes.subarray(valueFrom, to)) ?? []);
+}
+
+/**
+ * Returns the addresses of a field value, or null if it is malformed. A display name may be in any 8-bit charset; an
+ * address must be ASCII or UTF-8 (RFC 6532).
+ */
+export function addressesIn(value: Uint8Array): readonly string[] | null {
+  // Bytes that are not UTF-8 become U+FFFD. ASCII bytes are never replaced, so the structure of the field is kept.
+  const addresses = addressList(Buffer.from(value).toString('utf8'));
+  return addresses?.some((address) => address.includes('\uFFFD')) ? null : addresses;
 }

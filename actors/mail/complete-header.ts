@@ -36,8 +36,8 @@ export function completeHeader(bytes: Uint8Array<ArrayBuffer>, completion: Compl
   return joined([...kept, bytes.subarray(at, end), Buffer.from(lineEnd + added, 'latin1'), bytes.subarray(end)]);
 }
 
-/** Not by `Buffer.concat`, whose result may be a view of a shared pool. */
-function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
+/** Joins the parts in a buffer of their own. Not by `Buffer.concat`, whose result may be a view of a shared pool. */
+export function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {

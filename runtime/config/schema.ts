@@ -303,12 +303,12 @@ function courier() {
 function smtpBounds() {
   return {
     idleTimeoutMs: milliseconds({
-      default: 60_000,
+      default: 300_000,
       min: 1_000,
       max: 3_600_000,
       does:
-        'Time without a whole command after which a session is ended with 421. RFC 5321 §4.5.3.2.7 would like 5 minutes; ' +
-        'longer keeps more idle sessions, about 20 KB each.',
+        'Time without a complete command after which a session is closed with 421. RFC 5321 §4.5.3.2.7 asks for 5 minutes. ' +
+        'It drops to 10 seconds while three quarters of smtp.connectionsMax are in use.',
     }),
     dataRateMinBytesPerS: count({
       default: 100,

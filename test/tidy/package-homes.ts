@@ -28,6 +28,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
   'smol-toml': 'runtime/config/',
   'smtp-server': 'actors/edge/smtp/',
+  tldts: 'actors/routing/redirect.ts',
   ws: 'cluster/mesh/lane-socket.ts',
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
   zod: ['runtime/config/', 'runtime/cli/', 'actors/admin/'],

@@ -31,9 +31,8 @@ export const authVerb: Verb = {
   },
 };
 
-function beginProblem({ role, heloName, account, takesPasswords }: Dialogue): Reply | null {
+function beginProblem({ role, account, takesPasswords }: Dialogue): Reply | null {
   if (role !== 'submission') return replies.noAuthHere;
-  if (heloName === null) return replies.greetFirst;
   // Which also keeps it out of mails (RFC 4954 §4): those come after it.
   if (account !== null) return replies.loggedInAlready;
   return takesPasswords ? null : replies.authNeedsTls;

@@ -16,17 +16,26 @@ const beyondAscii = /[\x80-\xff]/;
  * @returns the reply, when it is no command line at all
  */
 export function parseCommandLine(raw: string): CommandLine | Reply {
-  if (controls.test(raw)) return replies.controlCharacters;
-  const line = beyondAscii.test(raw) ? decodeUtf8(raw) : raw;
+  const text = withoutPadding(raw);
+  const name = verbOf(text);
+  // A client's name only goes into Received, which replaces what it cannot hold.
+  const isGreeting = (name === 'EHLO' || name === 'HELO') && !text.includes('\r');
+  if (!isGreeting && controls.test(text)) return replies.controlCharacters;
+  const line = isGreeting || !beyondAscii.test(text) ? text : decodeUtf8(text);
   if (line === null) return replies.notUtf8;
-  const name = verbOf(line);
   return { name, argument: line.slice(name.length + 1).trim() };
 }
 
 /** The verb alone, for a line that may have to wait. */
 export function verbOf(line: string): string {
-  const end = line.indexOf(' ');
-  return (end === -1 ? line : line.slice(0, end)).toUpperCase();
+  return (/^[ \t]*([^ \t]*)/.exec(line)?.[1] ?? '').toUpperCase();
+}
+
+/** Turns tabs into spaces, and removes leading blanks and the CRs that a doubly converted line end leaves. */
+function withoutPadding(raw: string): string {
+  let end = raw.length;
+  while (raw[end - 1] === '\r') end--;
+  return raw.slice(0, end).replaceAll('\t', ' ').replace(/^ +/, '');
 }
 
 /** A web page that posts to this port must not get to a second line (cross-protocol request). */

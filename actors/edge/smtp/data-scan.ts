@@ -4,9 +4,11 @@
  * RFC 5321 §4.5.2: a line that begins with a dot loses it, and CRLF.CRLF ends the mail. Only CRLF ends a line, so none of
  * LF.LF, CR.CR, LF.CRLF, CRLF.LF … can end a mail here while it does elsewhere, or the other way round (§2.3.8).
  *
+ * Normalising happens after this decision (`line-end-normaliser.ts`), so it cannot move the end.
  * Chunks may break anywhere. Lines in which there is nothing to notice are stepped over, many at a time (`mail/line-ends.ts`).
  */
 import { plainLinesOf, type SkipPlainLines } from '../../mail/line-ends.ts';
+import { LineEndNormaliser } from './line-end-normaliser.ts';
 
 const cr = 13;
 const lf = 10;
@@ -19,27 +21,28 @@ export interface DataSink {
   take(bytes: Buffer, from: number, to: number): void;
 }
 
-const crlf = Buffer.from('\r\n');
+const oneCr = Buffer.from('\r');
 
 export class DataScan {
   /** A CR or LF that stood alone was seen. */
   hasBareLineEnd = false;
-  lineTooLong = false;
+  /** Bytes since the last LF. */
+  openLineBytes = 0;
   readonly #sink: DataSink;
-  readonly #lineBytesMax: number;
-  readonly #normalises: boolean;
+  readonly #normaliser: LineEndNormaliser | null;
   #state: State = 'lineStart';
-  /** Bytes of the line that is being read which lie in earlier chunks. */
-  #lineBytes = 0;
-  // Of the chunk in hand: where we are, where the bytes begin that the sink has not got, where the line began.
+  // Of the chunk in hand: where we are, and where the bytes begin that the sink has not got.
   #at = 0;
   #start = 0;
-  #lineStart = 0;
 
-  constructor(sink: DataSink, lineBytesMax: number, normalises: boolean) {
+  constructor(sink: DataSink, normalises: boolean) {
     this.#sink = sink;
-    this.#lineBytesMax = lineBytesMax;
-    this.#normalises = normalises;
+    this.#normaliser = normalises ? new LineEndNormaliser((bytes, from, to) => sink.take(bytes, from, to)) : null;
+  }
+
+  /** True if the message has a bare line end that is not normalised. */
+  get isRefused(): boolean {
+    return this.hasBareLineEnd && this.#normaliser === null;
   }
 
   /**
@@ -51,15 +54,13 @@ export class DataScan {
     const skipPlainLines = plainLinesOf(chunk, from);
     this.#at = from;
     this.#start = from;
-    this.#lineStart = from - this.#lineBytes;
     while (this.#at < length) {
       if (this.#state === 'text') this.#readText(chunk, skipPlainLines);
       else if (this.#readBorder(chunk)) return this.#at;
     }
-    this.#lineBytes = length - this.#lineStart;
-    if (this.#lineBytes > this.#lineBytesMax) this.lineTooLong = true;
-    // When normalising, the CR at the end waits until it is known what follows.
-    this.#take(chunk, this.#state === 'afterCr' && this.#normalises ? length - 1 : length);
+    const lastLf = chunk.lastIndexOf(lf);
+    this.openLineBytes = lastLf >= from ? length - lastLf - 1 : this.openLineBytes + length - from;
+    this.#take(chunk, length);
     return -1;
   }
 
@@ -74,10 +75,7 @@ export class DataScan {
       if (nextLf < at) nextLf = find(chunk, lf, at);
       if (nextCr + 1 === nextLf && nextLf < length) {
         at = nextLf + 1;
-        if (at - this.#lineStart > this.#lineBytesMax) this.lineTooLong = true;
-        // No further than a line may be long, so that none of them is longer.
-        if (chunk[at] !== dot) at = skipPlainLines(at, at + this.#lineBytesMax);
-        this.#lineStart = at;
+        if (chunk[at] !== dot) at = skipPlainLines(at, length);
         if (at < length && chunk[at] !== dot) continue;
         this.#state = 'lineStart';
         break;
@@ -88,9 +86,8 @@ export class DataScan {
         at = length;
         break;
       }
-      const bare = Math.min(nextCr, nextLf);
-      at = bare + 1;
-      this.#takeBare(chunk, bare);
+      at = Math.min(nextCr, nextLf) + 1;
+      this.hasBareLineEnd = true;
     }
     this.#at = at;
   }
@@ -120,7 +117,7 @@ export class DataScan {
         }
         // The CR belongs to the mail, and stands alone.
         this.hasBareLineEnd = true;
-        this.#sink.take(crlf, 0, this.#normalises ? 2 : 1);
+        this.#emit(oneCr, 0, 1);
         this.#state = 'text';
         return false;
       default:
@@ -129,32 +126,22 @@ export class DataScan {
     }
   }
 
-  /** The chunk before ended with a CR, which the sink has unless it is to be normalised. */
+  /** The previous chunk ended with a CR. */
   #readAfterCr(code: number): void {
-    if (this.#normalises) this.#sink.take(crlf, 0, 2);
-    if (code !== lf) {
-      this.hasBareLineEnd = true;
-      this.#state = 'text';
-      return;
-    }
-    this.#at++;
-    if (this.#normalises) this.#start = this.#at;
-    this.#lineStart = this.#at;
-    this.#state = 'lineStart';
+    if (code === lf) this.#at++;
+    else this.hasBareLineEnd = true;
+    this.#state = code === lf ? 'lineStart' : 'text';
   }
 
   #take(chunk: Buffer, end: number): void {
-    if (end > this.#start) this.#sink.take(chunk, this.#start, end);
+    if (end > this.#start) this.#emit(chunk, this.#start, end);
     this.#start = end;
   }
 
-  /** A bare CR or LF lies at `at`. */
-  #takeBare(chunk: Buffer, at: number): void {
-    this.hasBareLineEnd = true;
-    if (!this.#normalises) return;
-    this.#take(chunk, at);
-    this.#sink.take(crlf, 0, 2);
-    this.#start = at + 1;
+  #emit(bytes: Buffer, from: number, to: number): void {
+    if (this.#normaliser === null) this.#sink.take(bytes, from, to);
+    else if (this.hasBareLineEnd) this.#normaliser.convert(bytes, from, to);
+    else this.#normaliser.pass(bytes, from, to);
   }
 }
 

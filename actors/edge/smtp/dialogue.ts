@@ -119,11 +119,11 @@ export interface Dialogue {
   close(): void;
 }
 
-export type DataProblem = 'bareLineEnds' | 'lineTooLong';
+export type DataProblem = 'bareLineEnds';
 
 export interface Verb {
   /** What must have come before. */
-  readonly needs: 'nothing' | 'greeting' | 'transaction';
+  readonly needs: 'nothing' | 'transaction';
   /** True for a verb that may run while earlier RCPT commands still wait for the core. */
   readonly runsAhead?: boolean;
   run(dialogue: Dialogue, argument: string): void;

@@ -7,7 +7,7 @@ import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
 
 type Parameters = ReadonlyMap<string, string | null>;
 
-/** RFC 3461 §4.4 and §4.2, in characters as given. */
+/** RFC 3461 §4.4 and §4.2, in characters as given. A longer value is dropped, because it cannot be sent on. */
 const envelopeIdMax = 100;
 const originalMax = 500;
 
@@ -43,9 +43,12 @@ export function dsnOfRcpt(parameters: Parameters): DsnOfRecipient | null {
 
 /** RFC 3461 §4.1: NEVER alone, or some of the others. */
 function notifyOf(value: string): readonly NotifyOn[] | undefined {
-  const words = value.split(',').map((word) => notifyWords.get(word.toUpperCase()));
-  const known = words.filter((word) => word !== undefined);
-  if (known.length < words.length || new Set(known).size < known.length) return undefined;
+  const words = value
+    .replace(/,$/, '')
+    .split(',')
+    .map((word) => notifyWords.get(word.toUpperCase()));
+  if (words.includes(undefined)) return undefined;
+  const known = [...new Set(words)].filter((word) => word !== undefined);
   return known.includes('never') && known.length > 1 ? undefined : known;
 }
 
@@ -53,14 +56,15 @@ function notifyOf(value: string): readonly NotifyOn[] | undefined {
 function xtextOf(parameters: Parameters, name: string, charactersMax: number): string | null | undefined {
   if (!parameters.has(name)) return null;
   const value = parameters.get(name) ?? '';
-  return value === '' || value.length > charactersMax ? undefined : decodeXtext(value);
+  if (value === '') return undefined;
+  return value.length > charactersMax ? null : decodeXtext(value);
 }
 
-/** RFC 3461 §4: `+` and two upper-case hexadecimal digits stand for a byte. Undefined when it is malformed. */
+/** RFC 3461 §4: `+` and two hexadecimal digits stand for a byte. Undefined when it is malformed. */
 export function decodeXtext(text: string): string | undefined {
-  if (!/^(?:[^\0- +=\x7f]|\+[0-9A-F]{2})*$/.test(text)) return undefined;
+  if (!/^(?:[^\0- +\x7f]|\+[0-9A-F]{2})*$/i.test(text)) return undefined;
   const plain = Buffer.from(text, 'utf8').toString('latin1');
-  const bytes = plain.replace(/\+([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  const bytes = plain.replace(/\+([0-9A-F]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
   // RFC 6533 §3: `\x{…}` in addresses of the type utf-8.
   const decoded = Buffer.from(bytes, 'latin1')
     .toString('utf8')

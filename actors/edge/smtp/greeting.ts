@@ -1,14 +1,11 @@
-/** EHLO and HELO (RFC 5321 §4.1.1.1): who speaks, and what we can do. */
+/** EHLO and HELO (RFC 5321 §4.1.1.1). Any client name is accepted, because it only goes into Received. */
 import type { Dialogue, Verb } from './dialogue.ts';
 import { type Reply, replies } from './replies.ts';
-
-/** RFC 5321 §4.5.3.1.2: a domain has at most 255 octets. What the name is worth is not judged: it goes into Received only. */
-const nameLengthMax = 255;
 
 export const ehloVerb: Verb = {
   needs: 'nothing',
   run(dialogue, argument) {
-    if (!isName(argument)) return dialogue.reply(replies.heloArgument);
+    if (argument === '') return dialogue.reply(replies.heloArgument);
     dialogue.greet(argument, true);
     dialogue.reply(capabilities(dialogue));
   },
@@ -17,7 +14,7 @@ export const ehloVerb: Verb = {
 export const heloVerb: Verb = {
   needs: 'nothing',
   run(dialogue, argument) {
-    if (!isName(argument)) return dialogue.reply(replies.heloArgument);
+    if (argument === '') return dialogue.reply(replies.heloArgument);
     dialogue.greet(argument, false);
     dialogue.reply({ code: 250, enhanced: '', lines: [dialogue.edge.hostname] });
   },
@@ -44,8 +41,4 @@ function capabilities({ edge, canStartTls, role, takesPasswords }: Dialogue): Re
     'HELP',
   ];
   return { code: 250, enhanced: '', lines };
-}
-
-function isName(argument: string): boolean {
-  return argument !== '' && argument.length <= nameLengthMax && !argument.includes(' ');
 }

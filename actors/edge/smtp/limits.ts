@@ -11,8 +11,6 @@ export interface SmtpLimits {
   readonly messageBytesMax: number;
   /** Bodies that are being received or committed, together; half of it those of one client. Above it DATA is answered 452 4.3.1. */
   readonly dataBytesMax: number;
-  /** A line of a body that has no end. Broken MIME with long lines is stored as it is, so this only stops absurdity. */
-  readonly bodyLineBytesMax: number;
   /** RFC 5321 §4.5.3.1.4 asks for 512 and each extension adds to it. A longer command is skipped: 500 5.5.2. */
   readonly commandBytesMax: number;
   /** Bytes of one over-long command that are skipped before the connection is closed. */
@@ -24,7 +22,7 @@ export interface SmtpLimits {
   readonly mailboxesMax: number;
   /** Received lines that name this host. A mail that comes back to us loops long before `receivedMax`. */
   readonly receivedOwnMax: number;
-  /** Time without a whole command (RFC 5321 §4.5.3.2.7 would like 5 min for a client that does nothing wrong). */
+  /** Time without a whole command (RFC 5321 §4.5.3.2.7). Shorter under connection pressure (`patience.ts`). */
   readonly silenceMsMax: number;
   /** In DATA: mean rate over `silenceMsMax` below which a client only holds memory. */
   readonly dataBytesPerSecondMin: number;
@@ -43,14 +41,13 @@ export interface SmtpLimits {
 export const defaultLimits: SmtpLimits = {
   messageBytesMax: 50 * 1024 * 1024,
   dataBytesMax: 256 * 1024 * 1024,
-  bodyLineBytesMax: 1024 * 1024,
   commandBytesMax: 4096,
-  commandSkipBytesMax: 1024 * 1024,
+  commandSkipBytesMax: 256 * 1024,
   aliasMailboxesMax: 1000,
   aliasDepthMax: 10,
   mailboxesMax: coreLimits.turnNoticesMax,
   receivedOwnMax: 5,
-  silenceMsMax: 60_000,
+  silenceMsMax: 300_000,
   dataBytesPerSecondMin: 100,
   connectionsMax: 12_000,
   connectionsPerClientMax: 1000,
@@ -77,7 +74,7 @@ export interface SmtpSettings {
 
 export const defaultSettings: SmtpSettings = {
   greetingDelayMs: 0,
-  bareLineEnds: 'refuse',
+  bareLineEnds: 'normalise',
   overQuotaIsPermanent: false,
   recipientsMax: 1000,
   receivedMax: 100,

@@ -5,16 +5,17 @@
 import { clientOf } from '../../../runtime/base/client-network.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { parseSender } from '../../mail/address.ts';
+import { hasNonAsciiLocalPart } from '../../mail/address.ts';
 import type { ScannedHeader } from '../../mail/header-facts.ts';
-import { decodeXtext, dsnOfMail } from './dsn-parameters.ts';
+import { dsnOfMail } from './dsn-parameters.ts';
 import type { Account, Dialogue, Transaction, Verb } from './dialogue.ts';
+import { reversePathOf } from './envelope-address.ts';
 import { freshAccount, senderRefusal } from './sender-rights.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 
 export const mailVerb: Verb = {
-  needs: 'greeting',
+  needs: 'nothing',
   run(dialogue: Dialogue, argument: string): void {
     const { account, role, edge } = dialogue;
     if (role === 'submission' && account === null) {
@@ -23,16 +24,19 @@ export const mailVerb: Verb = {
     const parsed = parsePathArgument('FROM:', argument);
     if (parsed === null) return dialogue.reply(replies.mailSyntax);
     if (dialogue.transaction !== null) return dialogue.reply(replies.nestedMail);
-    const problem = parameterProblem(parsed, dialogue) ?? senderProblem(parsed);
+    const problem = parameterProblem(parsed, dialogue);
     if (problem !== null) return dialogue.reply(problem);
+    const path = reversePathOf(dialogue, parsed.path);
+    if (path === null) return dialogue.reply(replies.badSender);
     if (edge.isStorageLow) return dialogue.reply(replies.storageFull);
-    if (account === null) dialogue.reply(begin(dialogue, parsed));
-    else beginFor(dialogue, account, parsed);
+    if (account === null) dialogue.reply(begin(dialogue, { ...parsed, path }));
+    else beginFor(dialogue, account, { ...parsed, path });
   },
 };
 
 function begin(dialogue: Dialogue, { path, parameters }: PathArgument): Reply {
-  const dsn = dsnOfMail(parameters);
+  // Port 25 does not offer DSN, so it ignores the parameters of clients that send them anyway.
+  const dsn = dialogue.role === 'submission' ? dsnOfMail(parameters) : { ret: null, envelopeId: null };
   if (dsn === null) return replies.badParameter;
   dialogue.transaction = {
     reversePath: path,
@@ -66,7 +70,7 @@ function beginFor(dialogue: Dialogue, account: Account, parsed: PathArgument): v
   });
 }
 
-function parameterProblem({ parameters }: PathArgument, { edge, role, clientAddress }: Dialogue): Reply | null {
+function parameterProblem({ parameters }: PathArgument, { edge, clientAddress }: Dialogue): Reply | null {
   const { limits, memory } = edge;
   for (const [name, value] of parameters) {
     switch (name) {
@@ -85,12 +89,9 @@ function parameterProblem({ parameters }: PathArgument, { edge, role, clientAddr
         break;
       case 'RET':
       case 'ENVID':
-        if (role !== 'submission') return replies.unknownParameter;
         break;
       case 'AUTH':
-        // RFC 4954 §5: must be taken where AUTH is; we know who the client is and trust no word of another.
-        if (role !== 'submission') return replies.unknownParameter;
-        if (value === null || (value !== '<>' && decodeXtext(value) === undefined)) return replies.badParameter;
+        // RFC 4954 §5: the value is ignored, because no client is trusted to vouch for another.
         break;
       default:
         // RFC 5321 §4.1.1.11
@@ -100,29 +101,11 @@ function parameterProblem({ parameters }: PathArgument, { edge, role, clientAddr
   return null;
 }
 
-function senderProblem({ path, parameters }: PathArgument): Reply | null {
-  if (path === '') return null;
-  try {
-    parseSender(path);
-  } catch (error) {
-    // A sender may be known by its IP address only (RFC 5321 §4.1.3); nothing is resolved or sent there.
-    const isLiteral = error instanceof OperationError && error.code === 'addressLiteral';
-    if (!isLiteral) return replies.badSender;
-  }
-  return isNonAscii(path) && !parameters.has('SMTPUTF8') ? replies.needsSmtpUtf8 : null;
-}
-
 /**
- * Whether the next server must offer SMTPUTF8. Some clients say it whenever it is offered, and what does not need it must not fail
- * for that: so the header or an address has to be beyond ASCII (RFC 6531 §3.6).
+ * Whether the next server must offer SMTPUTF8. Some clients say it whenever it is offered, and others omit it although an
+ * address needs it. So the header or a local part has to be beyond ASCII (RFC 6531 §3.6).
  */
 export function needsSmtpUtf8({ smtpUtf8, reversePath, recipients }: Transaction, header: ScannedHeader): boolean {
-  return (
-    smtpUtf8 && (header.isInternational || [reversePath, ...recipients.map(({ given }) => given)].some(isNonAscii))
-  );
-}
-
-/** RFC 6531 §3.4: only with the SMTPUTF8 parameter of MAIL. */
-export function isNonAscii(path: string): boolean {
-  return /[^\0-\x7f]/.test(path);
+  const addresses = [reversePath, ...recipients.map(({ given }) => given)];
+  return (smtpUtf8 && header.isInternational) || addresses.some(hasNonAsciiLocalPart);
 }

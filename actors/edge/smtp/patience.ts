@@ -7,23 +7,36 @@ import type { Edge } from './dialogue.ts';
 import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
 
-/** How often a session is looked at while its patience runs: it is cut off at most this part too late. */
+/** Sessions are checked this often within the idle timeout, or within `paceWindowMs` if that is shorter. */
 const looksPerSilence = 12;
+/** A client that needs longer than this to resend what it holds gives way when memory is full. */
+const paceWindowMs = 60_000;
+/** Share of `connectionsMax` from which idle sessions make room for new ones. */
+const pressureShare = 0.75;
+/** Idle timeout under connection pressure. DATA is then measured over `paceWindowMs`. */
+const pressureSilenceMsMax = 10_000;
+
+interface Timeouts {
+  readonly commandMs: number;
+  /** Window over which the rate in DATA is measured. */
+  readonly dataMs: number;
+}
 
 /** Returns a function that ends it. */
 export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>): () => void {
-  const everyMs = Math.max(1, Math.floor(edge.limits.silenceMsMax / looksPerSilence));
+  const everyMs = Math.max(1, Math.floor(Math.min(edge.limits.silenceMsMax, paceWindowMs) / looksPerSilence));
   let cancel = (): void => {};
   /** As the last look found them; null: nobody has asked since. */
   let hoarders: SmtpSession[] | null = null;
   const look = (): void => {
     const nowMs = edge.clock.monotonicMs();
+    const timeouts = timeoutsOf(edge);
     hoarders = null;
     for (const session of sessions()) {
       // One that has just begun has not been looked at: nothing is known of its pace.
       session.recentBytes = session.lookedBytes === 0 ? Infinity : session.receivedBytes - session.lookedBytes;
       session.lookedBytes = session.receivedBytes;
-      if (isPatienceSpent(session, edge, nowMs)) session.end(replies.tooSlow);
+      if (isPatienceSpent(session, edge, timeouts, nowMs)) session.cutOff(replies.tooSlow);
     }
     cancel = edge.clock.after(everyMs, look);
   };
@@ -41,7 +54,7 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
 }
 
 /**
- * It would need longer than `silenceMsMax` to send again what it holds. Others stay when no memory is left: a newcomer who is told to
+ * It would need longer than `paceWindowMs` to send again what it holds. Others stay when no memory is left: a newcomer who is told to
  * come again costs less than a mail that is thrown away half-way.
  */
 const isHoarding = ({ heldBytes, recentBytes }: SmtpSession): boolean => heldBytes > recentBytes * looksPerSilence;
@@ -50,12 +63,18 @@ const isHoarding = ({ heldBytes, recentBytes }: SmtpSession): boolean => heldByt
 const byHoarding = (a: SmtpSession, b: SmtpSession): number =>
   a.heldBytes / (a.recentBytes + 1) - b.heldBytes / (b.recentBytes + 1);
 
-function isPatienceSpent(session: SmtpSession, { limits }: Edge, nowMs: number): boolean {
+function timeoutsOf({ limits, stats }: Edge): Timeouts {
+  const { silenceMsMax, connectionsMax } = limits;
+  if (stats.sessions < connectionsMax * pressureShare) return { commandMs: silenceMsMax, dataMs: silenceMsMax };
+  return { commandMs: Math.min(silenceMsMax, pressureSilenceMsMax), dataMs: Math.min(silenceMsMax, paceWindowMs) };
+}
+
+function isPatienceSpent(session: SmtpSession, { limits }: Edge, timeouts: Timeouts, nowMs: number): boolean {
   // While it is we who keep the client waiting, it owes nothing.
   if (session.isWaiting) return false;
-  if (!session.isReceiving) return nowMs - session.progressMs >= limits.silenceMsMax;
+  if (!session.isReceiving) return nowMs - session.progressMs >= timeouts.commandMs;
   const measuredMs = nowMs - session.dataMeasuredMs;
-  if (measuredMs < limits.silenceMsMax) return false;
+  if (measuredMs < timeouts.dataMs) return false;
   const bytes = session.receivedBytes - session.dataMeasuredBytes;
   session.dataMeasuredMs = nowMs;
   session.dataMeasuredBytes = session.receivedBytes;

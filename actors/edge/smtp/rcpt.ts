@@ -5,11 +5,11 @@
  */
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { type Address, parseAddress, parseSender } from '../../mail/address.ts';
+import { type Address, hasRoute } from '../../mail/address.ts';
 import { remoteAddress, type Router, type RouteRefusal } from '../../routing/router.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction, Verb } from './dialogue.ts';
 import { type DsnOfRecipient, dsnOfRcpt } from './dsn-parameters.ts';
-import { isNonAscii } from './mail.ts';
+import { type EnvelopeAddress, envelopeAddress } from './envelope-address.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 
@@ -32,22 +32,24 @@ export const rcptVerb: Verb = {
     if (transaction.recipients.length + transaction.recipientsWaiting >= settings.recipientsMax) {
       return dialogue.reply(replies.tooManyRecipients);
     }
-    const given = parsed.path;
-    if (isNonAscii(given) && !transaction.smtpUtf8) return dialogue.reply(replies.needsSmtpUtf8);
+    const recipient = recipientOf(dialogue, parsed.path);
+    if ('code' in recipient) return dialogue.reply(recipient);
+    const { text: given, address } = recipient;
     const { notify, orcpt } = dsn;
-    if (given.toLowerCase() === 'postmaster') {
-      const asked: Asked = { order: transaction.recipientsAsked++, given, normalised: 'postmaster', notify, orcpt };
-      return settle(dialogue, transaction, asked, null, router.routePostmaster());
-    }
-    let address;
-    try {
-      // Where mail may leave, % and ! are the other server's affair; here nobody has such an address.
-      address = dialogue.role === 'submission' ? parseSender(given) : parseAddress(given);
-    } catch (error) {
-      if (!(error instanceof OperationError)) throw error;
-      return dialogue.reply(addressProblem(dialogue, error));
-    }
     const isStranger = dialogue.role !== 'submission';
+    const isPostmaster = address.local === 'postmaster';
+    if (!parsed.path.includes('@') && (isStranger || isPostmaster)) {
+      const { path } = parsed;
+      const asked: Asked = {
+        order: transaction.recipientsAsked++,
+        given: path,
+        normalised: address.local,
+        notify,
+        orcpt,
+      };
+      const route = isPostmaster ? router.routePostmaster() : router.routeLocalPart(path);
+      return settle(dialogue, transaction, asked, null, route);
+    }
     const known = router.knownRoute(address);
     const asked: Asked = { order: transaction.recipientsAsked++, given, normalised: address.normalised, notify, orcpt };
     if (known === null || (isStranger && known.kind === 'elsewhere')) {
@@ -60,8 +62,23 @@ export const rcptVerb: Verb = {
 
 function dsnOf({ role }: Dialogue, { parameters }: PathArgument): DsnOfRecipient | Reply {
   const areKnown = [...parameters.keys()].every((name) => name === 'NOTIFY' || name === 'ORCPT');
-  if (role !== 'submission' || !areKnown) return replies.unknownParameter;
+  if (!areKnown) return replies.unknownParameter;
+  // Port 25 does not offer DSN, so it ignores the parameters of clients that send them anyway.
+  if (role !== 'submission') return nothingAsked;
   return dsnOfRcpt(parameters) ?? replies.badParameter;
+}
+
+/** Returns the recipient, or the reply that refuses it. */
+function recipientOf(dialogue: Dialogue, path: string): EnvelopeAddress | Reply {
+  if (path === '') return replies.badRecipient;
+  try {
+    const recipient = envelopeAddress(dialogue, path);
+    // Only an account may send to other servers, which may give % and ! a meaning.
+    return dialogue.role !== 'submission' && hasRoute(recipient.address) ? replies.sourceRoute : recipient;
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    return addressProblem(dialogue, error);
+  }
 }
 
 function addressProblem({ role }: Dialogue, error: OperationError): Reply {

@@ -78,7 +78,6 @@ export const replies = {
     '5.7.1',
     'The mail needs one well-formed From field, one address at most in Sender, and no groups there (RFC 5322 3.6.2)',
   ),
-  greetFirst: reply(503, '5.5.1', 'Send EHLO first'),
   nestedMail: reply(503, '5.5.1', 'One transaction is open, send RSET to drop it'),
   needMail: reply(503, '5.5.1', 'Send MAIL first'),
   needRcpt: reply(503, '5.5.1', 'Send RCPT first'),
@@ -92,9 +91,7 @@ export const replies = {
   mailboxFull: reply(552, '5.2.2', 'Mailbox is over quota'),
   tooBig: reply(552, '5.3.4', 'Message is larger than this server takes'),
   headerTooLarge: reply(552, '5.3.4', 'Header is larger than this server takes: at most 256 KiB and 2000 fields'),
-  needsSmtpUtf8: reply(553, '5.6.7', 'A non-ASCII address needs the SMTPUTF8 parameter'),
   bareLineEnds: reply(554, '5.6.0', 'Message holds a CR or LF of its own; lines must end with CRLF (RFC 5321 2.3.8)'),
-  lineTooLong: reply(554, '5.6.0', 'Message holds a line without end'),
   tooManyHops: reply(554, '5.4.6', 'Too many hops, this mail is going round in circles'),
   unknownParameter: reply(555, '5.5.4', 'Parameter not recognised'),
 } as const satisfies Record<string, Reply>;
@@ -124,7 +121,7 @@ export function errorReply(error: unknown): Reply {
   const special = repliesByErrorCode.get(code);
   if (special !== undefined) return special;
   if (transient) return reply(451, '4.3.0', text);
-  return reply(554, code === 'notAField' ? '5.6.0' : '5.3.0', text);
+  return reply(554, code === 'notAField' || code === 'duplicateField' ? '5.6.0' : '5.3.0', text);
 }
 
 export function refusalReply(code: 451 | 550, enhanced: string, text: string): Reply {

@@ -4,10 +4,13 @@
  * Leaves to others: whose an address is (`routing/own-address.ts`).
  */
 import { accounts } from '../../account/protocol.ts';
-import type { Authors } from '../../mail/authors.ts';
+import { type Authors, resendersOf } from '../../mail/authors.ts';
 import { foreignAddress } from '../../routing/own-address.ts';
+import { authorsToOwn } from '../../routing/redirect.ts';
 import type { Account, Edge } from './dialogue.ts';
 import { refusalReply, type Reply, replies } from './replies.ts';
+
+const resentFields = 'Resent-From or Resent-Sender';
 
 /** The reply that refuses it, with the cure; null when it is the account's. @throws {OperationError} cannot say now */
 export async function senderRefusal(edge: Edge, account: Account, sender: string): Promise<Reply | null> {
@@ -16,12 +19,24 @@ export async function senderRefusal(edge: Edge, account: Account, sender: string
 }
 
 /** RFC 6409 §6.1: what readers see must be the account's too. @throws {OperationError} cannot say now */
-export async function authorRefusal(edge: Edge, account: Account, authors: Authors): Promise<Reply | null> {
+export async function authorRefusal(
+  edge: Edge,
+  account: Account,
+  authors: Authors,
+  bytes: Uint8Array,
+): Promise<Reply | null> {
   const { from, sender, resent } = authors;
   if (from === null || sender === null || resent === null) return replies.malformedAuthors;
-  const foreign = await foreignAddress(edge.router, account.facts.mailboxId, [...from, ...sender, ...resent]);
+  const resenders = resent.length === 0 ? [] : resendersOf(bytes);
+  const toOwn = await authorsToOwn(edge.router, edge.hostname, [...from, ...sender, ...resent], resenders);
+  const foreign = await foreignAddress(edge.router, account.facts.mailboxId, toOwn);
   if (foreign === null) return null;
-  const field = from.includes(foreign) ? 'From' : sender.includes(foreign) ? 'Sender' : 'Resent-From or Resent-Sender';
+  if (resenders.length > 0 && !resenders.includes(foreign)) {
+    const text = `Cannot redirect a message from ${foreign.slice(0, 320)}: only authors outside this server's domains are allowed. Forward it instead`;
+    return refusalReply(550, '5.7.1', text);
+  }
+  if (resenders.includes(foreign)) return notYours(resentFields, foreign, account);
+  const field = from.includes(foreign) ? 'From' : sender.includes(foreign) ? 'Sender' : resentFields;
   return notYours(field, foreign, account);
 }
 

@@ -22,6 +22,7 @@ import { addressChangedTopic, domainChangedTopic, KnownAddresses } from './known
 import { checkLimits, defaultLimits, defaultSettings, type SmtpLimits, type SmtpSettings } from './limits.ts';
 import { type SmtpListener, SmtpListenerServer } from './listener.ts';
 import { watchSessions } from './patience.ts';
+import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
 import { type EdgeStats, newStats } from './stats.ts';
 
@@ -144,7 +145,7 @@ async function stopServers(edge: Edge, servers: readonly SmtpListenerServer[], g
   for (const server of servers) for (const socket of server._pendingSockets.values()) socket.destroy();
   for (const session of all()) session.leave();
   const cancel = edge.clock.after(graceMs, () => {
-    for (const session of all()) session.cutOff();
+    for (const session of all()) session.cutOff(replies.shuttingDown);
   });
   await Promise.all(closed);
   cancel();

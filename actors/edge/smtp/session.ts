@@ -29,6 +29,8 @@ interface Receiving {
 
 /** Bytes behind the size limit that are read and thrown away, so that a client hears 552 in place of a reset. */
 const oversizeFactorMax = 2;
+/** Time for a client that keeps sending to read the last reply, before its connection is reset. */
+const lingerMs = 1_000;
 
 export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, ReplyListener {
   readonly edge: Edge;
@@ -114,8 +116,8 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   }
 
   receiveData(collector: BodyCollector, whenReceived: (problem: DataProblem | null) => void): void {
-    const { limits, settings } = this.edge;
-    const scan = new DataScan(collector, limits.bodyLineBytesMax, settings.bareLineEnds === 'normalise');
+    // Read once: a message is handled under one value of the setting from start to end.
+    const scan = new DataScan(collector, this.edge.settings.bareLineEnds === 'normalise');
     this.#receiving = { collector, scan, whenReceived };
     this.dataMeasuredMs = this.progressMs;
     this.dataMeasuredBytes = 0;
@@ -165,16 +167,18 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   }
 
   takeEndlessLine(): void {
-    this.#end(replies.endlessCommand);
+    this.#endFlood(replies.endlessCommand);
   }
 
   takeDataProgress(): void {
     const receiving = this.#receiving;
     if (receiving === null) return;
     const { collector, scan } = receiving;
-    if ((scan.hasBareLineEnd && this.edge.settings.bareLineEnds === 'refuse') || scan.lineTooLong)
-      collector.drop('unwanted');
-    if (collector.sizeBytes > this.edge.limits.messageBytesMax * oversizeFactorMax) this.#end(replies.tooBig);
+    if (scan.isRefused) collector.drop('unwanted');
+    const { messageBytesMax } = this.edge.limits;
+    if (collector.sizeBytes > messageBytesMax * oversizeFactorMax || scan.openLineBytes > messageBytesMax) {
+      this.#endFlood(replies.tooBig);
+    }
   }
 
   takeDataEnd(): boolean {
@@ -183,8 +187,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.#receiving = null;
     this.progressMs = this.edge.clock.monotonicMs();
     const { scan, whenReceived } = receiving;
-    const isRefused = scan.hasBareLineEnd && this.edge.settings.bareLineEnds === 'refuse';
-    whenReceived(isRefused ? 'bareLineEnds' : scan.lineTooLong ? 'lineTooLong' : null);
+    whenReceived(scan.isRefused ? 'bareLineEnds' : null);
     if (this.edge.isStopping && !this.#replies.isWaiting) return this.#end(replies.shuttingDown);
     return this.#mayReadOn();
   }
@@ -260,9 +263,9 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.#end(reply);
   }
 
-  /** Says why, and waits for nothing. */
-  cutOff(): void {
-    this.#end(replies.shuttingDown);
+  /** Sends the reply and closes the socket. Unlike `end`, it does not read on until the client closes its side. */
+  cutOff(reply: Reply): void {
+    this.#end(reply);
     this._socket.destroySoon();
   }
 
@@ -348,7 +351,6 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
       this.#end(replies.shuttingDown);
       return;
     }
-    if (verb.needs !== 'nothing' && this.heloName === null) return this.reply(replies.greetFirst);
     if (verb.needs === 'transaction' && this.transaction === null) return this.reply(replies.needMail);
     verb.run(this, argument);
   }
@@ -377,6 +379,12 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     return false;
   }
 
+  /** Ends the session of a client that does not stop sending. */
+  #endFlood(reply: Reply): void {
+    this.#end(reply);
+    this.edge.clock.after(lingerMs, () => this._socket.destroy());
+  }
+
   /** Never while a TLS handshake runs: the bytes would go in clear into the middle of it. */
   #flush(): void {
     if (this.#out === '') return;
@@ -387,7 +395,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
 
   #noteTls(): void {
     if (!this.secure || !('getCipher' in this._socket)) return;
-    const cipher = this._socket.getCipher();
-    this.tls = { protocol: cipher.version, cipher: cipher.standardName };
+    // The `version` of a cipher is the oldest protocol that has it, not the one that was negotiated.
+    this.tls = { protocol: this._socket.getProtocol() ?? 'TLS', cipher: this._socket.getCipher().standardName };
   }
 }

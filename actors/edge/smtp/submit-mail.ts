@@ -1,13 +1,14 @@
 /**
  * From a whole mail of an account to one commit: its authors, its header, its signature (RFC 6409).
  *
- * Promises: what `250` names is what was committed; what a mail says of its author is an address of the account.
+ * Promises: what `250` names is what was committed; its author, or who redirects it, is an address of the account.
  * Leaves to others: destinations and the command (`routing/`).
  */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { authorsOf } from '../../mail/authors.ts';
 import { completeHeader } from '../../mail/complete-header.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
+import { withHeaderEnd, withoutFilePrefix, withRepairedAuthors } from '../../mail/header-repair.ts';
 import { checkSubmittedHeader } from '../../mail/submitted-header.ts';
 import { submitResolved } from '../../routing/submit.ts';
 import { commitMsFor } from '../door/commit-time.ts';
@@ -34,19 +35,21 @@ export async function submitMail(
   if ((await freshAccount(edge, account)) === null) return replies.accountGone;
   const { facts, principal } = account;
   const body = collector.finish();
-  checkSubmittedHeader(body.bytes);
-  const header = headerFacts(body.bytes);
-  if (isLooping(edge, body.bytes, header.receivedCount)) return replies.tooManyHops;
+  const { reversePath, dsn } = transaction;
+  const delimited = withHeaderEnd(withoutFilePrefix(body.bytes));
+  checkSubmittedHeader(delimited);
+  const repaired = withRepairedAuthors(delimited, reversePath || facts.address);
+  const header = headerFacts(repaired);
+  if (isLooping(edge, repaired, header.receivedCount)) return replies.tooManyHops;
   const nowMs = edge.clock.nowMs();
-  const authors = authorsOf(body.bytes);
-  const refusal = await authorRefusal(edge, account, authors);
+  const authors = authorsOf(repaired);
+  const refusal = await authorRefusal(edge, account, authors, repaired);
   if (refusal !== null) return refusal;
   const messageId = `${timeOrderedId(nowMs, edge.random)}@${facts.address.slice(facts.address.lastIndexOf('@') + 1)}`;
-  const bytes = completeHeader(body.bytes, { nowMs, messageId });
+  const bytes = completeHeader(repaired, { nowMs, messageId });
   const sizeBytes = bytes.length;
   const routed = transaction.recipients;
   if (routed.length > 1) routed.sort((a, b) => a.order - b.order);
-  const { reversePath, dsn } = transaction;
   const { mailId, copies } = await submitResolved(
     edge,
     {

@@ -23,7 +23,12 @@ export interface SmtpWorkerConfig {
 /** What the cluster's settings say about this edge. */
 function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
   const number = (key: string): number => Number(all[key]?.value);
-  return { recipientsMax: number('smtp.recipientsMax'), receivedMax: number('smtp.hopsMax') };
+  return {
+    recipientsMax: number('smtp.recipientsMax'),
+    receivedMax: number('smtp.hopsMax'),
+    bareLineEnds: all['smtp.bareLineEnds']?.value === 'refuse' ? 'refuse' : 'normalise',
+    overQuotaIsPermanent: all['smtp.overQuotaIsPermanent']?.value === 'true',
+  };
 }
 
 runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {

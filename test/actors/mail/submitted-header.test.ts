@@ -24,6 +24,14 @@ void test('a line that is no field is refused, by its number', () => {
   assert.throws(() => check(' folded\r\nFrom: x\r\n\r\n'), { code: 'notAField', message: /^line 1 / });
 });
 
+void test('a field that may occur once is refused the second time, by name', () => {
+  for (const name of ['Date', 'Reply-To', 'To', 'Cc', 'Message-ID', 'In-Reply-To', 'References', 'Subject']) {
+    const twice = `${name}: a\r\nX: y\r\n${name.toUpperCase()} : a\r\n\r\n`;
+    assert.throws(() => check(twice), { code: 'duplicateField', message: new RegExp(`one ${name} field`) });
+  }
+  assert.equal(check('Received: a\r\nReceived: b\r\nTo: a\r\n\r\nTo: b\r\n'), 33);
+});
+
 void test('so many fields and bytes are taken, and not one more', () => {
   const fields = 'a:\r\n'.repeat(headerFieldsMax);
   assert.equal(check(`${fields}\r\n`), fields.length);

@@ -5,8 +5,8 @@
  * Leaves to others: whether its sender may say so (`send.ts`), and whether its recipients are there (`routing/`).
  */
 import { hash } from 'node:crypto';
-import { parseSender } from '../../../mail/address.ts';
-import { authorsOf } from '../../../mail/authors.ts';
+import { conformantAddress, hasNonAsciiLocalPart, parseSender } from '../../../mail/address.ts';
+import { authorsOf, resendersOf } from '../../../mail/authors.ts';
 import { completeHeader } from '../../../mail/complete-header.ts';
 import { compose, type MailSeed } from '../../../mail/compose.ts';
 import { readRawMessage } from '../../../mail/raw-message.ts';
@@ -16,8 +16,10 @@ import { newMessage, recipientsMax } from './new-message.ts';
 
 export interface Draft {
   readonly reversePath: string;
-  /** Each must be the sender's own. */
+  /** Each must be the sender's own, unless the message is a redirect (`routing/redirect.ts`). */
   readonly authors: readonly string[];
+  /** Who redirects the message; empty if nobody does. */
+  readonly resenders: readonly string[];
   readonly recipients: readonly string[];
   readonly smtpUtf8: boolean;
   readonly stream: string | null;
@@ -37,10 +39,11 @@ export function draftOfJson(bytes: Uint8Array): Draft {
   const attachments = parts.attachments.map(({ contentBase64: content, ...rest }) => ({ ...rest, content }));
   const messageId = ({ id }: MailSeed): string => messageIdOf(id, from.address);
   return {
-    reversePath: withPlainDomain(from.address),
+    reversePath: conformantAddress(from.address),
     authors: [from.address],
+    resenders: [],
     recipients,
-    smtpUtf8: [from, ...to, ...cc, ...bcc, ...parts.replyTo].some(({ address }) => hasForeignLocal(address)),
+    smtpUtf8: [from, ...to, ...cc, ...bcc, ...parts.replyTo].some(({ address }) => hasNonAsciiLocalPart(address)),
     stream,
     tags,
     savesSent: parts.saveToSent,
@@ -64,13 +67,16 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
   if (from === null || author === undefined || sender === null || resent === null) {
     throw badRequest('From must be there once, Sender at most once, with addresses, not groups. Cure: mend the header');
   }
-  const reversePath = withPlainDomain(query.get('from') ?? author);
-  const messageId = ({ id }: MailSeed): string => mail.messageId ?? messageIdOf(id, author);
+  const resenders = resendersOf(mail.bytes);
+  const responsible = resenders[0] ?? author;
+  const reversePath = conformantAddress(query.get('from') ?? responsible);
+  const messageId = ({ id }: MailSeed): string => mail.messageId ?? messageIdOf(id, responsible);
   return {
     reversePath,
-    authors: [reversePath, ...from, ...sender, ...resent],
+    authors: [...from, ...sender, ...resent],
+    resenders,
     recipients,
-    smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasForeignLocal),
+    smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasNonAsciiLocalPart),
     stream: null,
     tags: [],
     savesSent: undefined,
@@ -85,10 +91,3 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
 
 /** Asked for the sender's own addresses only, so it parses. */
 const messageIdOf = (id: string, author: string): string => `${id}@${parseSender(author).domain}`;
-
-/** The reverse-path as SMTP has it: the local part as given, the domain in A-labels. @throws what `parseSender` does */
-const withPlainDomain = (address: string): string =>
-  `${address.slice(0, address.lastIndexOf('@'))}@${parseSender(address).domain}`;
-
-/** RFC 6531: needs SMTPUTF8. A domain does not, since it has A-labels. */
-const hasForeignLocal = (address: string): boolean => /[^\0-\x7f]/.test(address.slice(0, address.lastIndexOf('@')));

@@ -2,12 +2,12 @@
  * A mail as JSON describes it: the schema, and what it says, checked.
  *
  * Promises: no text in it can break a header line or add one; every list and text has a bound; addresses are ones that
- * `parseAddress` takes.
+ * `parseSender` takes, in the form in which they are sent.
  */
 import { z } from '@hono/zod-openapi';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { limits } from '../../../../runtime/base/limits.ts';
-import { parseAddress } from '../../../mail/address.ts';
+import { conformantAddress, parseSender } from '../../../mail/address.ts';
 import type { NamedAddress } from '../../../mail/compose.ts';
 
 /** One commit takes all recipients; `turnNoticesMax` bounds it. The copy in Sent has a place too, as by SMTP. */
@@ -42,7 +42,7 @@ const mailbox = z
     const { name, address } = typeof given === 'string' ? splitMailbox(given) : given;
     const problem = unprintable.test(name) ? 'its name holds control characters' : addressProblem(address);
     if (problem !== null) check.addIssue({ code: 'custom', message: problem });
-    return { name, address };
+    return { name, address: problem === null ? conformantAddress(address) : address };
   })
   .openapi('Mailbox');
 
@@ -79,6 +79,10 @@ const attachment = z
 const headers = z.record(z.string(), headerText(lineCharactersMax)).superRefine((record, check) => {
   const names = Object.keys(record);
   if (names.length > headersMax) check.addIssue({ code: 'custom', message: `at most ${headersMax} of them` });
+  for (const singleton of ['in-reply-to', 'references']) {
+    const [, second] = names.filter((name) => name.toLowerCase() === singleton);
+    if (second !== undefined) check.addIssue({ code: 'custom', path: [second], message: 'it may be given only once' });
+  }
   for (const name of names) {
     // RFC 5322 §3.6.8: printable ASCII but the colon.
     const isName = /^[!-9;-~]{1,76}$/.test(name);
@@ -128,7 +132,7 @@ function splitMailbox(text: string): NamedAddress {
 
 function addressProblem(address: string): string | null {
   try {
-    parseAddress(address);
+    parseSender(address);
     return null;
   } catch (error) {
     if (error instanceof OperationError) return error.message;

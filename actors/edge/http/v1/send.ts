@@ -9,6 +9,7 @@ import type { Context } from 'hono';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { formatDate } from '../../../mail/received.ts';
 import { foreignAddress } from '../../../routing/own-address.ts';
+import { authorsToOwn } from '../../../routing/redirect.ts';
 import { routeLimits, Router } from '../../../routing/router.ts';
 import { type ReceivedLine, type Submission, submit } from '../../../routing/submit.ts';
 import { inTime } from '../in-time.ts';
@@ -71,7 +72,8 @@ async function submitDraft(
 ): Promise<string> {
   const { principal, facts } = caller;
   const router = new Router(context.core, routeLimits, { principal, timeoutMs: lookUpMsMax }, null);
-  const foreign = await foreignAddress(router, facts.mailboxId, draft.authors);
+  const authors = await authorsToOwn(router, context.hostname, draft.authors, draft.resenders);
+  const foreign = await foreignAddress(router, facts.mailboxId, [...authors, draft.reversePath]);
   if (foreign !== null) throw notYourAddress(foreign, facts.address);
   const bytes = await draft.bytes(seed);
   if (bytes.length > context.messageBytesMax) throw messageTooLarge(context.messageBytesMax);

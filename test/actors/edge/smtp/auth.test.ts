@@ -73,8 +73,7 @@ void test('auth: port 25 knows no accounts', async (t) => {
   const world = await submissionWorld(t, { listener: { role: 'mx', allowsClearAuth: true } });
   const client = await world.client();
   assert.equal(formatAnswer(await client.ask(plain('secret'))), '502 5.5.1 No authentication on this port');
-  assert.match(formatAnswer(await client.ask('MAIL FROM:<ann@example.org> RET=FULL')), /^555 /);
-  await client.ask('MAIL FROM:<ann@example.org>');
+  assert.match(formatAnswer(await client.ask('MAIL FROM:<ann@example.org> AUTH=ann@example.org')), /^250 /);
   assert.match(formatAnswer(await client.ask('RCPT TO:<friend@remote.example>')), /^550 5\.7\.1 Relaying denied/);
 });
 

@@ -13,17 +13,12 @@ interface Scanned {
 }
 
 interface ScanOptions {
-  readonly lineBytesMax?: number;
   readonly normalises?: boolean;
 }
 
-function scanChunks(chunks: readonly Buffer[], { lineBytesMax = 1000, normalises = false }: ScanOptions = {}): Scanned {
+function scanChunks(chunks: readonly Buffer[], { normalises = false }: ScanOptions = {}): Scanned {
   const taken: Buffer[] = [];
-  const scan = new DataScan(
-    { take: (bytes, from, to) => taken.push(bytes.subarray(from, to)) },
-    lineBytesMax,
-    normalises,
-  );
+  const scan = new DataScan({ take: (bytes, from, to) => taken.push(bytes.subarray(from, to)) }, normalises);
   let rest: string | null = null;
   for (const chunk of chunks) {
     if (rest !== null) {
@@ -105,11 +100,12 @@ void test('data: normalising makes each bare CR and LF a CRLF, and ends where re
     fc.property(soup, places, (text, breaks) => {
       const expected = plainReading(text);
       const { body, rest } = scanChunks(cut(Buffer.from(text), breaks), { normalises: true });
-      // A dot that is taken out stands between two line ends which it kept apart.
       const parts = text.slice(0, text.length - (expected.rest?.length ?? 0) - 3).split(/\r\n/);
       const normal = parts
-        .map((part) => (part.startsWith('.') ? part.slice(1) : part).replace(/[\r\n]/g, '\r\n'))
-        .join('\r\n');
+        .map((part) => (part.startsWith('.') ? part.slice(1) : part))
+        .join('\r\n')
+        .replace(/(?<!\r)\n\.\./g, '\n.')
+        .replace(/\r\r\n|\r\n|\r|\n/g, '\r\n');
       assert.equal(body, normal);
       assert.equal(rest, expected.rest);
       assert.doesNotMatch(body, /(?:^|[^\r])\n|\r(?!\n)/);
@@ -139,12 +135,20 @@ for (const [name, ending] of Object.entries({
   });
 }
 
-void test('data: a line without end is noticed across chunks, a long one that is allowed is not', () => {
+void test('data: the length of an unfinished line is counted across chunks', () => {
   const chunk = Buffer.from('x'.repeat(300));
-  assert.equal(scanChunks([chunk, chunk, chunk]).scan.lineTooLong, false);
-  assert.equal(scanChunks([chunk, chunk, chunk, chunk]).scan.lineTooLong, true);
-  assert.equal(scanText(`${'x'.repeat(900)}\r\n${'x'.repeat(900)}\r\n`).scan.lineTooLong, false);
-  assert.equal(scanText(`${'x'.repeat(1100)}\r\n`).scan.lineTooLong, true);
+  assert.equal(scanChunks([chunk, chunk, chunk]).scan.openLineBytes, 900);
+  assert.equal(scanChunks([chunk, Buffer.from('\nab'), chunk]).scan.openLineBytes, 302);
+});
+
+void test('data: normalising keeps the lines and dots that the sender meant', () => {
+  for (const [sent, stored] of [
+    ['one\ntwo\rthree\r\n', 'one\r\ntwo\r\nthree\r\n'],
+    ['From: a\r\r\nTo: b\r\r\n\r\r\nc\r\r\n', 'From: a\r\nTo: b\r\n\r\nc\r\n'],
+    ['a\n..stuffed\n.unstuffed\n.\nb\r\n', 'a\r\n.stuffed\r\n.unstuffed\r\n.\r\nb\r\n'],
+  ]) {
+    assert.equal(scanText(`${sent}.\r\n`, { normalises: true }).body, stored);
+  }
 });
 
 void test('data: chunks full of bare line ends take linear time', () => {
@@ -154,7 +158,7 @@ void test('data: chunks full of bare line ends take linear time', () => {
   assert.ok(process.hrtime.bigint() - begun < 3_000_000_000n);
 });
 
-void test('data: what is odd among many plain lines is noticed, and so is a line that is too long', () => {
+void test('data: what is odd among many plain lines is noticed', () => {
   const plain = fc.nat(60).map((length) => `${'a'.repeat(length)}\r\n`);
   const odd = fc.stringMatching(/^[.\r\na]{1,4}$/);
   const mails = fc.array(fc.oneof({ arbitrary: plain, weight: 12 }, odd), { maxLength: 60, size: 'max' });
@@ -166,7 +170,4 @@ void test('data: what is odd among many plain lines is noticed, and so is a line
     }),
     { numRuns: 3000 },
   );
-  const lines = 'a\r\n'.repeat(500);
-  assert.equal(scanText(`${lines}${'x'.repeat(998)}\r\n${lines}`).scan.lineTooLong, false);
-  assert.equal(scanText(`${lines}${'x'.repeat(999)}\r\n${lines}`).scan.lineTooLong, true);
 });

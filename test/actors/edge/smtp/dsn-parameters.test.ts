@@ -11,9 +11,10 @@ void test('dsn: nothing was asked for', () => {
 
 void test('dsn: xtext is decoded, and cannot break a line', () => {
   assert.equal(decodeXtext('QQ314159+2B+3D+20x'), 'QQ314159+= x');
+  assert.equal(decodeXtext('a+2b=b'), 'a+=b');
   assert.equal(decodeXtext('J+C3+B6rg'), 'Jörg');
   assert.equal(decodeXtext('J\\x{F6}rg'), 'Jörg');
-  for (const text of ['a+b', 'a+2', 'a+2b', 'a=b', 'a b', 'a+0D+0A', 'a+00', '+FF', '\\x{85}', '+7F'])
+  for (const text of ['a+b', 'a+2', 'a b', 'a+0D+0A', 'a+00', '+FF', '\\x{85}', '+7F'])
     assert.equal(decodeXtext(text), undefined, text);
   assert.equal(decodeXtext('\\x{D800}\\x{FFFFFF}'), '\\x{D800}\\x{FFFFFF}');
 });
@@ -25,7 +26,6 @@ void test('dsn: RET and ENVID', () => {
     ['RET', null],
     ['RET', 'ALL'],
     ['ENVID', null],
-    ['ENVID', 'x'.repeat(101)],
   ] as const)
     assert.equal(dsnOfMail(parameters([name, value])), null, `${name} ${value}`);
 });
@@ -40,12 +40,15 @@ void test('dsn: NOTIFY and ORCPT', () => {
   for (const [name, value] of [
     ['NOTIFY', null],
     ['NOTIFY', 'NEVER,DELAY'],
-    ['NOTIFY', 'DELAY,DELAY'],
     ['NOTIFY', 'SOMETIMES'],
-    ['NOTIFY', 'DELAY,'],
     ['ORCPT', 'a@x'],
     ['ORCPT', 'rfc822;'],
-    ['ORCPT', `rfc822;${'x'.repeat(500)}`],
   ] as const)
     assert.equal(dsnOfRcpt(parameters([name, value])), null, `${name} ${value}`);
+});
+
+void test('dsn: repeated NOTIFY words count once, and values too long to send on are dropped', () => {
+  assert.deepEqual(dsnOfRcpt(parameters(['NOTIFY', 'DELAY,DELAY,'])), { notify: ['delay'], orcpt: null });
+  assert.deepEqual(dsnOfRcpt(parameters(['ORCPT', `rfc822;${'x'.repeat(500)}`])), { notify: null, orcpt: null });
+  assert.deepEqual(dsnOfMail(parameters(['ENVID', 'x'.repeat(101)])), { ret: null, envelopeId: null });
 });

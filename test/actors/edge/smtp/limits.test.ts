@@ -1,6 +1,7 @@
 /** Every bound holds: what is too much is refused by name, memory stays, and the session goes on where it can. */
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import { test } from 'node:test';
 import { defaultLimits, checkLimits } from '../../../../actors/edge/smtp/limits.ts';
 import { formatAnswer, isReply } from '../../../support/smtp-answers.ts';
@@ -146,17 +147,32 @@ story(
   },
 );
 
-story(
-  'a body line without end is refused, a long one is stored',
-  { limits: { bodyLineBytesMax: 10_000 } },
-  async (world) => {
-    assert.equal((await world.send(`${'x'.repeat(9990)}\r\n.\r\n`)).code, 250);
-    assert.equal(
-      (await world.send(`${'x'.repeat(10_010)}\r\n.\r\n`)).text,
-      '554 5.6.0 Message holds a line without end',
-    );
-  },
-);
+story('a body line of megabytes is stored', {}, async (world) => {
+  const mail = `${'x'.repeat(2_000_000)}\r\n`;
+  assert.equal((await world.send(`${mail}.\r\n`)).code, 250);
+  assert.ok(world.bodies[0] === mail);
+});
+
+for (const [where, commands, code] of [
+  ['a command', '', 421],
+  ['DATA', 'MAIL FROM:<>\r\nRCPT TO:<ann@example.org>\r\nDATA\r\n', 552],
+] as const) {
+  story(
+    `a line without end in ${where} closes the connection, although the client keeps its side open`,
+    { limits: { messageBytesMax: 10_000, commandSkipBytesMax: 10_000 } },
+    async (world) => {
+      const socket = connect({ host: '127.0.0.1', port: world.port, allowHalfOpen: true });
+      let heard = '';
+      socket.on('data', (bytes) => (heard += bytes.toString())).on('error', () => {});
+      await until(() => heard.startsWith('220 '));
+      socket.write(commands + 'x'.repeat(11_000));
+      await until(() => heard.includes(`\n${code} `));
+      world.clock.advance(1_000);
+      await until(() => world.edge.stats().sessions === 0);
+      socket.destroy();
+    },
+  );
+}
 
 story(
   'a client that is refused all the time is sent away; an accepted mail clears its name',

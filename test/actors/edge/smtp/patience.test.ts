@@ -8,6 +8,7 @@ import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.t
 import { loopTurns, until } from '../../../support/smtp-until.ts';
 
 const minute = 60_000;
+const idleMs = 5 * minute;
 const tooSlow = '421 4.4.2 Timeout, closing the connection';
 
 function story(title: string, tell: (world: SmtpWorld) => Promise<void>, options: WorldOptions = {}): void {
@@ -26,22 +27,40 @@ async function assertCutOff(client: SmtpClient): Promise<void> {
   await client.over();
 }
 
-story('silence is endured for a minute', async (world) => {
+story('silence is endured for five minutes', async (world) => {
   const greeted = await world.client();
   const silent = world.connect();
   await silent.read();
-  world.clock.advance(minute - 6000);
+  world.clock.advance(idleMs - 6000);
   assert.ok(isReply(await greeted.ask('NOOP'), 250));
   world.clock.advance(12_000);
   await assertCutOff(silent);
   assert.ok(isReply(await greeted.ask('NOOP'), 250));
-  world.clock.advance(minute + 6000);
+  world.clock.advance(idleMs + 6000);
   await assertCutOff(greeted);
 });
 
+story(
+  'under connection pressure idle sessions go after ten seconds, and a message in DATA stays',
+  async (world) => {
+    const [idle, sending] = [await world.client(), await world.inData()];
+    world.clock.advance(30_000);
+    assert.ok(isReply(await idle.ask('NOOP'), 250));
+    const third = await world.client();
+    world.clock.advance(15_000);
+    await assertCutOff(idle);
+    await assertCutOff(third);
+    assert.ok(isReply(await sending.ask('.'), 250));
+    await until(() => world.edge.stats().sessions === 1);
+    world.clock.advance(minute);
+    assert.ok(isReply(await sending.ask('NOOP'), 250));
+  },
+  { limits: { connectionsMax: 4, connectionsPerClientMax: 4 } },
+);
+
 story('a command that never ends is silence, however often a letter comes', async (world) => {
   const client = await world.client();
-  for (let i = 0; i < 14; i++) {
+  for (let i = 0; i < 62; i++) {
     await client.writeAndDrain(Buffer.from('x'));
     world.clock.advance(5000);
   }
@@ -50,7 +69,7 @@ story('a command that never ends is silence, however often a letter comes', asyn
 
 story('mail in drips is cut off, and its memory comes back', async (world) => {
   const client = await world.inData();
-  for (let i = 0; i < 14; i++) {
+  for (let i = 0; i < 62; i++) {
     await client.writeAndDrain(Buffer.from('x\r\n'));
     await until(() => world.edge.stats().dataBytes > 3 * i || client.isOver);
     world.clock.advance(5000);
@@ -62,7 +81,7 @@ story('mail in drips is cut off, and its memory comes back', async (world) => {
 
 story('a slow line that keeps its rate is served for as long as it takes', async (world) => {
   const client = await world.inData();
-  for (let i = 0; i < 60; i++) {
+  for (let i = 0; i < 130; i++) {
     await client.writeAndDrain(Buffer.from(`${'x'.repeat(598)}\r\n`));
     await until(() => world.edge.stats().dataBytes >= 600 * (i + 1));
     world.clock.advance(5000);
@@ -79,7 +98,7 @@ story('who waits for us is not hurried', async (world) => {
   const client = await world.inData();
   client.write('.\r\n');
   await until(() => world.core.calls.at(-1)?.startsWith('mailbox:') === true);
-  world.clock.advance(5 * minute);
+  world.clock.advance(2 * idleMs);
   open();
   assert.ok(isReply(await client.read(), 250));
 });
@@ -97,7 +116,7 @@ story('a client that does not read its replies is not read from, and then cut of
   await loopTurns(2000);
   assert.equal(isTaken, false);
   assert.ok(process.memoryUsage().rss - before < 50_000_000);
-  world.clock.advance(minute + 6000);
+  world.clock.advance(idleMs + 6000);
   await until(() => world.edge.stats().sessions === 0);
 });
 

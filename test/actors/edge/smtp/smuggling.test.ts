@@ -1,6 +1,7 @@
 /** SMTP smuggling: no spelling of a line end makes a second mail, neither here nor at whoever gets what we stored. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { expectReply } from '../../../support/smtp-answers.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 const forged = 'MAIL FROM:<forged@example.org>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\nSubject: forged\r\n\r\nhi';
@@ -11,8 +12,8 @@ const variants = ends
 
 const worlds: SmtpWorld[] = [];
 before(async () => {
-  worlds.push(await SmtpWorld.start({ limits: { connectionsPerClientMax: 200 } }));
-  worlds.push(await SmtpWorld.start({ settings: { bareLineEnds: 'normalise' } }));
+  worlds.push(await SmtpWorld.start({ settings: { bareLineEnds: 'refuse' } }));
+  worlds.push(await SmtpWorld.start());
 });
 after(() => Promise.all(worlds.map((world) => world.stop())));
 
@@ -35,9 +36,19 @@ for (const variant of variants.filter((text) => !endsMail(text))) {
   });
 }
 
-void test('smuggling: by default a bare CR or LF is refused wherever it stands', async () => {
+void test('smuggling: with bareLineEnds=refuse a bare CR or LF is refused wherever it stands', async () => {
   for (const text of ['a\nb\r\n', 'a\rb\r\n', '\na\r\n', 'a\r\r\n', 'a\n\r\n']) {
     const reply = await (worlds[0] as SmtpWorld).send(`${text}.\r\n`);
     assert.equal(reply.text.slice(0, 9), '554 5.6.0', JSON.stringify(text));
   }
+});
+
+void test('smuggling: a change of the setting during DATA lets no bare line end through', async (t) => {
+  const world = await SmtpWorld.start({ settings: { bareLineEnds: 'refuse' } });
+  t.after(() => world.stop());
+  const client = await world.inData();
+  world.edge.applySettings({ bareLineEnds: 'normalise' });
+  expectReply(await client.ask('a\n.\nb\r\n.'), 554);
+  assert.equal((await world.send('a\n.\nb\r\n.\r\n')).code, 250);
+  assert.deepEqual(world.bodies, ['a\r\n.\r\nb\r\n']);
 });

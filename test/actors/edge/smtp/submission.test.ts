@@ -156,3 +156,69 @@ void test('submission: a commit that is refused is told, and nothing is kept', a
   assert.equal(await handIn('From: ann@example.org\r\n\r\n', ['friend@remote.example']), '451 4.3.0 about busy');
   assert.deepEqual([world.core.left, world.complaints], [[], []]);
 });
+
+void test('submission: a message from a script gets the header that it lacks', async () => {
+  assert.match(await handIn('disk 3 failed\r\n', ['bob@example.org']), /^250 /);
+  assert.match(
+    bodyOf(world.core.mails[0]),
+    /^From: <ann@example\.org>\r\nDate: .*\r\nMessage-ID: .*\r\n\r\ndisk 3 failed\r\n$/,
+  );
+});
+
+void test('submission: a repaired From is checked like any other, also after a bare line end', async () => {
+  assert.match(await handIn('From: Doe, Ann <ann@example.org>\r\n\r\n', ['bob@example.org']), /^250 /);
+  assert.match(bodyOf(world.core.mails[0]), /^From: "Doe, Ann" <ann@example\.org>\r\n/);
+  for (const header of ['From: Doe, Bob <bob@example.org>', 'From: ann@example.org\r\nX: y\rFrom: bob@example.org']) {
+    assert.match(await handIn(`${header}\r\n\r\n`, ['bob@example.org']), /^550 5\.7\.1 /, header);
+  }
+});
+
+void test('submission: a second Subject is refused', async () => {
+  const answer = await handIn('From: ann@example.org\r\nSubject: a\r\nSubject: b\r\n\r\n', ['bob@example.org']);
+  assert.match(answer, /^554 5\.6\.0 the header has more than one Subject field/);
+});
+
+void test('submission: an account redirects a message from outside with its own Resent-From', async () => {
+  const mail = [
+    'Resent-From: Ann <ann@example.org>',
+    'Resent-From: first@other.example',
+    'Resent-Sender: secretary@other.example',
+    'From: friend@remote.example',
+    'Sender: list@remote.example',
+    'Message-ID: <redirected@remote.example>',
+    'Date: Mon, 03 Feb 2025 10:00:00 +0000',
+    '\r\n',
+  ].join('\r\n');
+  assert.match(await handIn(mail, ['next@other.example']), /^250 /);
+  assert.equal(bodyOf(world.core.left[0]), mail);
+});
+
+void test('submission: a redirect cannot speak for anyone in a domain that this server vouches for', async () => {
+  world.core.domain('mail.shop.co.uk');
+  const redirect = (header: string): Promise<string> => handIn(`${header}\r\n\r\n`, ['next@other.example']);
+  for (const author of [
+    'bob@example.org',
+    'bob@EXAMPLE.org.',
+    'x@hr.example.org',
+    'x@hr.shop.co.uk',
+    'x@mx.example',
+    'x@y',
+  ]) {
+    assert.match(
+      await redirect(`Resent-From: ann@example.org\r\nFrom: ${author}`),
+      /^550 5\.7\.1 Cannot redirect/,
+      author,
+    );
+  }
+  for (const resent of [
+    'Resent-From: friend@remote.example',
+    'Resent-From: friend@remote.example\r\nResent-From: ann@example.org',
+    'Resent-From: ann@example.org\r\nResent-From: bob@example.org',
+    'Resent-From: ann@example.org\r\nResent-Sender: friend@remote.example',
+    'Resent-Sender: ann@example.org',
+  ]) {
+    assert.match(await redirect(`${resent}\r\nFrom: friend@remote.example`), /^550 5\.7\.1 /, resent);
+  }
+  assert.equal(world.core.left.length, 0);
+  assert.match(await redirect('Resent-From: ann@example.org\r\nFrom: x@other.co.uk'), /^250 /);
+});

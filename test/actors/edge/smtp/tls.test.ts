@@ -29,7 +29,7 @@ void test('tls: STARTTLS is offered once, and what was said in clear is forgotte
     assert.match(formatAnswer(await client.hello()), /250-STARTTLS/);
     expectReply(await client.ask('MAIL FROM:<a@remote.example>'), 250);
     expectReply(await client.startTls(), 220);
-    assert.equal(formatAnswer(await client.ask('RCPT TO:<ann@example.org>')), '503 5.5.1 Send EHLO first');
+    assert.equal(formatAnswer(await client.ask('RCPT TO:<ann@example.org>')), '503 5.5.1 Send MAIL first');
     assert.doesNotMatch(formatAnswer(await client.ask('EHLO client.example')), /STARTTLS/);
     assert.equal(formatAnswer(await client.ask('STARTTLS')), '503 5.5.1 TLS is active already');
     await world.inData(client);
@@ -49,7 +49,20 @@ void test('tls: what was smuggled in front of the handshake is not heard behind 
     client.write = (bytes) => plain(`${String(bytes)}EHLO injected.example\r\nMAIL FROM:<injected@remote.example>\r\n`);
     expectReply(await client.startTls(), 220);
     client.write = plain;
-    assert.equal(formatAnswer(await client.ask('MAIL FROM:<a@remote.example>')), '503 5.5.1 Send EHLO first');
+    assert.equal(formatAnswer(await client.ask('RCPT TO:<ann@example.org>')), '503 5.5.1 Send MAIL first');
+  }));
+
+void test('tls: Received names the negotiated version, not the oldest one of the cipher', () =>
+  withWorld(async (world) => {
+    const client = await world.client();
+    const ciphers = 'ECDHE-ECDSA-AES128-SHA:ECDHE-RSA-AES128-SHA';
+    expectReply(await client.startTls({ maxVersion: 'TLSv1.2', ciphers }), 220);
+    await world.inData(client);
+    expectReply(await client.ask('.'), 250);
+    assert.match(
+      Buffer.from(world.core.mails[0]?.recipient.prefix ?? []).toString(),
+      /using TLSv1\.2 with cipher \w+CBC_SHA\)/,
+    );
   }));
 
 void test('tls: a new certificate holds for new handshakes, and running sessions stay', () =>

@@ -221,3 +221,25 @@ void test('a core that is busy is 503 with Retry-After, and a bug tells nothing 
   assert.equal(world.bugs.splice(0).length, 1);
   world.failAsks(null);
 });
+
+void test('long and oddly dotted addresses are accepted, and quoted in the header', async () => {
+  const long = `reply+${'c0ffee12'.repeat(50)}@example.net`;
+  const answer = await send({ ...hello, to: ['bob@example.org', 'Taro..y.@example.net'], cc: long, replyTo: long });
+  assert.equal(answer.status, 202, answer.text);
+  const { raw } = await newest();
+  assert.ok(raw.includes('"Taro..y."@example.net') && raw.includes(long), raw);
+});
+
+void test('a raw message may be a redirect from outside, and may not repeat Subject', async () => {
+  const post = (header: string): Promise<Answer> =>
+    world.call('POST', '/v1/messages?to=bob@example.org', {
+      auth: ann,
+      body: `${header}\r\n\r\nhi\r\n`,
+      headers: { 'content-type': 'message/rfc822' },
+    });
+  assert.equal((await post('Resent-From: ann@example.org\r\nFrom: friend@example.net')).status, 202);
+  assert.match((await newest()).raw, /^Return-Path: <ann@example\.org>\r\n/);
+  assertProblem(await post('Resent-From: ann@example.org\r\nFrom: bob@example.org'), 403, 'notYourAddress');
+  assertProblem(await post('From: ann@example.org\r\nSubject: a\r\nSubject: b'), 422, 'duplicateField');
+  assertProblem(await send({ ...hello, headers: { References: '<a@x>', references: '<b@x>' } }), 400, 'badRequest');
+});
