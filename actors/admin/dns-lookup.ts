@@ -6,7 +6,7 @@
  * record wants to see it.
  * Leaves to others: what ought to be there (`dns-records.ts`).
  */
-import { promises } from 'node:dns';
+import { type AskNameServers, nameServers, type Resolver } from '../mail/name-servers.ts';
 import { badDnsServers, dnsUnreachable } from './codes.ts';
 import type { RecordType } from './dns-records.ts';
 
@@ -22,15 +22,15 @@ const notThere: ReadonlySet<string> = new Set(['ENOTFOUND', 'ENODATA']);
  * @throws {OperationError} `badDnsServers`
  */
 export function dnsLookup(servers: readonly string[]): Lookup {
-  const resolver = new promises.Resolver({ timeout: timeoutMs, tries });
+  let ask: AskNameServers;
   try {
-    if (servers.length > 0) resolver.setServers([...servers]);
+    ask = nameServers(servers, { timeout: timeoutMs, tries });
   } catch {
     throw badDnsServers(servers);
   }
   return async (type, name) => {
     try {
-      return await readers[type](resolver, name);
+      return await ask((resolver) => readers[type](resolver, name));
     } catch (error) {
       const code = (error as { readonly code?: unknown }).code;
       if (typeof code !== 'string') throw error;
@@ -40,7 +40,7 @@ export function dnsLookup(servers: readonly string[]): Lookup {
   };
 }
 
-type Reader = (resolver: promises.Resolver, name: string) => Promise<readonly string[]>;
+type Reader = (resolver: Resolver, name: string) => Promise<readonly string[]>;
 
 const readers: Readonly<Record<RecordType, Reader>> = {
   A: (resolver, name) => resolver.resolve4(name),

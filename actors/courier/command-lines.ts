@@ -8,12 +8,12 @@ import type { RemoteRecipient } from '../mail/outgoing.ts';
 import type { Extensions } from './extensions.ts';
 import type { MailContent } from './mail-content.ts';
 
-const beyondAscii = /[^\p{ASCII}]/u;
+export const isInternational = (address: string): boolean => /[^\p{ASCII}]/u.test(address);
 
-/** RFC 6531 §3.3: the flag of the mail, or an address of its envelope that is not ASCII. */
-export function needsSmtpUtf8({ smtpUtf8, envelope, recipients }: Job): boolean {
+/** RFC 6531 §3.4. Only the recipients of this transaction count: the message may have others that need it. */
+function needsSmtpUtf8({ envelope, recipients }: Job, { hasUtf8Header }: MailContent): boolean {
   return (
-    smtpUtf8 || beyondAscii.test(envelope.reversePath) || recipients.some(({ address }) => beyondAscii.test(address))
+    hasUtf8Header || isInternational(envelope.reversePath) || recipients.some(({ address }) => isInternational(address))
   );
 }
 
@@ -25,7 +25,7 @@ export function isSendable(address: string): boolean {
 export function mailLine(job: Job, content: MailContent, offers: Extensions): string {
   let line = `MAIL FROM:<${job.envelope.reversePath}>`;
   if (offers.sizeBytesMax !== null) line += ` SIZE=${content.sizeBytes}`;
-  if (offers.smtpUtf8 && needsSmtpUtf8(job)) line += ' SMTPUTF8';
+  if (offers.smtpUtf8 && needsSmtpUtf8(job, content)) line += ' SMTPUTF8';
   if (offers.eightBitMime && content.has8Bit) line += ' BODY=8BITMIME';
   if (offers.dsn && job.dsn.ret !== null) line += job.dsn.ret === 'full' ? ' RET=FULL' : ' RET=HDRS';
   if (offers.dsn && job.dsn.envelopeId !== null) line += ` ENVID=${xtext(job.dsn.envelopeId)}`;

@@ -224,6 +224,13 @@ class Courier implements CourierHandle {
     let isDrained = false;
     const dialogue: Dialogue = new Dialogue(domainOf(domain), this.#context, {
       confirm: (job) => this.#desk.confirm(begun, job),
+      renew: (held, leaseMs) => this.#desk.renew(begun, held, leaseMs),
+      settle: async (job, result) => {
+        const go = await this.#desk.settle(begun, result);
+        const finished = result.recipients.filter(({ outcome }) => outcome !== 'deferred');
+        if (go) this.#counts.countRecipients(job, finished, this.#o.clock.nowMs());
+        return go;
+      },
       finish: async (results, mailsMax) => {
         const work = await this.#desk.finish(begun, results, mailsMax);
         isDrained = mailsMax > 0 && work?.dialogue == null;

@@ -4,6 +4,7 @@
  *
  *     dial()  -> a session at the place where it stands, or the next place where there is one, or why there is none
  *     pass()  -> this place is done with
+ *     fork()  -> a dialer for the places after this one, for a message that was deferred here
  *
  * Promises: every place is tried once until `dial` gave a session there; what is left is known.
  */
@@ -33,6 +34,9 @@ export class Dialer {
   /** Of the place where it stands: TLS does not work there. */
   #inClearBecause: string | null = null;
   #last: Verdict = { outcome: 'deferred', reply: noReply('4.4.1', 'no server could be reached') };
+  /** Servers that deferred the message before this dialer was forked: all, and those of the current host. */
+  #deferrals = 0;
+  #deferralsOfHost = 0;
   /** Name of the host that is, or was last, tried. */
   host = '';
   ip: string | null = null;
@@ -56,7 +60,7 @@ export class Dialer {
       if (hop === undefined) return this.#last;
       this.host = hop.host;
       if (this.#addresses === null) {
-        const found = await this.#findAddresses(hop);
+        const found = await addressesOf(hop, this.#way, this.#context);
         this.#addresses = found.ok ? [...found.value] : [];
         if (!found.ok) this.#last = found.verdict;
       }
@@ -64,6 +68,7 @@ export class Dialer {
       if (ip === undefined) {
         this.#hops.shift();
         this.#addresses = null;
+        this.#deferralsOfHost = 0;
         continue;
       }
       const session = await this.#open(hop, ip);
@@ -80,17 +85,22 @@ export class Dialer {
     this.#inClearBecause = null;
   }
 
+  /** Returns null when no further place may be tried. This dialer keeps its place, for the next message. */
+  fork(): Dialer | null {
+    const { deferralsMax, deferralsPerHostMax } = this.#context.limits;
+    const next = new Dialer(this.#domain, this.#way, this.#source, this.#context);
+    next.#deferrals = this.#deferrals + 1;
+    next.#deferralsOfHost = this.#deferralsOfHost + 1;
+    next.#hops = [...(this.#hops ?? [])];
+    next.#addresses = next.#deferralsOfHost < deferralsPerHostMax ? (this.#addresses ?? []).slice(1) : [];
+    const hasPlace = next.#addresses.length > 0 || next.#hops.length > 1;
+    return hasPlace && next.#deferrals < deferralsMax ? next : null;
+  }
+
   async #findHops(): Promise<Route<readonly NextHop[]>> {
     const { route } = this.#way;
     if (route !== null) return { ok: true, value: [route] };
     return await nextHopsOf(this.#domain, this.#context);
-  }
-
-  async #findAddresses({ host, port }: NextHop): Promise<Route<readonly string[]>> {
-    const found = await addressesOf(host, this.#context, port);
-    if (found.ok || this.#way.route === null) return found;
-    const local = await this.#context.resolver.local(host);
-    return local.length === 0 ? found : { ok: true, value: local };
   }
 
   async #open({ host, port }: NextHop, ip: string): Promise<Session | null> {

@@ -3,9 +3,9 @@
  *
  *     jobs --> [dial] --> transaction, transaction ... --> results --finish--> next jobs
  *
- * Promises: every job has a result, whatever the servers do, and before its attempt's time is up; a mail that was not handed
- * over goes to the next place where there is one; at most the mails of one answer are in hand, and one more for each time
- * that results were told in between.
+ * Promises: every job has a result, whatever the servers do, and before its lease ends; a recipient for which a server certainly
+ * did not accept the message goes to the next place where there is one; at most the mails of one answer are in hand, and one more
+ * for each time that results were told in between.
  * Leaves to others: who may open one (`courier.ts`), repeating a `finish` that was not taken (its doors).
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -16,16 +16,22 @@ import type { AttemptResult, Job, RecipientResult, Work } from '../delivery-doma
 import { parseHostPort } from '../mail/host-port.ts';
 import { Contents } from './contents.ts';
 import { Dialer, type DialerContext } from './dialer.ts';
-import type { CourierLimits } from './limits.ts';
+import { afterFallback, remainderOf } from './fallback.ts';
+import { type LeaseOptions, Leases } from './leases.ts';
+import { type CourierLimits, stepLimits } from './limits.ts';
+import type { MailContent } from './mail-content.ts';
 import type { Verdict } from './next-hops.ts';
 import { noReply, type Reply } from './reply.ts';
 import { Session } from './session.ts';
-import { Transaction } from './transaction.ts';
-import { attemptResult, nowhere, stopping, wholeResult } from './verdicts.ts';
+import { Transaction, type TransactionEnd } from './transaction.ts';
+import { attemptResult, nowhere, type Place, stopping, wholeResult } from './verdicts.ts';
 
 export interface DialogueDoors {
   /** Never throws; false also when nobody could say it. */
   readonly confirm: (job: Job) => Promise<boolean>;
+  readonly renew: LeaseOptions['renew'];
+  /** Commits the finished recipients of a running attempt. False: the attempt must end now. Never throws. */
+  readonly settle: (job: Job, result: AttemptResult) => Promise<boolean>;
   /** Returns when it was taken; null when the courier gave up on it. */
   readonly finish: (results: readonly AttemptResult[], mailsMax: number) => Promise<Work | null>;
   /** As the settings say it now. */
@@ -34,7 +40,7 @@ export interface DialogueDoors {
   readonly mayGoOn: () => boolean;
   /** As the settings say it now. */
   readonly mailsPerConnection: () => number;
-  /** Time that the queue gives an attempt. */
+  /** The lease of an attempt, which also caps each of its steps. */
   readonly attemptMsMax: () => number;
   readonly reached: () => void;
   /** A job has its result; it may be told later. */
@@ -58,8 +64,7 @@ export class Dialogue {
   readonly #doors: DialogueDoors;
   readonly #contents: Contents;
   #jobs: Job[] = [];
-  /** When the time of each is up, by attempt. */
-  readonly #dueMs = new Map<string, number>();
+  readonly #leases: Leases;
   /** Being sent; it is no longer among the jobs. */
   #sending: Job | null = null;
   #results: AttemptResult[] = [];
@@ -88,6 +93,8 @@ export class Dialogue {
     this.#context = context;
     this.#doors = doors;
     this.#contents = new Contents(context.core, context.limits.pieceBytes, doors.unreadable);
+    const { clock, limits } = context;
+    this.#leases = new Leases({ clock, limits, leaseMs: doors.attemptMsMax, renew: doors.renew });
   }
 
   async run(first: readonly Job[]): Promise<void> {
@@ -101,18 +108,14 @@ export class Dialogue {
       const want = Math.max(1, Math.floor(limits.mailsMs / Math.max(eachMs, 1)));
       this.#take(await this.#finish(Math.min(limits.mailsMax, want, this.#roomLeft())));
     }
+    this.#leases.close();
     this.#session?.quit();
   }
 
   /** Its time runs from now on. */
   #take(jobs: readonly Job[]): void {
-    const forMs = this.#doors.attemptMsMax() - this.#marginMs();
-    for (const { attemptId } of jobs) this.#dueMs.set(attemptId, this.#context.clock.monotonicMs() + forMs);
+    this.#leases.add(jobs);
     this.#jobs.push(...jobs);
-  }
-
-  #marginMs(): number {
-    return Math.min(this.#context.limits.attemptMarginMs, this.#doors.attemptMsMax() / 4);
   }
 
   /** Mails that it may ask for. */
@@ -152,6 +155,7 @@ export class Dialogue {
       this.#sending = job;
       const result = await this.#sendInTime(job);
       this.#sending = null;
+      this.#leases.drop(job);
       this.#contents.drop(job);
       this.#doors.ended(job, result);
       this.#note(result);
@@ -159,18 +163,14 @@ export class Dialogue {
   }
 
   async #sendInTime(job: Job): Promise<AttemptResult> {
-    const { clock } = this.#context;
-    const startMs = clock.monotonicMs();
-    const leftMs = (this.#dueMs.get(job.attemptId) ?? startMs) - startMs;
-    this.#dueMs.delete(job.attemptId);
     // One that is begun with next to no time would be cut off behind its dot, and be in doubt.
-    this.#late = leftMs > this.#marginMs() ? null : notBegun;
-    const cancel = clock.after(Math.max(0, leftMs), () => {
+    this.#late = this.#leases.hasTime(job) ? null : notBegun;
+    const cancel = this.#leases.watch(job, () => {
       this.#late ??= tooLate;
       this.#session?.end(this.#late);
       this.#cutOpen?.();
     });
-    const result = await this.#sendOne(job, startMs);
+    const result = await this.#sendOne(job, this.#context.clock.monotonicMs());
     cancel();
     return result;
   }
@@ -181,9 +181,8 @@ export class Dialogue {
   }
 
   async #sendOne(job: Job, startMs: number): Promise<AttemptResult> {
-    const { clock } = this.#context;
     let hadSession = false;
-    const place = () => ({ ...this.#place(), tookMs: Math.round(clock.monotonicMs() - startMs) });
+    const place = (): Place => this.#placeSince(startMs);
     const noOther = (outcome: Verdict['outcome'], reply: Reply): AttemptResult => {
       // One mail may be at fault; where the next one fares no better, it is the server.
       const isOfMail = hadSession && !this.#isCutOff;
@@ -217,22 +216,64 @@ export class Dialogue {
       const begun = this.#begun;
       this.#begun = null;
       const transaction =
-        begun?.job === job && begun.session === session
-          ? begun.transaction
-          : new Transaction(session, job, content, this.#context.limits);
-      const end = await transaction.finish({
-        confirm: () => this.#doors.confirm(job),
-        dotGoesOut: () => this.#beginNext(session, job),
-        unreadable: (error) => this.#doors.unreadable(job, error),
-      });
-      this.#isDotOut = false;
+        begun?.job === job && begun.session === session ? begun.transaction : this.#transaction(session, job, content);
+      const end = await this.#complete(transaction, job, () => this.#beginNext(session, job));
       if (!end.isUntouched) {
         this.#isCutOff = false;
         this.#learn(session, end.results);
-        return attemptResult(job, end.results, place());
+        const result = attemptResult(job, end.results, place());
+        return end.isAborted ? result : await this.#fallBack(job, content, result, startMs);
       }
       this.#goElsewhere(session, end.results);
     }
+  }
+
+  #transaction(session: Session, job: Job, content: MailContent): Transaction {
+    const limits = stepLimits(this.#context.limits, this.#doors.attemptMsMax(), content.sizeBytes);
+    return new Transaction(session, job, content, limits);
+  }
+
+  async #complete(transaction: Transaction, job: Job, behindDot?: () => void): Promise<TransactionEnd> {
+    const end = await transaction.finish({
+      confirm: async () => (await this.#doors.confirm(job)) && this.#leases.hasTime(job),
+      dotGoesOut: () => {
+        this.#isDotOut = true;
+        behindDot?.();
+      },
+      unreadable: (error) => this.#doors.unreadable(job, error),
+    });
+    this.#isDotOut = false;
+    return end;
+  }
+
+  /**
+   * Offers the deferred recipients to the following servers, one connection at a time. The next message starts at the
+   * preferred server again.
+   */
+  async #fallBack(job: Job, content: MailContent, first: AttemptResult, startMs: number): Promise<AttemptResult> {
+    let result = first;
+    let dialer = this.#dialer!.dialer;
+    let isAway = false;
+    for (let rest = remainderOf(job, result); rest !== null && this.#over === null; rest = remainderOf(job, result)) {
+      const next = dialer.fork();
+      if (next === null) break;
+      dialer = next;
+      if (rest.recipients.length < result.recipients.length) {
+        // Committed first: if this node died at the next server, the queue would send to these recipients again.
+        if (!(await this.#doors.settle(job, result))) break;
+        result = { ...result, recipients: result.recipients.filter(isDeferred), hadSession: true };
+      }
+      this.#leave();
+      isAway = true;
+      const session = this.#over === null ? await this.#dial(dialer) : null;
+      if (!(session instanceof Session)) break;
+      const end = await this.#complete(this.#transaction(session, rest, content), job);
+      result = afterFallback(result, attemptResult(job, end.results, this.#placeSince(startMs)));
+      this.#learn(session, end.results);
+      if (end.isAborted) break;
+    }
+    if (isAway) this.#leave();
+    return result;
   }
 
   /** A server that takes the dot of its first mail and says nothing would have all of the others in doubt as well. */
@@ -245,7 +286,7 @@ export class Dialogue {
   /** A connection that carried mail before was closed in between, as servers do; a new one failed: another place. */
   #goElsewhere(session: Session, results: readonly RecipientResult[]): void {
     // Others may have been refused before it ended, each for a reason of his own.
-    const { code, enhanced, text } = results.find((each) => each.code === 0 || each.code === 421)!;
+    const { code, enhanced, text } = results.filter(isDeferred).find((each) => each.code === 0 || each.code === 421)!;
     if (session.mailsEnded === 0) this.#dialer?.dialer.pass({ code, enhanced, text });
     session.end({ code: 0, enhanced, text });
     this.#session = null;
@@ -258,12 +299,11 @@ export class Dialogue {
   }
 
   #beginNext(session: Session, job: Job): void {
-    this.#isDotOut = true;
     const next = this.#jobs[0];
     if (next === undefined || !session.extensions.pipelining || !isAlongWith(next, job)) return;
     const content = this.#contents.ready(next);
     if (content === null) return;
-    const transaction = new Transaction(session, next, content, this.#context.limits);
+    const transaction = this.#transaction(session, next, content);
     this.#begun = { job: next, session, transaction };
     transaction.begin();
   }
@@ -279,15 +319,19 @@ export class Dialogue {
     if (this.#session !== null && this.#session.endedBy === null) return this.#session;
     if (this.#verdict !== null) return this.#verdict;
     this.#mailsOfConnection = 0;
+    const session = await this.#dial(this.#dialer.dialer);
+    if (!(session instanceof Session)) this.#verdict = session;
+    return session;
+  }
+
+  async #dial(dialer: Dialer): Promise<Session | Verdict> {
     this.#openingSinceMs = this.#context.clock.monotonicMs();
-    const session = await this.#dialer.dialer.dial();
+    const session = await dialer.dial();
     this.#openingSinceMs = null;
     if (session instanceof Session) {
       this.#session = session;
       this.#doors.reached();
       if (this.#over !== null) session.end(this.#over);
-    } else {
-      this.#verdict = session;
     }
     return session;
   }
@@ -296,15 +340,21 @@ export class Dialogue {
     // An envelope that went out ahead is for the server that is left.
     if (this.#begun === null) this.#session?.quit();
     else this.#session?.end(stopping);
+    this.#begun = null;
     this.#session = null;
   }
 
   #dialerContext(): DialerContext {
-    const { dialer, clock, limits, hostname, isLoopback } = this.#context;
+    const { dialer, clock, hostname, isLoopback } = this.#context;
+    const limits = stepLimits(this.#context.limits, this.#doors.attemptMsMax(), 0);
     const holds = (cut: (() => void) | null): void => {
       this.#cutOpen = cut;
     };
     return { ...dialer, open: { hostname, clock, limits, isLoopback, holds }, isOver: () => this.#over !== null };
+  }
+
+  #placeSince(startMs: number): Place {
+    return { ...this.#place(), tookMs: Math.round(this.#context.clock.monotonicMs() - startMs) };
   }
 
   #place(): Omit<typeof nowhere, never> {
@@ -343,6 +393,8 @@ export class Dialogue {
   }
 }
 
+const isDeferred = ({ outcome }: RecipientResult): boolean => outcome === 'deferred';
+
 const tooLate = noReply('4.4.7', 'the attempt took too long');
 const notBegun = noReply('4.4.7', 'not tried: the mails before it took too long');
 
@@ -362,7 +414,7 @@ function isAlongWith(next: Job, job: Job): boolean {
 }
 
 /** An operator's `host:port` for one mail. */
-function rerouted(text: string, { tls }: Way): Way {
+function rerouted(text: string, way: Way): Way {
   const place = parseHostPort(text);
-  return { route: place === null ? null : { ...place, auth: null, tls: tls ?? 'opportunistic' }, tls };
+  return { ...way, route: place === null ? null : { ...place, auth: null, tls: way.tls ?? 'opportunistic' } };
 }

@@ -15,6 +15,8 @@ export interface CourierLimits {
   readonly dataMsMax: number;
   /** §4.5.3.2.5: of one block of a mail, until the system has taken it. */
   readonly blockMsMax: number;
+  /** Size of such a block. It sets the slowest link on which a large message still finishes. */
+  readonly blockBytes: number;
   /** §4.5.3.2.6 */
   readonly dotMsMax: number;
   /** Polite, and no more: the result is known already. */
@@ -36,7 +38,11 @@ export interface CourierLimits {
 
   /** Hosts and addresses that one dialogue tries, so that a domain with 100 MX records does not hold its place for hours. */
   readonly hostsMax: number;
+  /** For each IP version. */
   readonly addressesPerHostMax: number;
+  /** Servers that may defer one message in one attempt, in all and for each host name. Each costs a connection. */
+  readonly deferralsMax: number;
+  readonly deferralsPerHostMax: number;
 
   /** Mails of the first `begin`: of a server that is not known yet, few are in hand when it proves slow. */
   readonly firstMailsMax: number;
@@ -83,10 +89,11 @@ const minute = 60 * second;
 export const courierLimits: CourierLimits = {
   connectMsMax: 30 * second,
   greetingMsMax: 5 * minute,
-  openMsMax: 6 * minute,
+  openMsMax: 10 * minute,
   commandMsMax: 5 * minute,
   dataMsMax: 2 * minute,
   blockMsMax: 3 * minute,
+  blockBytes: 64 * 1024,
   dotMsMax: 10 * minute,
   quitMsMax: 2 * second,
   attemptMarginMs: 15 * second,
@@ -99,6 +106,8 @@ export const courierLimits: CourierLimits = {
 
   hostsMax: 5,
   addressesPerHostMax: 2,
+  deferralsMax: 5,
+  deferralsPerHostMax: 2,
 
   firstMailsMax: 5,
   mailsMax: 20,
@@ -123,3 +132,21 @@ export const courierLimits: CourierLimits = {
   dnsTtlMsMax: 60 * minute,
   dnsMsMax: 20 * second,
 };
+
+/**
+ * The limits for one message, with no step longer than `queue.attemptTimeout`. Network buffers hide the progress of a
+ * large message, so its blocks and its final dot get that time once more for each piece. No limit is ever raised.
+ */
+export function stepLimits(limits: CourierLimits, attemptMsMax: number, sizeBytes: number): CourierLimits {
+  const transferMsMax = attemptMsMax * (1 + Math.floor(sizeBytes / limits.pieceBytes));
+  return {
+    ...limits,
+    connectMsMax: Math.min(limits.connectMsMax, attemptMsMax),
+    greetingMsMax: Math.min(limits.greetingMsMax, attemptMsMax),
+    openMsMax: Math.min(limits.openMsMax, 2 * attemptMsMax),
+    commandMsMax: Math.min(limits.commandMsMax, attemptMsMax),
+    dataMsMax: Math.min(limits.dataMsMax, attemptMsMax),
+    blockMsMax: Math.min(limits.blockMsMax, transferMsMax),
+    dotMsMax: Math.min(limits.dotMsMax, transferMsMax),
+  };
+}

@@ -21,6 +21,11 @@ export class Loan {
     this.#ask = ask;
   }
 
+  /** The slot lent by the site; null when there is none. */
+  get place(): string | null {
+    return this.#place;
+  }
+
   /** How many mails the queue may be asked for: up to so many. */
   async take(mailsMax: number): Promise<number> {
     if (mailsMax === 0) return 0;

@@ -5,22 +5,28 @@
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
+import { headerBytesMax, headerFields } from '../mail/header-fields.ts';
 import { has8Bit } from './wire-bytes.ts';
 
 export interface MailContent {
   readonly sizeBytes: number;
   /** Of a body that is not looked at as a whole it is not known, and BODY=8BITMIME is then true in any case. */
   readonly has8Bit: boolean;
+  /** The message came with SMTPUTF8 and its header is not ASCII (RFC 6532). */
+  readonly hasUtf8Header: boolean;
   /** Piece by piece. @throws {OperationError} when the body cannot be read */
   pieces(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
 /** @throws {OperationError} when the body cannot be read */
-export async function openContent(core: CoreApi, { prefix, body }: Job, pieceBytes: number): Promise<MailContent> {
+export async function openContent(core: CoreApi, job: Job, pieceBytes: number): Promise<MailContent> {
+  const { prefix, body, smtpUtf8 } = job;
+  const isUtf8 = (start: Uint8Array): boolean => has8Bit(prefix) || has8Bit(start.subarray(0, headerFields(start).end));
   const sizeBytes = prefix.byteLength + body.sizeBytes;
   if (body.sizeBytes <= pieceBytes) {
     const bytes = await core.readBody(body.hash);
-    return { sizeBytes, has8Bit: has8Bit(bytes) || has8Bit(prefix), pieces: () => [prefix, bytes] };
+    const hasUtf8Header = smtpUtf8 && isUtf8(bytes);
+    return { sizeBytes, has8Bit: has8Bit(bytes) || has8Bit(prefix), hasUtf8Header, pieces: () => [prefix, bytes] };
   }
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield prefix;
@@ -37,5 +43,7 @@ export async function openContent(core: CoreApi, { prefix, body }: Job, pieceByt
       yield piece;
     }
   }
-  return { sizeBytes, has8Bit: true, pieces };
+  const length = Math.min(body.sizeBytes, headerBytesMax);
+  const hasUtf8Header = smtpUtf8 && isUtf8(await core.readBody(body.hash, { offset: 0, length }));
+  return { sizeBytes, has8Bit: true, hasUtf8Header, pieces };
 }

@@ -7,7 +7,9 @@
 import { isIP } from 'node:net';
 import { errorData } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import type { Way } from '../delivery-domain/policy.ts';
 import type { CourierLimits } from './limits.ts';
+import { isLocalAddress } from './local-address.ts';
 import { noReply, type Reply } from './reply.ts';
 import type { Answer, MxRecord, Resolver } from './resolver.ts';
 
@@ -50,6 +52,8 @@ export function doorsOf(
 export interface NextHop {
   readonly host: string;
   readonly port: number;
+  /** A listener of this node, taken from its configuration and not from the DNS. */
+  readonly isOwnListener?: true;
 }
 
 export interface Verdict {
@@ -135,7 +139,7 @@ async function itIsUs(domain: string, { isOurs, own }: HopContext): Promise<Rout
     if (await isOurs(domain)) {
       const doors = own.listening.filter(({ wantsProxyLine }) => wantsProxyLine !== true);
       const door = doors.find(({ ip }) => ip === '127.0.0.1') ?? doors[0];
-      if (door !== undefined) return { ok: true, value: [{ host: door.ip, port: door.port }] };
+      if (door !== undefined) return { ok: true, value: [{ host: door.ip, port: door.port, isOwnListener: true }] };
       if (own.listening.length > 0) {
         const cure = 'add a listener without proxyProtocol to smtp.listen, or set a route';
         return deferred('4.3.5', `${domain} has moved here, and this node takes mail only with a PROXY line: ${cure}`);
@@ -183,24 +187,49 @@ function shuffled<T>(values: readonly T[], random: Random): T[] {
   return order;
 }
 
-/** Addresses of a host, IPv4 first. */
-export async function addressesOf(
-  host: string,
-  { resolver, limits, own }: HopContext,
-  port: number,
+/** The addresses of a host that may be dialled: IPv4 first, and in random order within each IP version. */
+export async function addressesOf(hop: NextHop, way: Way, context: HopContext): Promise<Route<readonly string[]>> {
+  const { host } = hop;
+  const isConfigured = way.route !== null || hop.isOwnListener === true;
+  if (isConfigured && isIP(host) !== 0) return { ok: true, value: [host] };
+  const found = isIP(host) === 0 ? await lookUp(hop, way, context) : ({ ok: true, value: [host] } as const);
+  if (!found.ok) return found;
+  const allowed = found.value.filter((ip) => isConfigured || way.allowsLocalMx || !isLocalAddress(ip));
+  if (allowed.length === 0) {
+    const fix = 'To deliver there, set a route for the domain or set queue.allowLocalMx to true';
+    return deferred(
+      '4.4.4',
+      `${host} has only a loopback, unspecified or link-local address (${found.value[0]}). ${fix}`,
+    );
+  }
+  const chosen = way.ipVersions.flatMap((version) => {
+    const ofVersion = allowed.filter((ip) => isIP(ip) === version);
+    return shuffled(ofVersion, context.random).slice(0, context.limits.addressesPerHostMax);
+  });
+  return chosen.length > 0 ? { ok: true, value: chosen } : noAddress(host, way);
+}
+
+async function lookUp(
+  { host, port }: NextHop,
+  way: Way,
+  { resolver, own }: HopContext,
 ): Promise<Route<readonly string[]>> {
-  if (isIP(host) !== 0) return { ok: true, value: [host] };
-  const answers: readonly Answer<string>[] = await Promise.all([
-    resolver.addresses(host, 4),
-    resolver.addresses(host, 6),
-  ]);
-  const found = answers.flatMap((answer) =>
-    answer.status === 'found' ? answer.records.slice(0, limits.addressesPerHostMax) : [],
+  const answers: readonly Answer<string>[] = await Promise.all(
+    way.ipVersions.map((version) => resolver.addresses(host, version)),
   );
+  const found = answers.flatMap((answer) => (answer.status === 'found' ? answer.records : []));
   const others = found.filter((ip) => !isOwn(ip, port, own));
   if (others.length > 0) return { ok: true, value: others };
+  const local = way.route === null ? [] : await resolver.local(host);
+  if (local.length > 0) return { ok: true, value: local };
   if (found.length > 0) return deferred('4.4.6', `${host} is this server`);
   const unknown = answers.find((answer) => answer.status === 'failed');
   if (unknown !== undefined) return deferred('4.4.3', `the DNS does not answer for ${host}: ${unknown.text}`);
-  return deferred('4.4.4', `${host} has no address`);
+  return noAddress(host, way);
+}
+
+function noAddress(host: string, { ipVersions }: Way): Route<never> {
+  const what =
+    ipVersions.length === 1 ? `IPv${ipVersions[0]} address, and queue.ipVersions allows no other` : 'address';
+  return deferred('4.4.4', `${host} has no ${what}`);
 }

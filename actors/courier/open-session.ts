@@ -150,6 +150,8 @@ function libraryConnection(socket: Socket, target: OpenTarget, { hostname, limit
     host: name,
     port: target.port,
     name: hostname,
+    // Left out, the library chooses implicit TLS on port 465 and on no other.
+    ...(tls.mode === 'implicit' ? { secure: true } : {}),
     ignoreTLS: isInClear,
     requireTLS: !isInClear && tls.mode === 'required',
     tls: { rejectUnauthorized: tls.isVerified, ...(isIP(name) === 0 ? { servername: name } : {}) },

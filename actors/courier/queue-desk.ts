@@ -15,6 +15,8 @@ import { type ClusterSettings, policyOf } from '../delivery-domain/policy.ts';
 import {
   type AttemptResult,
   type CourierId,
+  type DeliveryDomainAnswers,
+  type DeliveryDomainCommand,
   deliveryDomains,
   type Job,
   type Report,
@@ -83,6 +85,36 @@ export class QueueDesk {
     const work = await this.#tell(begun, last, await loan.take(mailsMax));
     loan.used(work?.jobs.length ?? 0);
     return work;
+  }
+
+  /** Returns the ids of the attempts whose leases the queue extended. Never throws. */
+  async renew({ queue, dialogue, loan }: Begun, jobs: readonly Job[], leaseMs: number): Promise<readonly string[]> {
+    const place = loan?.place ?? null;
+    // Not awaited: a slow site must not cost the attempts their leases.
+    if (place !== null) void this.#report(siteOf(queue), { kind: 'renew', dialogue: place, attempts: [], leaseMs });
+    const attempts = jobs.map(({ itemId, attemptId }) => ({ itemId, attemptId }));
+    return (await this.#report(queue, { kind: 'renew', dialogue, attempts, leaseMs }))?.attemptIds ?? [];
+  }
+
+  /** True when the queue has committed the finished recipients and the attempt may continue. Never throws. */
+  async settle({ queue }: Begun, result: AttemptResult): Promise<boolean> {
+    return (await this.#report(queue, { kind: 'settle', result }))?.go ?? false;
+  }
+
+  /** Null when the queue did not answer, or its leader is too old to know the command. */
+  async #report<Command extends DeliveryDomainCommand & { readonly kind: 'renew' | 'settle' }>(
+    queue: string,
+    command: Command,
+  ): Promise<DeliveryDomainAnswers[Command['kind']] | null> {
+    const { core, principal, log } = this.#o;
+    try {
+      return await core.ask(deliveryDomains.ref(queue), command, { principal });
+    } catch (error) {
+      if (errorData(error).code !== 'unknownCommand') {
+        log.warn({ domain: queue, command: command.kind, err: error }, 'could not report the progress of an attempt');
+      }
+      return null;
+    }
   }
 
   /** Whether the attempt still stands. Never throws. */

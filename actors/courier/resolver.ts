@@ -6,8 +6,9 @@
  * Leaves to others: what an answer means for mail (`next-hops.ts`); DNSSEC: `authenticated` is false until a resolver
  * that validates answers here.
  */
-import { lookup, Resolver as SystemResolver } from 'node:dns/promises';
+import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { nameServers } from '../mail/name-servers.ts';
 import type { CourierLimits } from './limits.ts';
 
 export interface MxRecord {
@@ -45,19 +46,20 @@ export interface DnsOptions {
 
 export function dnsResolver({ servers, clock, limits }: DnsOptions): Resolver {
   // Two tries of half the time.
-  const dns = new SystemResolver({ timeout: Math.ceil(limits.dnsMsMax / 4), tries: 2 });
-  if (servers.length > 0) dns.setServers([...servers]);
+  const ask = nameServers(servers, { timeout: Math.ceil(limits.dnsMsMax / 4), tries: 2 });
   const memory = new Memory(clock, limits);
   return {
     mx: (domain) =>
       memory.ask(`mx ${domain}`, async () => {
-        const records = await dns.resolveMx(domain);
+        const records = await ask((dns) => dns.resolveMx(domain));
         // The library does not tell the time to live of these.
         return { records, ttlMs: limits.dnsTtlMs };
       }),
     addresses: (host, family) =>
       memory.ask(`${family} ${host}`, async () => {
-        const found = await (family === 4 ? dns.resolve4(host, { ttl: true }) : dns.resolve6(host, { ttl: true }));
+        const found = await ask((dns) =>
+          family === 4 ? dns.resolve4(host, { ttl: true }) : dns.resolve6(host, { ttl: true }),
+        );
         const ttlMs = Math.min(...found.map(({ ttl }) => ttl)) * 1_000;
         return { records: found.map(({ address }) => address), ttlMs };
       }),

@@ -47,6 +47,7 @@ export class Session {
   readonly #reader: ReplyReader;
   readonly #expected: Expected[] = [];
   #lateAtMs = 0;
+  #alarmAtMs = 0;
   #heardMs: number;
   #cancelAlarm: (() => void) | null = null;
   #end: Reply | null = null;
@@ -128,11 +129,11 @@ export class Session {
   }
 
   /** Settles when the system has taken what was written, or the session is over. */
-  async drained(): Promise<void> {
+  async drained(msMax: number): Promise<void> {
     if (this.#end !== null || !this.#socket.writableNeedDrain) return;
     await new Promise<void>((resolve) => {
       const late = (): void => this.end(noReply('4.4.2', 'the server takes no more of the mail'));
-      const cancel = this.#clock.after(this.#limits.blockMsMax, late);
+      const cancel = this.#clock.after(msMax, late);
       this.#onDrain = () => {
         cancel();
         this.#onDrain = null;
@@ -186,10 +187,14 @@ export class Session {
   #watch(msMax: number): void {
     this.#heardMs = this.#clock.monotonicMs();
     this.#lateAtMs = this.#heardMs + msMax;
-    if (this.#cancelAlarm === null) this.#alarmIn(msMax);
+    // A step with a shorter limit than the one that set the alarm needs an earlier alarm.
+    if (this.#cancelAlarm !== null && this.#alarmAtMs <= this.#lateAtMs) return;
+    this.#cancelAlarm?.();
+    this.#alarmIn(msMax);
   }
 
   #alarmIn(delayMs: number): void {
+    this.#alarmAtMs = this.#clock.monotonicMs() + delayMs;
     this.#cancelAlarm = this.#clock.after(delayMs, () => {
       this.#cancelAlarm = null;
       if (this.#expected.length === 0) return;

@@ -17,9 +17,13 @@ export class CourierCounts {
   readonly attemptSeconds = new Histogram(histogramRows.ringpost_attempt_seconds.bounds);
   readonly outboundSeconds = new Histogram(histogramRows.ringpost_outbound_seconds.bounds);
 
-  countAttempt({ enqueuedMs }: Job, { recipients, tookMs }: AttemptResult, nowMs: number): void {
+  countAttempt(job: Job, { recipients, tookMs }: AttemptResult, nowMs: number): void {
     if (recipients.length === 0) return;
     this.attemptSeconds.observe(tookMs / 1_000);
+    this.countRecipients(job, recipients, nowMs);
+  }
+
+  countRecipients({ enqueuedMs }: Job, recipients: readonly RecipientResult[], nowMs: number): void {
     for (const { outcome, code, enhanced } of recipients) {
       this.attempts[outcome]++;
       if (outcome === 'deferred') this.deferrals.of(enhanced === '' ? `${code}` : `${code} ${enhanced}`).add();

@@ -5,7 +5,7 @@
  * Where STARTTLS or the handshake fails, the same host is tried once more in clear. Verified it must be where a password
  * follows, and where a setting requires TLS; on loopback nobody is on the way who could pretend to be another.
  */
-export type TlsMode = 'none' | 'opportunistic' | 'required';
+export type TlsMode = 'none' | 'opportunistic' | 'required' | 'implicit';
 
 export interface TlsDecision {
   readonly mode: TlsMode;
@@ -33,7 +33,7 @@ export interface TlsPolicy {
 export const opportunisticTls: TlsPolicy = {
   decide({ setting, hasPassword, isLoopback }) {
     const mode = setting ?? 'opportunistic';
-    const isVerified = !isLoopback && mode !== 'none' && (hasPassword || mode === 'required');
+    const isVerified = !isLoopback && mode !== 'none' && (hasPassword || mode !== 'opportunistic');
     return Promise.resolve({ mode, isVerified, name: mode });
   },
 };

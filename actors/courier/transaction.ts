@@ -8,7 +8,7 @@
  * accepted; when it went out and no answer came, all accepted ones are in doubt, and in no other case is any.
  */
 import type { Job, RecipientResult } from '../delivery-domain/protocol.ts';
-import { isSendable, mailLine, needsSmtpUtf8, rcptLine } from './command-lines.ts';
+import { isInternational, isSendable, mailLine, rcptLine } from './command-lines.ts';
 import type { CourierLimits } from './limits.ts';
 import type { MailContent } from './mail-content.ts';
 import { isPositive, noReply, type Reply, resultOf } from './reply.ts';
@@ -20,7 +20,12 @@ export interface TransactionEnd {
   readonly results: readonly RecipientResult[];
   /** The session ended before anything of the mail was handed over, and nobody was refused for good: another one may try. */
   readonly isUntouched: boolean;
+  /** We broke it off: the attempt no longer stands, or the message is unreadable. No other server may be tried. */
+  readonly isAborted: boolean;
 }
+
+/** As `TransactionEnd`, for the recipients that were offered. */
+type OfferEnd = Omit<TransactionEnd, 'isAborted'>;
 
 interface Envelope {
   readonly mail: Reply;
@@ -44,26 +49,42 @@ export class Transaction {
   readonly #content: MailContent;
   readonly #limits: CourierLimits;
   #envelope: Promise<Envelope> | null = null;
-  readonly #refusal: Reply | null;
+  /** For each recipient of the job: why this server cannot be offered the message, or null. */
+  readonly #refusals: readonly (Reply | null)[];
+  /** The recipients without a refusal. */
+  readonly #offered: Job['recipients'];
+  #isAborted = false;
 
   constructor(session: Session, job: Job, content: MailContent, limits: CourierLimits) {
     this.#session = session;
     this.#job = job;
     this.#content = content;
     this.#limits = limits;
-    this.#refusal = refusalOf(session, job, content);
+    const ofMessage = refusalOf(session, job, content);
+    this.#refusals = job.recipients.map(({ address }) => ofMessage ?? addressRefusalOf(session, address));
+    this.#offered = job.recipients.filter((_, at) => this.#refusals[at] === null);
   }
 
   /** Writes what may be written before an answer is here. */
   begin(): void {
-    if (this.#refusal === null) this.#envelope ??= this.#exchange();
+    if (this.#offered.length > 0) this.#envelope ??= this.#exchange();
   }
 
   async finish(doors: TransactionDoors): Promise<TransactionEnd> {
     this.begin();
-    if (this.#envelope === null) return this.#all(this.#refusal!, 'failed');
+    const { results, isUntouched } =
+      this.#envelope === null ? { results: [], isUntouched: false } : await this.#offer(this.#envelope, doors);
+    let next = 0;
+    const all = this.#job.recipients.map(({ address }, at) => {
+      const refusal = this.#refusals[at] ?? null;
+      return refusal === null ? results[next++]! : resultOf(address, refusal, 'failed');
+    });
+    return { results: all, isUntouched, isAborted: this.#isAborted };
+  }
+
+  async #offer(envelope: Promise<Envelope>, doors: TransactionDoors): Promise<OfferEnd> {
     const session = this.#session;
-    const { mail, recipients, data: early } = await this.#envelope;
+    const { mail, recipients, data: early } = await envelope;
     if (!isPositive(mail)) {
       if (early?.code === 354) session.end(noReply('4.5.0', 'the server takes data for a mail that it refused'));
       return { ...this.#all(mail), isUntouched: mail.code === 0 || mail.code === 421 };
@@ -95,12 +116,14 @@ export class Transaction {
     const reset = session.needsReset ? session.command('RSET') : null;
     session.needsReset = false;
     if (!pipelining && reset !== null) await uncorked(session, reset);
-    const mail = session.command(mailLine(this.#job, this.#content, session.extensions));
+    const mail = session.command(
+      mailLine({ ...this.#job, recipients: this.#offered }, this.#content, session.extensions),
+    );
     if (!pipelining && !isPositive(await uncorked(session, mail))) {
       return { mail: await mail, recipients: [], data: null };
     }
     const recipients: Promise<Reply>[] = [];
-    for (const recipient of this.#job.recipients) {
+    for (const recipient of this.#offered) {
       const reply = session.command(rcptLine(recipient, session.extensions));
       recipients.push(reply);
       if (!pipelining) await reply;
@@ -119,8 +142,7 @@ export class Transaction {
     if (isStreamed) {
       try {
         for await (const piece of this.#content.pieces()) {
-          session.write(wire.next(piece));
-          await session.drained();
+          await this.#writeBlocks(wire.next(piece));
           if (session.endedBy !== null) return this.#cutShort();
         }
       } catch (error) {
@@ -147,6 +169,15 @@ export class Transaction {
     return [reply, false, null];
   }
 
+  /** RFC 5321 §4.5.3.2.5: each block has its own timeout, so the size of the message does not matter. */
+  async #writeBlocks(bytes: Uint8Array): Promise<void> {
+    const { blockBytes, blockMsMax } = this.#limits;
+    for (let at = 0; at < bytes.length; at += blockBytes) {
+      this.#session.write(bytes.subarray(at, at + blockBytes));
+      await this.#session.drained(blockMsMax);
+    }
+  }
+
   /** It ended and never got the dot. A server that says why while the mail is on its way means the mail. */
   #cutShort(): [Reply, boolean, null] {
     const { lastWord, endedBy } = this.#session;
@@ -157,12 +188,13 @@ export class Transaction {
 
   /** RFC 5321 §4.1.1.4: there is no word for it but to go. The server throws away what has no dot. */
   #brokenOff(why: Reply): [Reply, boolean, null] {
+    this.#isAborted = true;
     this.#session.end(why);
     return [why, false, null];
   }
 
-  #all(reply: Reply, outcome?: RecipientResult['outcome']): TransactionEnd {
-    const results = this.#job.recipients.map(({ address }) => resultOf(address, notDelivered(reply), outcome));
+  #all(reply: Reply): OfferEnd {
+    const results = this.#offered.map(({ address }) => resultOf(address, notDelivered(reply)));
     return { results, isUntouched: false };
   }
 
@@ -172,9 +204,9 @@ export class Transaction {
     reply: Reply | null,
     isUntouched: boolean,
     outcome: 'inDoubt' | null = null,
-  ): TransactionEnd {
+  ): OfferEnd {
     const hasAccepted = recipients.some(isPositive);
-    const results = this.#job.recipients.map(({ address }, at): RecipientResult => {
+    const results = this.#offered.map(({ address }, at): RecipientResult => {
       const own = recipients[at]!;
       if (isPositive(own)) return outcome === null ? resultOf(address, reply!) : resultOf(address, reply!, outcome);
       // RFC 5321 §4.5.3.1.10: too many recipients, said with the wrong code. The others go with the next attempt.
@@ -194,14 +226,20 @@ async function uncorked(session: Session, reply: Promise<Reply>): Promise<Reply>
 }
 
 /** A mail that this server can never take, known without asking it. */
-function refusalOf({ extensions }: Session, job: Job, content: MailContent): Reply | null {
-  if (needsSmtpUtf8(job) && !extensions.smtpUtf8)
-    return noReply('5.6.7', 'the next server does not offer SMTPUTF8, which this mail needs');
+function refusalOf(session: Session, job: Job, content: MailContent): Reply | null {
+  const { extensions } = session;
+  if (content.hasUtf8Header && !extensions.smtpUtf8)
+    return noReply('5.6.7', 'the next server does not offer SMTPUTF8, which the header of this message needs');
   const { sizeBytesMax } = extensions;
   if (sizeBytesMax !== null && sizeBytesMax > 0 && content.sizeBytes > sizeBytesMax)
     return noReply('5.3.4', `the mail has ${content.sizeBytes} bytes, and the next server takes ${sizeBytesMax}`);
-  if (!isSendable(job.envelope.reversePath) || !job.recipients.every(({ address }) => isSendable(address)))
-    return noReply('5.1.3', 'an address of the envelope cannot be written in a command');
+  return addressRefusalOf(session, job.envelope.reversePath);
+}
+
+function addressRefusalOf({ extensions }: Session, address: string): Reply | null {
+  if (!isSendable(address)) return noReply('5.1.3', 'an address of the envelope cannot be written in a command');
+  if (!extensions.smtpUtf8 && isInternational(address))
+    return noReply('5.6.7', `the next server does not offer SMTPUTF8, which the address ${address} needs`);
   return null;
 }
 

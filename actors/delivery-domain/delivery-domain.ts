@@ -14,6 +14,7 @@ import { type CommandTable, runCommand } from '../command-table.ts';
 import { control } from './control.ts';
 import { enqueue } from './enqueue.ts';
 import { forget, forgetPrints, forgetTimer } from './memory.ts';
+import { renew, settle } from './progress.ts';
 import type {
   DeliveryDomainAnswers,
   DeliveryDomainCommand,
@@ -32,6 +33,8 @@ const commands: CommandTable<Queue, DeliveryDomainCommand, DeliveryDomainAnswers
   enqueue: (queue, { message, recipients }) => enqueue(queue, message, recipients, true),
   begin,
   finish,
+  renew,
+  settle,
   lend,
   reported(queue, { reportIds }) {
     reported(queue, reportIds);

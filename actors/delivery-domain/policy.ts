@@ -16,7 +16,8 @@ export interface RemoteRoute {
   readonly host: string;
   readonly port: number;
   readonly auth: { readonly user: string; readonly password: string } | null;
-  readonly tls: TlsSetting;
+  /** `implicit`: TLS from the first byte (RFC 8314 §3), for the relay only. */
+  readonly tls: TlsSetting | 'implicit';
 }
 
 export type TlsSetting = 'opportunistic' | 'required' | 'none';
@@ -27,6 +28,9 @@ export interface Way {
   readonly route: RemoteRoute | null;
   /** What the domain's own setting asks for; null: it has none. */
   readonly tls: TlsSetting | null;
+  readonly ipVersions: readonly (4 | 6)[];
+  /** Whether an MX host may have a loopback, unspecified or link-local address. */
+  readonly allowsLocalMx: boolean;
 }
 
 const minute = 60_000;
@@ -100,7 +104,13 @@ export function termsOf(queue: string, settings: () => ClusterSettings): () => T
 export function wayOf(queue: string, settings: ClusterSettings): Way {
   const domain = domainOf(queue);
   const tls = tlsSetting(textOf(settings, `domains.${domain}.tls`));
-  return { route: routeOf(domain, settings, tls), tls };
+  const versions = textOf(settings, 'queue.ipVersions');
+  return {
+    route: routeOf(domain, settings, tls),
+    tls,
+    ipVersions: versions === 'ipv4' ? [4] : versions === 'ipv6' ? [6] : [4, 6],
+    allowsLocalMx: textOf(settings, 'queue.allowLocalMx') === 'true',
+  };
 }
 
 /** The domain's own route, else the relay, else null: its MX hosts. */
@@ -111,7 +121,8 @@ function routeOf(domain: string, settings: ClusterSettings, tlsOfDomain: TlsSett
   if (relay === null) return null;
   const user = textOf(settings, 'relay.user') ?? '';
   const auth = user === '' ? null : { user, password: textOf(settings, 'relay.password') ?? '' };
-  return { ...relay, auth, tls: tlsSetting(textOf(settings, 'relay.tls')) ?? 'opportunistic' };
+  const tls = textOf(settings, 'relay.tls');
+  return { ...relay, auth, tls: tls === 'implicit' ? tls : (tlsSetting(tls) ?? 'opportunistic') };
 }
 
 function tlsSetting(text: string | undefined): TlsSetting | null {

@@ -9,6 +9,7 @@
  * A courier asks for work (`begin`): what it gets was committed as *begun* before the answer left. It asks again right
  * before each final dot (`confirm`), and tells what came of it (`finish`, which also brings the next mails). What is
  * begun and never finished enters the in-doubt ledger when its time is up, or when the courier that began it is gone.
+ * A long attempt extends its time (`renew`) and reports finished recipients before it tries another server (`settle`).
  */
 import { type BodyRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { DsnRequest, DsnWishes } from '../mail/dsn-wishes.ts';
@@ -38,7 +39,7 @@ export interface DeliveryPolicy {
   readonly expireMs: number;
   /** Age at which the sender is told of the delay; 0: never. */
   readonly delayWarnMs: number;
-  /** A begun attempt without result is in doubt after this. */
+  /** The lease of an attempt: without a result or a renewal it is in doubt after this. */
   readonly attemptTimeoutMs: number;
   readonly inDoubt: 'retry' | 'hold' | 'drop';
   /** Name of the addresses to send from; null: the usual one of whichever node sends. */
@@ -67,6 +68,8 @@ export interface Job {
   /** Name of the addresses that it is sent from, for whichever courier does it; null: the usual one. */
   readonly source: string | null;
 }
+
+export type AttemptRef = Pick<Job, 'itemId' | 'attemptId'>;
 
 /** A remote server's word about one recipient, or ours in its place (`code` 0: no reply). */
 export interface RecipientResult {
@@ -155,6 +158,18 @@ export type DeliveryDomainCommand =
       readonly results: readonly AttemptResult[];
       readonly mailsMax: number;
     }
+  /**
+   * Extends a dialogue's slot (or a place lent by a site) and its running attempts to `leaseMs` from now.
+   * Older leaders refuse this command and `settle` with `unknownCommand`.
+   */
+  | {
+      readonly kind: 'renew';
+      readonly dialogue: string;
+      readonly attempts: readonly AttemptRef[];
+      readonly leaseMs: number;
+    }
+  /** Records the delivered and failed recipients of an attempt that continues for the others. */
+  | { readonly kind: 'settle'; readonly result: AttemptResult }
   /**
    * Asked of a site for a queue that shares its limits, before that is asked for mail. `place` null: one more dialogue, if there
    * may be; else the one that goes on, or ends (`mailsMax` 0).
@@ -280,6 +295,10 @@ export interface DeliveryDomainAnswers {
   enqueue: { readonly mailId: string; readonly resend: boolean };
   begin: Work;
   finish: Work;
+  /** The attempts that were still running and are now renewed. */
+  renew: { readonly attemptIds: readonly string[] };
+  /** False: nothing was recorded, and the courier must end the attempt with `finish`. */
+  settle: { readonly go: boolean };
   /** `place` null: none, or no longer. */
   lend: { readonly place: string | null; readonly mails: number };
   reported: Record<string, never>;

@@ -18,11 +18,22 @@ export function takeResult(queue: Queue, result: AttemptResult, policy: Delivery
   if (item === null || item.state.attempt?.id !== result.attemptId) return false;
   const wasInHand = item.state.state === 'attempting';
   if (result.recipients.length === 0) putBack(queue, item);
-  else settle(queue, item, result, policy);
+  else endAttempt(queue, item, result, policy);
   return wasInHand;
 }
 
-function settle(queue: Queue, item: Item, result: AttemptResult, policy: DeliveryPolicy): void {
+function endAttempt(queue: Queue, item: Item, result: AttemptResult, policy: DeliveryPolicy): void {
+  const of = settleFinal(queue, item, result);
+  record(queue, item, 'deferred', of('deferred'), result);
+  goOn(queue, item, of('deferred'), of('inDoubt'), result, policy);
+}
+
+/** Records and reports the delivered and failed recipients. Returns a lookup of the item's recipients by outcome. */
+export function settleFinal(
+  queue: Queue,
+  item: Item,
+  result: AttemptResult,
+): (outcome: RecipientResult['outcome']) => Settled[] {
   const byAddress = new Map(result.recipients.map((each) => [each.address, each]));
   const settled = queue.left(item).map(([position, { address }]): Settled => {
     return { position, result: byAddress.get(address) ?? missing(address), mx: result.mx };
@@ -33,13 +44,12 @@ function settle(queue: Queue, item: Item, result: AttemptResult, policy: Deliver
   const failed = of('failed');
   record(queue, item, 'delivered', delivered, result);
   record(queue, item, 'failed', failed, result);
-  record(queue, item, 'deferred', of('deferred'), result);
   if (delivered.length > 0 && !result.dsnPassedOn) report(queue, 'success', item, delivered);
   if (failed.length > 0) {
     report(queue, 'failure', item, failed);
     forgetMail(queue, item, positionsOf(failed));
   }
-  goOn(queue, item, of('deferred'), of('inDoubt'), result, policy);
+  return of;
 }
 
 function goOn(

@@ -26,9 +26,11 @@ export const relaying: Readonly<Record<string, Setting>> = {
     permission,
   },
   'relay.tls': {
-    is: choice('opportunistic', 'required', 'none'),
+    is: choice('opportunistic', 'required', 'implicit', 'none'),
     byDefault: 'opportunistic',
-    does: 'TLS with the relay: where it is offered, or never without it and without a good certificate (mail waits then), or never.',
+    does:
+      'TLS with the relay. opportunistic: STARTTLS where it is offered. required: STARTTLS with a valid certificate, or mail ' +
+      'waits. implicit: TLS from the first byte on any port, with a valid certificate. none: no STARTTLS.',
     permission,
   },
 };
@@ -56,8 +58,8 @@ export const queueing: Readonly<Record<string, Setting>> = {
     is: duration('a duration from 1s to 1h, such as 10m', 1_000, hourMs),
     byDefault: String(10 * minuteMs),
     does:
-      'Time that an attempt has; one without result by then is in doubt, and holds its place until then. RFC 5321 ' +
-      '§4.5.3.2.6 gives a server ten minutes for its last reply: less means more doubt, more that a lost node is felt longer.',
+      'Time that an attempt may go without progress. It caps the wait for each SMTP step, and an attempt whose node is lost ' +
+      'is in doubt after it. RFC 5321 §4.5.3.2.6 gives a server ten minutes for its last reply: less means more doubt.',
     permission,
   },
   'queue.inDoubt': {
@@ -82,6 +84,20 @@ export const queueing: Readonly<Record<string, Setting>> = {
     is: count(1, 10_000),
     byDefault: '100',
     does: 'Mails that go over one connection. More save handshakes; some servers end a connection after so many.',
+    permission,
+  },
+  'queue.ipVersions': {
+    is: choice('any', 'ipv4', 'ipv6'),
+    byDefault: 'any',
+    does: 'IP versions used for outbound mail. any tries IPv4 first. A relay or route given as an IP address is always used.',
+    permission,
+  },
+  'queue.allowLocalMx': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does:
+      'Whether mail may go to an MX host or address literal with a loopback, unspecified or link-local address. ' +
+      'The relay and routes may always have one.',
     permission,
   },
   'queue.source': {

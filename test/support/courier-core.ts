@@ -23,7 +23,7 @@ export interface TestMail extends Partial<Omit<Job, 'body' | 'recipients'>> {
   readonly text?: string | Uint8Array;
 }
 
-type Command = DeliveryDomainCommand & { readonly kind: 'begin' | 'finish' | 'reported' | 'lend' };
+type Command = DeliveryDomainCommand & { readonly kind: 'begin' | 'finish' | 'reported' | 'lend' | 'renew' | 'settle' };
 
 export class CourierCore implements CoreApi {
   readonly shardCount = 256;
@@ -31,7 +31,10 @@ export class CourierCore implements CoreApi {
   readonly #reports = new Map<string, Report[]>();
   readonly #bodies = new Map<string, Uint8Array>();
   readonly #topics = new Map<string, (value: unknown) => void>();
-  #settings: Record<string, { value: string; isDefault: boolean }> = {};
+  /** Every scripted server is on loopback. */
+  #settings: Record<string, { value: string; isDefault: boolean }> = {
+    'queue.allowLocalMx': { value: 'true', isDefault: false },
+  };
   #count = 0;
   /** All commands to delivery domains, in order. */
   readonly commands: { readonly domain: string; readonly command: Command }[] = [];
@@ -188,6 +191,8 @@ export class CourierCore implements CoreApi {
       );
       return {};
     }
+    if (command.kind === 'renew') return { attemptIds: command.attempts.map(({ attemptId }) => attemptId) };
+    if (command.kind === 'settle') return { go: true };
     if (command.kind === 'lend') {
       const mails = this.permits(command.mailsMax);
       return { place: mails > 0 ? (command.place ?? `place-${++this.#count}`) : null, mails };

@@ -47,6 +47,8 @@ export interface RemoteOptions {
   readonly port?: number;
   readonly extensions?: readonly string[];
   readonly certificate?: CertificatePem;
+  /** TLS from the first byte, with `certificate`. */
+  readonly hasImplicitTls?: boolean;
 }
 
 export const usualExtensions = ['PIPELINING', 'SIZE 10000000', '8BITMIME', 'SMTPUTF8', 'DSN', 'ENHANCEDSTATUSCODES'];
@@ -100,8 +102,10 @@ export class Remote {
       this.#sockets.delete(socket);
     });
     socket.setNoDelay(true);
-    new Conversation(this, socket, false).start();
-    this.act(socket, 'CONNECT', '', '220 remote.example ESMTP');
+    const { hasImplicitTls = false, certificate } = this.#options;
+    const stream = hasImplicitTls ? secured(socket, certificate!) : socket;
+    new Conversation(this, stream, hasImplicitTls).start();
+    this.act(stream, 'CONNECT', '', '220 remote.example ESMTP');
   }
 
   /** Does what the script says. True when it was the usual, positive thing. */
@@ -224,17 +228,16 @@ class Conversation {
   }
 
   #secure(): void {
-    const { certificate, key } = this.#remote.certificate!;
     this.#socket.off('data', this.#listener);
     const isUsual = this.#remote.act(this.#socket, 'TLS', '', nothing);
     if (!isUsual) return;
-    const secured = new TLSSocket(this.#socket, {
-      isServer: true,
-      secureContext: createSecureContext({ cert: certificate, key }),
-    });
-    secured.on('error', () => {});
-    new Conversation(this.#remote, secured, true).start();
+    new Conversation(this.#remote, secured(this.#socket, this.#remote.certificate!), true).start();
   }
+}
+
+function secured(socket: Socket, { certificate, key }: CertificatePem): TLSSocket {
+  const secureContext = createSecureContext({ cert: certificate, key });
+  return new TLSSocket(socket, { isServer: true, secureContext }).on('error', () => {});
 }
 
 /** Stop it at the end of the test. */

@@ -138,9 +138,9 @@ export const allowances: readonly Allowance[] = [
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
   {
-    place: 'actors/admin/dns-lookup.ts',
+    place: 'actors/mail/name-servers.ts',
     doors: ['network'],
-    because: 'it looks up what an operator has put into the DNS',
+    because: 'it queries the name servers, for the courier and for `ringpost dns --check`',
   },
   {
     place: 'actors/courier/open-session.ts',

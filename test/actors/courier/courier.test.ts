@@ -1,7 +1,7 @@
 /** Many domains share the courier: nobody is held up, nothing grows, nothing is lost when it stops. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tryLater } from '../../../runtime/base/errors.ts';
+import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { courierWorld, inTheEnd, shortLimits } from '../../support/courier-world.ts';
 import { loopTurns, until } from '../../support/smtp-until.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
@@ -199,11 +199,12 @@ void test('a slow server with backlog gives way to a small domain', async (t) =>
   assert.ok(left > 25, `${left} left`);
 });
 
-void test('a mail that takes all of its time is cut off alone, and those behind it are not begun with what is left', async (t) => {
+void test('without renewals, a mail that takes all of its time is cut off alone, and those behind it are not begun with what is left', async (t) => {
   const limits = { ...shortLimits, attemptMarginMs: 400, resultWaitMs: 10, dotMsMax: 60_000, commandMsMax: 60_000 };
   const settings = { 'queue.attemptTimeout': '1600' };
   const { core, remote } = await courierWorld(t, { limits, settings });
   core.dialoguesMax = 1;
+  core.refuses = ({ kind }) => (kind === 'renew' ? refused('unknownCommand', 'an older leader') : null);
   const good = (socket: { write(text: string): unknown }) =>
     void systemClock.after(50, () => socket.write('250 2.0.0 taken\r\n'));
   await remote('there.example', { DOT: [good, good, good, good, good, good, 'HANG', good] }, oneByOne);

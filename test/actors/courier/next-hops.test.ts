@@ -56,14 +56,6 @@ void test('a mail whose dot went out is not given to the second MX', async (t) =
   assert.equal(second.connections, 0);
 });
 
-void test('451 is an answer: the second MX is not asked', async (t) => {
-  const world = await courierWorld(t);
-  await world.remote('there.example', { RCPT: '451 4.7.1 later' }, { preference: 10 });
-  const second = await world.remote('there.example', {}, { preference: 20 });
-  assert.equal((await sent(world)).outcome, 'deferred');
-  assert.equal(second.connections, 0);
-});
-
 void test('no MX record: the address of the domain itself', async (t) => {
   const world = await courierWorld(t);
   const server = await world.remote('other.example', {}, { ip: '127.0.1.9' });
@@ -125,6 +117,7 @@ void test('a domain that has moved here: its waiting mail is handed in at our ow
   const world = await loopWorld(t);
   world.dns.zone.set('MX there.example', ['10 here.example']);
   world.core.domains.add('there.example');
+  world.core.set('queue.allowLocalMx', 'false');
   assert.equal((await sent(world)).outcome, 'delivered');
 });
 
@@ -262,3 +255,27 @@ void test('answers are kept for their time, what does not exist for a minute, fa
   await resolver.addresses('there.example', 4);
   assert.equal(dns.asked.length, before + 1);
 });
+
+void test('a loopback MX is not dialled by default, but a route to the same server is', async (t) => {
+  const world = await courierWorld(t, { settings: { 'queue.allowLocalMx': 'false' } });
+  const server = await world.remote('there.example');
+  const waits = await sent(world);
+  assert.deepEqual([verdictOf(waits), server.connections], ['deferred 4.4.4', 0]);
+  assert.match(waits.text, /queue\.allowLocalMx/);
+  world.core.set('routes.there.example', `mx2.there.example:${world.port}`);
+  assert.equal((await sent(world)).outcome, 'delivered');
+});
+
+for (const fault of ['SERVFAIL', 'REFUSED'] as const) {
+  void test(`after ${fault} the other name servers are asked`, async (t) => {
+    const [broken, working] = await Promise.all([startFakeDns(), startFakeDns()]);
+    t.after(() => Promise.all([broken.stop(), working.stop()]));
+    for (const name of ['there', 'gone', 'sick']) broken.zone.set(`MX ${name}.example`, fault);
+    working.zone.set('MX there.example', ['10 mx.there.example']).set('MX sick.example', fault);
+    const servers = [broken.address, working.address];
+    const resolver = dnsResolver({ servers, clock: new FakeClock(), limits: { ...shortLimits, dnsMsMax: 20_000 } });
+    assert.equal((await resolver.mx('there.example')).status, 'found');
+    assert.equal((await resolver.mx('gone.example')).status, 'noDomain');
+    assert.equal((await resolver.mx('sick.example')).status, 'failed');
+  });
+}

@@ -225,3 +225,56 @@ void test('a mail above the SIZE of the server: failed 5.3.4, without a word', a
     false,
   );
 });
+
+void test('a recipient that needs SMTPUTF8 fails alone', async (t) => {
+  const world = await courierWorld(t);
+  const server = await world.remote('there.example', {}, { extensions: ['PIPELINING'] });
+  const { recipients } = await sent(world, {
+    to: ['a@there.example', 'böb@there.example', 'c@there.example'],
+    smtpUtf8: true,
+  });
+  assert.deepEqual(
+    recipients.map(({ outcome, enhanced }) => `${outcome} ${enhanced}`),
+    ['delivered 2.0.0', 'failed 5.6.7', 'delivered 2.0.0'],
+  );
+  assert.deepEqual(server.mails[0]?.to, ['RCPT TO:<a@there.example>', 'RCPT TO:<c@there.example>']);
+});
+
+for (const lines of [1, 30_000]) {
+  void test(`SMTPUTF8 is not requested for a recipient at another domain, or for a body of ${lines} 8-bit lines`, async (t) => {
+    const world = await courierWorld(t);
+    const server = await world.remote('there.example');
+    await sent(world, { smtpUtf8: true, text: `Subject: x\r\n\r\n${'viele Grüße\r\n'.repeat(lines)}` });
+    await sent(world, { smtpUtf8: true, text: `Subject: ü\r\n\r\n${'viele Grüße\r\n'.repeat(lines)}` });
+    assert.deepEqual(
+      server.mails.map(({ from }) => from.includes('SMTPUTF8')),
+      [false, true],
+    );
+  });
+}
+
+void test('implicit TLS to a relay works on any port', async (t) => {
+  const world = await courierWorld(t);
+  const server = await world.remote('relay.example', {}, { certificate, hasImplicitTls: true });
+  world.core.set('relay', `127.0.1.1:${world.port}`).set('relay.tls', 'implicit');
+  const { tls, recipients } = await sent(world);
+  assert.deepEqual([recipients[0]?.outcome, tls.policy, server.mails[0]?.isSecure], ['delivered', 'implicit', true]);
+  assert.equal(server.lines.includes('STARTTLS'), false);
+});
+
+for (const [what, options] of [
+  ['speaks cleartext', () => ({})],
+  ['has an untrusted certificate', () => ({ certificate, hasImplicitTls: true })],
+] as const) {
+  void test(`implicit TLS sends nothing to a relay that ${what}`, async (t) => {
+    const world = await courierWorld(t, { isLoopback: () => false });
+    const server = await world.remote('relay.example', {}, options());
+    world.core.set('relay', `127.0.1.1:${world.port}`).set('relay.tls', 'implicit');
+    const [result] = (await sent(world)).recipients;
+    assert.deepEqual([result?.outcome, result?.enhanced, server.connections], ['deferred', '4.7.5', 1]);
+    assert.equal(
+      server.lines.some((line) => line.startsWith('EHLO')),
+      false,
+    );
+  });
+}

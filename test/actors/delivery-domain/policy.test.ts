@@ -12,6 +12,8 @@ import {
 const settings = (texts: Record<string, string>) =>
   Object.fromEntries(Object.entries(texts).map(([key, value]) => [key, { value, isDefault: false }]));
 
+const toMx = { route: null, tls: null, ipVersions: [4, 6], allowsLocalMx: false };
+
 void test('without settings the defaults hold, and what is malformed counts as missing', () => {
   const byDefault = policyOf('there.example', {});
   assert.deepEqual([byDefault.concurrency, byDefault.perMinute, byDefault.inDoubt], [20, 0, 'retry']);
@@ -77,8 +79,8 @@ void test('a route, else the relay with its log-in, else none', () => {
 
 void test("TLS of a domain holds for its servers and its route; what goes by the relay has the relay's", () => {
   const own = settings({ 'domains.there.example.tls': 'required' });
-  assert.deepEqual(wayOf('there.example', own), { route: null, tls: 'required' });
-  assert.deepEqual(wayOf('other.example', own), { route: null, tls: null });
+  assert.deepEqual(wayOf('there.example', own), { ...toMx, tls: 'required' });
+  assert.deepEqual(wayOf('other.example', own), toMx);
   const route = { ...own, ...settings({ 'routes.there.example': 'mx.example:25' }) };
   assert.equal(wayOf('there.example', route).route?.tls, 'required');
   const relay = { ...own, ...settings({ relay: 'relay.example:587', 'relay.tls': 'none' }) };
@@ -97,7 +99,7 @@ void test('terms are worked out once for each state of the settings, and hold as
   const before = terms();
   assert.deepEqual(before, {
     policy: policyOf('there.example', now),
-    way: { route: null, tls: null },
+    way: toMx,
     mailsPerConnection: 100,
   });
   assert.equal(terms(), before);
