@@ -288,7 +288,8 @@ const newClusterText = (dataDirectory: string): string =>
   `${dataDirectory} holds no node yet: it becomes the first node of a new cluster. (A node of a cluster that is there: ringpost join)\n`;
 
 const commands: NodeCommands = {
-  nodeSets: (sets) => splitSets(sets).node,
+  splitSets,
+  settingNames,
   async start(sources) {
     const sets = sources.sets ?? [];
     const loaded = loadConfig({ ...sources, sets: splitSets(sets).node, alsoKnown: settingNames });

@@ -23,7 +23,7 @@ import { type DomainAddress, localDomains } from '../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../mail/address.ts';
 import { mailboxes } from '../mailbox/protocol.ts';
 import { mapBounded } from './bounded.ts';
-import { accountExists, addressTaken, isAccountAddress, noSuchAccount, removalUnfinished } from './codes.ts';
+import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from './codes.ts';
 import { ask, query, domainEntries, domainPolicy, domainsOf, findEntry, targetOf } from './directory.ts';
 
 export interface NewAccount {
@@ -132,7 +132,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   const address = parseAddress(text);
   const entry = await findEntry(context, address);
   if (entry?.accountId == null || entry.mailboxId === null) throw noSuchAccount(address.normalised);
-  if (entry.type !== 'account') throw isAccountAddress(address.normalised);
+  if (entry.type !== 'account') throw notAccountAddress(address.normalised);
   const { accountId, mailboxId } = entry;
 
   const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });

@@ -1,10 +1,11 @@
 /** `ringpost account …`: who has mail here and may log in. */
 import { refused } from '../../runtime/base/errors.ts';
-import { formatSize, parseSize } from '../../runtime/base/sizes.ts';
+import { sizeQuantity } from '../../runtime/base/quantities.ts';
+import { formatSize } from '../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
-import { wrongUsage } from '../../runtime/cli/codes.ts';
 import type { Input } from '../../runtime/cli/input.ts';
 import { isConfirmed, readSecret } from '../../runtime/cli/io.ts';
+import { readQuantity } from '../../runtime/cli/typed-words.ts';
 import { formatCount, formatPlural, formatTime } from '../../runtime/cli/units.ts';
 import {
   accountAdd,
@@ -32,12 +33,13 @@ async function givenPassword(cli: Cli, input: Input): Promise<string | null> {
   return password;
 }
 
-export function quotaOption(text: string | null): number | null {
+export function quotaOption(cli: Cli, text: string | null): number | null {
   if (text === null) return null;
-  const bytes = parseSize(text);
-  if (bytes === null) throw wrongUsage(`"${text}" is no size; write 500M, 2G or none`);
-  return bytes;
+  return readQuantity(sizeQuantity, { name: 'quota', text, examples: '500MB, 2GB or none' }, cli.note);
 }
+
+const quotaLine = (quotaBytes: number | null): string =>
+  quotaBytes === null ? '' : ` Its quota is ${quotaBytes === 0 ? 'unlimited' : formatSize(quotaBytes)}.`;
 
 const passwordLine = (password: string | null): string =>
   password === null ? '' : `\nIts password, which is shown only now: ${password}`;
@@ -74,16 +76,20 @@ const add: CliRow = {
   needs: 'node',
   async run(cli, input) {
     const keepsOldMail = input.flag('keep-mail');
+    const quotaBytes = quotaOption(cli, input.option('quota'));
     const answer = await cli.node.call(accountAdd, {
       address: input.argument('address'),
       password: await givenPassword(cli, input),
       displayName: input.option('name') ?? '',
-      quotaBytes: quotaOption(input.option('quota')),
+      quotaBytes,
       // A node of an earlier version refuses a field that it does not know.
       ...(keepsOldMail ? { keepsOldMail } : {}),
     });
     if (keepsOldMail) cli.note(`If it was disabled, it stays so until: ringpost account enable ${answer.address}`);
-    await cli.print(answer, (made) => `${made.address} has an account.${passwordLine(made.generatedPassword)}`);
+    await cli.print(
+      answer,
+      (made) => `${made.address} has an account.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}`,
+    );
   },
 };
 

@@ -11,7 +11,7 @@ import { localDomains } from '../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../mail/address.ts';
 import { mailboxes } from '../mailbox/protocol.ts';
 import { mapBounded } from './bounded.ts';
-import { addressTaken, aliasLoop, isAccountAddress, noSuchAddress } from './codes.ts';
+import { addressOfAccount, aliasLoop, isAccountAddress, noSuchAddress } from './codes.ts';
 import {
   accountOf,
   ask,
@@ -49,7 +49,7 @@ export const addressAdd = adminRow({
     // Never as an account: an entry of that type would get a mailbox of its own.
     const reserve = { kind: 'reserve', address: address.normalised, type: args.type } as const;
     const { entry } = await ask(context, localDomains.ref(address.domain), reserve);
-    if (entry.type === 'account') throw addressTaken(address.normalised);
+    if (entry.type === 'account') throw addressOfAccount(address.normalised);
     const claim = { kind: 'claim', target } as const;
     const { created } = await ask(context, addresses.ref(address.normalised), claim);
     // Behind the claim, since it tells the address at once when the mailbox is full; also on a repetition.

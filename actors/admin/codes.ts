@@ -21,8 +21,7 @@ export const removalUnfinished = (address: string): OperationError =>
   refused(
     'removalUnfinished',
     `the account ${address} is disabled and has no address: its removal was interrupted, or a promotion lost the address. Cure: ` +
-      `ringpost account add ${address} --keep-mail brings it back with the mail that it has; or ringpost account remove ${address}, ` +
-      'which deletes its mail for good, then add it',
+      `ringpost account add ${address} --keep-mail brings it back with the mail that it has`,
   );
 
 export const addressTaken = (address: string): OperationError =>
@@ -32,13 +31,33 @@ export const addressTaken = (address: string): OperationError =>
       'or choose another one',
   );
 
+export const addressOfAccount = (address: string): OperationError =>
+  refused(
+    'addressExists',
+    `${address} is the address of an account, so it cannot become an alias or a forward. Fix: choose another address.`,
+  );
+
+export const unknownPolicyTarget = (option: string, address: string): OperationError =>
+  refused(
+    'noSuchAddress',
+    `${option} ${address} does not exist, so mail for it would be refused. Fix: check the spelling with ` +
+      `"ringpost address list", or create it first with "ringpost account add ${address}".`,
+  );
+
 export const noSuchAddress = (address: string): OperationError =>
   refused('noSuchAddress', `there is no address ${address}. Cure: ringpost address list shows those that exist`);
 
 export const isAccountAddress = (address: string): OperationError =>
   refused(
     'isAccountAddress',
-    `${address} is an account's own address. Cure: to remove the account with its mail, ringpost account remove ${address}`,
+    `${address} is the primary address of an account and cannot be removed separately. ` +
+      `Fix: to stop logins and keep the mail, run "ringpost account disable ${address}".`,
+  );
+
+export const notAccountAddress = (address: string): OperationError =>
+  refused(
+    'isAccountAddress',
+    `${address} is an additional address, not an account. Fix: run "ringpost address remove ${address}", which keeps all mail.`,
   );
 
 export const aliasLoop = (address: string): OperationError =>

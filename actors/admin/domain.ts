@@ -1,14 +1,15 @@
 /** Domains that this server receives mail for. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../runtime/cli/admin-row.ts';
-import type { CliRow } from '../../runtime/cli/cli-row.ts';
+import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
 import type { Input } from '../../runtime/cli/input.ts';
 import { makeDkimKeys } from '../dkim/key-pair.ts';
 import { type DomainPolicy, localDomains } from '../local-domain/protocol.ts';
-import { parseAddress, parseDomain } from '../mail/address.ts';
+import { type Address, formatAddress, parseAddress, parseDomain, splitDetail } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
-import { ask, domainPolicy, domainsOf, query, requireDomain, settingOf } from './directory.ts';
+import { unknownPolicyTarget } from './codes.ts';
+import { ask, domainPolicy, domainsOf, query, requireDomain, settingOf, targetOf } from './directory.ts';
 
 const policySchema = z.strictObject({
   catchAll: z.string().nullable().optional(),
@@ -30,6 +31,7 @@ export async function addDomain(context: AdminContext, text: string, given: z.ou
   const separator = await settingOf(context, 'smtp.detailSeparator');
   const byDefault = { detailSeparator: separator === 'none' ? null : separator };
   const policy = { ...byDefault, ...checkedPolicy(given) };
+  await requireTargets(context, domain, policy);
   // The list last: what it names is whole. All repeat harmlessly when this was interrupted in between.
   const { created } = await ask(context, localDomains.ref(domain), { kind: 'create', policy });
   await addFirstKeys(context, domain);
@@ -54,6 +56,7 @@ const domainSet = adminRow({
     const domain = parseDomain(args.domain);
     await requireDomain(context, domain);
     const policy = checkedPolicy(args.policy);
+    await requireTargets(context, domain, policy);
     const now = await ask(context, localDomains.ref(domain), { kind: 'setPolicy', policy });
     return { domain, ...now };
   },
@@ -103,6 +106,42 @@ function checkedPolicy(policy: z.output<typeof policySchema>): Partial<DomainPol
   return checked;
 }
 
+/**
+ * Refuses a catch-all or postmaster in a local domain that leads nowhere. A domain that is still being added has no addresses yet,
+ * so a target inside it passes.
+ * @throws {OperationError} `noSuchAddress`
+ */
+async function requireTargets(context: AdminContext, domain: string, policy: Partial<DomainPolicy>): Promise<void> {
+  const targets = { '--catch-all': policy.catchAll, '--postmaster': policy.postmaster };
+  for (const [option, text] of Object.entries(targets)) {
+    if (text == null) continue;
+    const address = parseAddress(text);
+    const stored = await domainPolicy(context, address.domain);
+    if (stored === null) continue;
+    // The catch-all of the same domain does not count: it would make every misspelling look valid.
+    const applying = address.domain === domain ? { ...stored, ...policy, catchAll: null } : stored;
+    if (!(await isDeliverable(context, address, applying))) throw unknownPolicyTarget(option, text);
+  }
+}
+
+async function isDeliverable(context: AdminContext, address: Address, policy: DomainPolicy): Promise<boolean> {
+  if (policy.catchAll !== null || (await targetOf(context, address)) !== null) return true;
+  const { base } = splitDetail(address.local, policy.detailSeparator);
+  const plain = parseAddress(formatAddress(base, address.domain));
+  if (base === 'postmaster' && policy.postmaster !== null && policy.postmaster !== address.normalised) return true;
+  return (await targetOf(context, plain)) !== null;
+}
+
+/** Warns about targets inside a new domain, which cannot exist before the domain does. */
+function warnOfMissingTargets(cli: Cli, domain: string, { catchAll, postmaster }: z.output<typeof policySchema>): void {
+  for (const text of new Set([catchAll, postmaster])) {
+    if (text == null || parseAddress(text).domain !== domain) continue;
+    cli.note(
+      `warning: ${text} does not exist yet. Mail that would go to it is refused until you run "ringpost account add ${text}".`,
+    );
+  }
+}
+
 const policyOptions = [
   { flags: '--catch-all <address>', summary: 'gets mail for unknown addresses, here or elsewhere; "none" refuses it' },
   {
@@ -115,7 +154,7 @@ const policyOptions = [
 function policyOf(input: Input) {
   const value = (name: string): string | null | undefined => {
     const text = input.option(name);
-    return text === null ? undefined : text === 'none' ? null : text;
+    return text === null ? undefined : text.trim().toLowerCase() === 'none' ? null : text;
   };
   const policy = {
     catchAll: value('catch-all'),
@@ -133,10 +172,12 @@ export const domainCli: readonly CliRow[] = [
     details: 'Adding a domain again changes nothing. With the domain come DKIM keys, by which others know its mail.',
     args: [{ name: '<domain>', summary: 'e.g. example.org' }],
     options: policyOptions,
-    examples: ['ringpost domain add example.org', 'ringpost domain add example.org --catch-all ann@example.org'],
+    examples: ['ringpost domain add example.org', 'ringpost domain add example.net --catch-all ann@example.org'],
     needs: 'node',
     async run(cli, input) {
-      const answer = await cli.node.call(domainAdd, { domain: input.argument('domain'), policy: policyOf(input) });
+      const policy = policyOf(input);
+      const answer = await cli.node.call(domainAdd, { domain: input.argument('domain'), policy });
+      if (answer.created) warnOfMissingTargets(cli, answer.domain, policy);
       await cli.print(answer, ({ domain, created }) =>
         created
           ? `Mail for ${domain} is received from now on. Next: ringpost account add you@${domain}\n` +

@@ -176,7 +176,7 @@ const quota: CliRow = {
   examples: ['ringpost mailbox quota ann@example.org 2G'],
   needs: 'node',
   async run(cli, input) {
-    const quotaBytes = quotaOption(input.argument('size')) ?? 0;
+    const quotaBytes = quotaOption(cli, input.argument('size')) ?? 0;
     const answer = await cli.node.call(mailboxQuota, { address: input.argument('address'), quotaBytes });
     await cli.print(answer, (now) =>
       now.quotaBytes === 0

@@ -171,7 +171,7 @@ const controlCli = (action: QueueAction): CliRow => {
 };
 
 async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<void> {
-  const selection = selectionOf(input);
+  const selection = selectionOf(cli, input);
   if (Object.values(selection).every((given) => given === null) && !input.flag('all')) {
     throw wrongUsage('say which mail: --domain, --id, --sender, --older or --state, or --all');
   }

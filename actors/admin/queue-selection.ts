@@ -1,8 +1,9 @@
 /** How a command line says which mail of the queues it means. */
-import { parseDuration } from '../../runtime/base/durations.ts';
-import type { OptionSpec } from '../../runtime/cli/cli-row.ts';
+import { durationQuantity } from '../../runtime/base/quantities.ts';
+import type { Cli, OptionSpec } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
 import type { Input } from '../../runtime/cli/input.ts';
+import { readQuantity } from '../../runtime/cli/typed-words.ts';
 import type { QueueSelection } from './queue-reading.ts';
 
 export const selectionOptions: readonly OptionSpec[] = [
@@ -16,10 +17,12 @@ export const selectionOptions: readonly OptionSpec[] = [
 const states = ['queued', 'attempting', 'inDoubt', 'held'] as const;
 
 /** @throws {OperationError} `wrongUsage` */
-export function selectionOf(input: Input): QueueSelection {
-  const older = input.option('older');
-  const olderThanMs = older === null ? null : parseDuration(older);
-  if (older !== null && olderThanMs === null) throw wrongUsage(`"${older}" is no duration; write 30m, 2h or 5d`);
+export function selectionOf(cli: Cli, input: Input): QueueSelection {
+  const text = input.option('older');
+  const olderThanMs =
+    text === null
+      ? null
+      : readQuantity(durationQuantity, { name: '--older', text, examples: '30m, 2h or 5d' }, cli.note);
   const given = input.option('state');
   const state = states.find((each) => each.toLowerCase() === given?.replaceAll('-', '').toLowerCase()) ?? null;
   if (given !== null && state === null) throw wrongUsage(`"${given}" is no state; it is one of ${states.join(', ')}`);

@@ -86,7 +86,7 @@ const list: CliRow = {
   async run(cli, input) {
     const isDropped = input.flag('dropped');
     await cli.printList<ListedItem>({
-      rows: allRows(cli, queueList, { ...selectionOf(input), dropped: isDropped }),
+      rows: allRows(cli, queueList, { ...selectionOf(cli, input), dropped: isDropped }),
       columns: itemColumns,
       json: itemJson,
       empty: isDropped ? 'Nothing was dropped lately.' : 'Nothing waits.',

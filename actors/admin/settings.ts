@@ -6,7 +6,7 @@ import { wrongUsage } from '../../runtime/cli/codes.ts';
 import type { Input } from '../../runtime/cli/input.ts';
 import { readSecret } from '../../runtime/cli/io.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
-import { clusterSettings } from '../settings/protocol.ts';
+import { clusterSettings, formatSetting, settingWarning } from '../settings/protocol.ts';
 import { ask, query } from './directory.ts';
 
 const historyLinesMax = 100;
@@ -77,7 +77,7 @@ export const settingsCli: readonly CliRow[] = [
       },
     ],
     examples: [
-      'ringpost set mailbox.quotaBytes 2147483648',
+      'ringpost set mailbox.quotaBytes 2GB',
       'ringpost set mailbox.quotaBytes --default',
       'ringpost set relay smtp.example.net:587',
       'ringpost set relay.password --stdin < password.txt',
@@ -87,21 +87,31 @@ export const settingsCli: readonly CliRow[] = [
     async run(cli, input) {
       const given = input.argument('key');
       const value = await valueOf(cli, input, given);
-      await cli.print(await cli.node.call(settingsSet, { key: given, value }), ({ key, before, after, changed }) =>
-        changed ? `${key} = ${said(after)} (before: ${said(before)})` : `${key} was ${said(after)} already.`,
+      const answer = await cli.node.call(settingsSet, { key: given, value });
+      await cli.print(answer, ({ key, before, after, changed }) =>
+        changed
+          ? `${key} = ${said(key, after)} (before: ${said(key, before)})`
+          : `${key} was ${said(key, after)} already.`,
       );
+      const warning = value === null ? null : settingWarning(answer.key, value);
+      if (warning !== null) cli.note(`warning: ${warning}`);
     },
   },
   {
     name: 'get',
     permission: settingsGet.permission,
     summary: settingsGet.summary,
-    details: 'Of a domain that has no value of its own it prints what holds for it. A secret is never printed.',
+    details:
+      'Standard output has the stored value for scripts (milliseconds or bytes); standard error repeats it with its unit. ' +
+      'For a domain without a value of its own, prints the general value. A secret is never printed.',
     args: [{ name: '<key>', summary: 'name of the setting' }],
     examples: ['ringpost get mailbox.quotaBytes', 'ringpost get domains.example.com.concurrency'],
     needs: 'node',
     async run(cli, input) {
-      await cli.print(await cli.node.call(settingsGet, { key: input.argument('key') }), ({ value }) => value);
+      const answer = await cli.node.call(settingsGet, { key: input.argument('key') });
+      const text = formatSetting(answer.key, answer.value);
+      await cli.print(answer, ({ value }) => value);
+      if (!cli.isJson && text !== answer.value) cli.note(`(${text})`);
     },
   },
   {
@@ -119,8 +129,8 @@ export const settingsCli: readonly CliRow[] = [
             { title: 'TIME', cell: (row) => formatTime(row.atMs) },
             { title: 'BY', cell: (row) => row.by },
             { title: 'KEY', cell: (row) => row.key },
-            { title: 'BEFORE', cell: (row) => row.before ?? '(default)' },
-            { title: 'AFTER', cell: (row) => row.after ?? '(default)' },
+            { title: 'BEFORE', cell: (row) => inHistory(row.key, row.before) },
+            { title: 'AFTER', cell: (row) => inHistory(row.key, row.after) },
           ],
           empty: 'No setting was ever changed.',
         });
@@ -130,7 +140,7 @@ export const settingsCli: readonly CliRow[] = [
         rows: await cli.node.call(settingsAll, {}),
         columns: [
           { title: 'KEY', cell: (row) => row.key },
-          { title: 'VALUE', cell: (row) => row.value },
+          { title: 'VALUE', cell: (row) => formatSetting(row.key, row.value) },
           { title: '', cell: (row) => (row.isDefault ? '(default)' : '') },
         ],
         empty: 'There are no settings.',
@@ -144,7 +154,11 @@ export const settingsCli: readonly CliRow[] = [
   },
 ];
 
-const said = (value: string | null): string => (value === null ? 'the default' : value === '' ? 'none' : value);
+const said = (key: string, value: string | null): string =>
+  value === null ? 'the default' : value === '' ? 'none' : formatSetting(key, value);
+
+const inHistory = (key: string, value: string | null): string =>
+  value === null ? '(default)' : formatSetting(key, value);
 
 /** Null: back to the default. */
 async function valueOf(cli: Cli, input: Input, key: string): Promise<string | null> {

@@ -1,10 +1,11 @@
 /** `ringpost token …`: what a program logs in with, to the HTTP API or in the place of a password. */
 import { z } from 'zod';
 import { refused } from '../../runtime/base/errors.ts';
-import { parseDuration } from '../../runtime/base/durations.ts';
+import { durationQuantity } from '../../runtime/base/quantities.ts';
 import { type AdminContext, adminRow } from '../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
+import { readQuantity } from '../../runtime/cli/typed-words.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
 import { accounts, type ListedCredential } from '../account/protocol.ts';
 import { formatToken, hashTokenSecret, newTokenSecret } from '../account/token.ts';
@@ -112,11 +113,13 @@ const create: CliRow = {
   async run(cli, input) {
     const scope = scopes.find((one) => one === (input.option('scope') ?? 'api'));
     if (scope === undefined) throw wrongUsage(`--scope is one of ${scopeOption}, not "${input.option('scope')}"`);
-    const expires = input.option('expires');
-    const expiresInMs = expires === null ? null : parseDuration(expires);
-    if (expires !== null && (expiresInMs === null || expiresInMs === 0)) {
-      throw wrongUsage(`--expires is a duration such as 90d or 12h, not "${expires}"`);
-    }
+    const text = input.option('expires');
+    const expiresInMs =
+      text === null
+        ? null
+        : readQuantity(durationQuantity, { name: '--expires', text, examples: '90d or 12h' }, cli.note);
+    if (expiresInMs === 0)
+      throw wrongUsage(`--expires cannot be "${text}". Leave it out for a token that never expires.`);
     const label = input.option('label') ?? '';
     const made = await cli.node.call(tokenCreate, { address: input.argument('address'), scope, label, expiresInMs });
     await cli.print(made, ({ token, expiresAtMs }) => `${token}\nShown only now. Expires: ${expiryOf(expiresAtMs)}`);

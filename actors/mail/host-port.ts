@@ -14,8 +14,10 @@ export function parseHostPort(text: string): HostPort | null {
   const match = /^(?:\[([^\]]*)\]|([^:[\]]*)):(\d{1,5})$/.exec(text.trim());
   const port = Number(match?.[3]);
   if (match === null || port < 1 || port > 65_535) return null;
-  const [, inBrackets, name = ''] = match;
-  if (inBrackets !== undefined) return isIPv6(inBrackets) ? { host: inBrackets.toLowerCase(), port } : null;
+  const [, inBrackets, bare = ''] = match;
+  if (inBrackets !== undefined && isIPv6(inBrackets)) return { host: inBrackets.toLowerCase(), port };
+  // Postfix writes a relay as `[smtp.example.net]:587`, and zone files end a name with a dot.
+  const name = (inBrackets ?? bare).trim().replace(/\.$/, '');
   if (isIPv4(name)) return { host: name, port };
   try {
     return { host: parseDomain(name), port };

@@ -4,6 +4,8 @@
  */
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
 
+export { formatSetting, settingWarning } from './typed.ts';
+
 /** Of a secret, `before` and `after` say only `set`. */
 export interface SettingChange {
   readonly key: string;

@@ -11,11 +11,14 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { settingPatterns } from './patterns.ts';
 import { clusterSettings, type SeededSetting } from './protocol.ts';
 import { isSettingKey, parseSetting, settingOf, settingsTable } from './table.ts';
+import { formatSetting, settingWarning } from './typed.ts';
 
 export interface SplitSets {
   /** `key=value`, as they were given: for `loadConfig`, which refuses what nobody knows. */
   readonly node: readonly string[];
   readonly cluster: readonly SeededSetting[];
+  /** About values of settings that were probably meant differently. */
+  readonly warnings: readonly string[];
 }
 
 /** For "did you mean" among the keys of a node. */
@@ -28,6 +31,7 @@ export const settingNames: readonly string[] = [
 export function splitSets(sets: readonly string[]): SplitSets {
   const node: string[] = [];
   const cluster = new Map<string, string>();
+  const warnings: string[] = [];
   for (const set of sets) {
     const equals = set.indexOf('=');
     const name = set.slice(0, Math.max(0, equals)).trim();
@@ -37,8 +41,10 @@ export function splitSets(sets: readonly string[]): SplitSets {
     }
     const { key, value } = parseSetting(name, set.slice(equals + 1));
     cluster.set(key, value);
+    const warning = settingWarning(key, set.slice(equals + 1));
+    if (warning !== null) warnings.push(warning);
   }
-  return { node, cluster: [...cluster].map(([key, value]) => ({ key, value })) };
+  return { node, cluster: [...cluster].map(([key, value]) => ({ key, value })), warnings };
 }
 
 /**
@@ -50,6 +56,7 @@ export function splitSets(sets: readonly string[]): SplitSets {
  */
 export function splitSetsOfNode(sets: readonly string[], isThere: boolean, tell: (text: string) => void): SplitSets {
   const split = splitSets(sets);
+  for (const warning of split.warnings) tell(`warning: ${warning}`);
   const isSecret = ({ key }: SeededSetting): boolean => settingOf(key).is.isSecret === true;
   const secret = split.cluster.find(isSecret);
   if (secret === undefined) return split;
@@ -106,7 +113,7 @@ async function giveAll(
   const principal = { kind: 'operator', id: '--set' } as const;
   const { kept } = await core.ask(clusterSettings, { kind: 'seed', settings }, { principal, timeoutMs: givenMsMax });
   for (const { key, value } of kept) {
-    const now = value === null ? 'at its default' : value === '' ? 'at none' : `at "${value}"`;
+    const now = value === null ? 'at its default' : value === '' ? 'at none' : `at "${formatSetting(key, value)}"`;
     tell(
       `${key} stays ${now}: it was set before, and --set gives a first value only. To change it: ringpost set ${key}`,
     );

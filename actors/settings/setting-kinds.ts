@@ -3,8 +3,8 @@
  *
  * Promises: a canonical spelling is a fixed point (read again it stays itself).
  */
-import { parseDuration } from '../../runtime/base/durations.ts';
-import { parseSize } from '../../runtime/base/sizes.ts';
+import { durationInSymbols } from '../../runtime/base/durations.ts';
+import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../../runtime/base/quantities.ts';
 import { formatHostPort, parseHostPort } from '../mail/host-port.ts';
 
 export interface SettingKind {
@@ -14,11 +14,15 @@ export interface SettingKind {
   readonly isSecret?: true;
   /** The canonical spelling, or null when the text is no such value. */
   canonical(text: string): string | null;
+  /** Formats a canonical spelling for people, with its unit. Absent when the spelling needs no help. */
+  format?(canonical: string): string;
+  /** Returns a warning when the text was probably meant differently. */
+  warning?(text: string): string | null;
 }
 
 /** Kept as a number of bytes. */
 export function size(what: string, bytesMin: number, bytesMax: number): SettingKind {
-  return numeric(what, parseSize, bytesMin, bytesMax);
+  return withUnit(what, sizeQuantity, bytesMin, bytesMax);
 }
 
 export function count(min: number, max: number): SettingKind {
@@ -32,7 +36,15 @@ export function count(min: number, max: number): SettingKind {
 
 /** Kept as a number of milliseconds. */
 export function duration(what: string, msMin: number, msMax: number): SettingKind {
-  return numeric(what, parseDuration, msMin, msMax);
+  return withUnit(what, durationQuantity, msMin, msMax);
+}
+
+function withUnit(what: string, quantity: Quantity, min: number, max: number): SettingKind {
+  return {
+    ...numeric(what, quantity.parse, min, max),
+    format: (canonical) => (canonical === '0' ? 'none' : quantity.format(Number(canonical))),
+    warning: (text) => unitWarning(quantity, text, max),
+  };
 }
 
 function numeric(what: string, parse: (text: string) => number | null, min: number, max: number): SettingKind {
@@ -45,16 +57,28 @@ function numeric(what: string, parse: (text: string) => number | null, min: numb
   };
 }
 
-/** Spaces or commas between them; kept as numbers of milliseconds with a space between. */
+/** Splits at blanks and commas, but keeps a number with its unit: `5 min, 1h 30m` is three items. */
+const durationItems = (text: string): string[] =>
+  text
+    .replaceAll(/(\d)\s+(?=[a-z])/gi, '$1')
+    .split(/[\s,]+/)
+    .filter((item) => item !== '');
+
+/** A list of durations. Stored as numbers of milliseconds, separated by spaces. */
 export function durations(what: string, each: SettingKind, countMax: number): SettingKind {
   return {
     what,
     canonical(text) {
-      const words = text.split(/[\s,]+/).filter((word) => word !== '');
+      const words = durationItems(text);
       if (words.length < 1 || words.length > countMax) return null;
       const values = words.map((word) => each.canonical(word));
       return values.includes(null) ? null : values.join(' ');
     },
+    format: (canonical) => canonical.split(' ').map(Number).map(durationInSymbols).join(' '),
+    warning: (text) =>
+      durationItems(text)
+        .map((item) => each.warning?.(item) ?? null)
+        .find((warning) => warning !== null) ?? null,
   };
 }
 

@@ -48,7 +48,8 @@ export type KnownSetting =
  * `key` of the answer is the canonical one: domains are in A-labels.
  * @throws {OperationError} `unknownSetting`, which names the nearest one; `badSetting` when its domain is none
  */
-export function settingOf(key: string): KnownSetting {
+export function settingOf(typed: string): KnownSetting {
+  const key = tidyKey(typed);
   const setting = Object.hasOwn(settingsTable, key) ? settingsTable[key] : undefined;
   if (setting !== undefined) return { key, is: setting.is, byDefault: setting.byDefault, pattern: null };
   const matched = matchPattern(key);
@@ -58,8 +59,12 @@ export function settingOf(key: string): KnownSetting {
   throw refused('unknownSetting', `there is no setting "${key}"; ${hint}`);
 }
 
+/** Removes stray blanks, and the final dot of a domain inside the key. */
+const tidyKey = (typed: string): string => typed.trim().replace(/\.(?=\.|$)/, '');
+
 /** Whether `key` is the name of a setting of the cluster, however its value may be. */
-export function isSettingKey(key: string): boolean {
+export function isSettingKey(typed: string): boolean {
+  const key = tidyKey(typed);
   return Object.hasOwn(settingsTable, key) || matchPattern(key, (domain) => domain) !== null;
 }
 
@@ -70,6 +75,9 @@ export function parseSetting(key: string, given: string): { readonly key: string
   const value = is.canonical(is.isSecret === true ? given : given.trim());
   if (value !== null) return { key: known.key, value };
   const shown = is.isSecret === true ? 'this' : JSON.stringify(given.slice(0, 100));
-  const byDefault = known.pattern === null ? `; the default is ${known.byDefault || 'none'}` : '';
-  throw refused('badSetting', `${shown} is not right for ${known.key}: it is ${is.what}${byDefault}`);
+  const byDefault =
+    known.pattern === null ? `; the default is ${is.format?.(known.byDefault) ?? (known.byDefault || 'none')}` : '';
+  const warning = is.warning?.(given) ?? null;
+  const hint = warning === null ? '' : `. ${warning}`;
+  throw refused('badSetting', `${shown} is not right for ${known.key}: it is ${is.what}${byDefault}${hint}`);
 }

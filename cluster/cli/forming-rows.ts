@@ -15,6 +15,7 @@ export interface FormingCommands {
   splitSets(sets: readonly string[]): {
     readonly node: readonly string[];
     readonly cluster: readonly { readonly key: string }[];
+    readonly warnings: readonly string[];
   };
   /** Names of settings, for "did you mean". */
   readonly settingNames: readonly string[];
@@ -42,7 +43,8 @@ function initRow(commands: FormingCommands): CliRow {
     needs: 'nothing',
     async run(cli, input) {
       const sources = sourcesOf(input, cli.io.environment);
-      const { node, cluster } = commands.splitSets(sources.sets ?? []);
+      const { node, cluster, warnings } = commands.splitSets(sources.sets ?? []);
+      for (const warning of warnings) cli.note(`warning: ${warning}`);
       // What makes a node is loaded by those two commands alone: most of the others are over before it would be read.
       const { formCluster } = await import('./forming.ts');
       const formed = await formCluster({

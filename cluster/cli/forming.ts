@@ -147,6 +147,9 @@ async function requireNoNode(path: string, clock: Clock): Promise<void> {
   throw nodeExists(path, directory.header.nodeId);
 }
 
+/** Spellings of the default loopback address. Every other address in 127.0.0.0/8 is a separate one. */
+const localhostNames = ['localhost', '127.0.0.1'];
+
 /** The others have to reach it, and where they are told to must not be somebody else. */
 function requireReachable(config: Config, joined: string): string {
   const member = parseHostPort(joined);
@@ -156,7 +159,7 @@ function requireReachable(config: Config, joined: string): string {
   const own = parseHostPort(address);
   const isHere = (host: string): boolean => isLoopback(host) || host === 'localhost';
   if (own === null) return address;
-  const isSameHost = own.host === member.host || (isHere(own.host) && isHere(member.host));
+  const isSameHost = own.host === member.host || [own.host, member.host].every((host) => localhostNames.includes(host));
   if (isSameHost && own.port === member.port) throw meshAddressShared(joined);
   if (isHere(own.host) && !isHere(member.host)) throw meshOnLoopback(address, joined);
   return address;

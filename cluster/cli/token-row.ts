@@ -4,12 +4,13 @@
  * With an address it is what it was before: a token by which a program logs in to an account. That row is the mail's, and is
  * handed in; this one stands in front of it.
  */
-import { parseDuration } from '../../runtime/base/durations.ts';
+import { durationQuantity } from '../../runtime/base/quantities.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
 import { joinTokenCreate } from '../../runtime/cli/core-rows.ts';
 import type { Input } from '../../runtime/cli/input.ts';
+import { readQuantity } from '../../runtime/cli/typed-words.ts';
 import { formatDuration, formatTime } from '../../runtime/cli/units.ts';
 import { loadConfig } from '../../runtime/config/load.ts';
 import { isLoopbackAddress } from '../../runtime/config/loopback.ts';
@@ -43,7 +44,7 @@ async function create(cli: Cli, input: Input): Promise<void> {
   for (const name of ['scope', 'label']) {
     if (input.option(name) !== null) throw wrongUsage(`--${name} is for tokens of accounts: give an address with it`);
   }
-  const made = await tokenOf(cli, expiryOf(input));
+  const made = await tokenOf(cli, expiryOf(cli, input));
   if (cli.isJson)
     return cli.print({ token: made.token, expiresAt: formatTime(made.expiresMs), address: made.address }, () => '');
   await cli.io.out(`${made.token}\n`);
@@ -74,10 +75,10 @@ async function tokenOf(cli: Cli, expiresInMs: number): Promise<MadeToken> {
   }
 }
 
-function expiryOf(input: Input): number {
+function expiryOf(cli: Cli, input: Input): number {
   const text = input.option('expires');
   if (text === null) return expiresMsDefault;
-  const ms = parseDuration(text);
-  if (ms !== null && ms > 0 && ms <= expiresMsMax) return ms;
+  const ms = readQuantity(durationQuantity, { name: '--expires', text, examples: '1h or 2d' }, cli.note);
+  if (ms > 0 && ms <= expiresMsMax) return ms;
   throw wrongUsage(`--expires is a duration of up to 30 days, such as 1h or 2d, not "${text}"`);
 }

@@ -12,12 +12,20 @@ export function formatSize(bytes: number): string {
   return `${unit === 0 ? value : value.toFixed(1)} ${sizeUnits[unit]}`;
 }
 
-/** `500M`, `2GiB`, `1073741824`, `none` (0: no limit). Null when it is not a size. */
+const unitPattern = /^(?:b|bytes?|([kmgt])(?:i?b)?|(kilo|kibi|mega|mebi|giga|gibi|tera|tebi)bytes?)?$/;
+
+/**
+ * Parses `500M`, `2 GiB` or `10 gigabytes`. A bare number is bytes. `none` and `unlimited` are 0, which means no limit.
+ * @returns null when the text is not a size
+ */
 export function parseSize(text: string): number | null {
-  if (/^none$/i.test(text)) return 0;
-  const match = /^(\d+(?:\.\d+)?)\s*(?:([KMGT])(?:i?B)?|B)?$/i.exec(text.trim());
-  if (match === null) return null;
-  const power = match[2] === undefined ? 0 : 'KMGT'.indexOf(match[2].toUpperCase()) + 1;
-  const bytes = Math.round(Number(match[1]) * 1024 ** power);
+  const lower = text.trim().toLowerCase();
+  if (lower === 'none' || lower === 'unlimited') return 0;
+  const [, amount, spelling = ''] = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(lower) ?? [];
+  const unit = unitPattern.exec(spelling);
+  if (amount === undefined || unit === null) return null;
+  const prefix = unit[1] ?? unit[2];
+  const power = prefix === undefined ? 0 : 'kmgt'.indexOf(prefix.charAt(0)) + 1;
+  const bytes = Math.round(Number(amount) * 1024 ** power);
   return Number.isSafeInteger(bytes) ? bytes : null;
 }

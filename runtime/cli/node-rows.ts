@@ -3,7 +3,7 @@
  * root's; this is how they are called.
  */
 import { describeConfig, describeConfigJson } from '../config/describe.ts';
-import { type ConfigSources, loadConfig } from '../config/load.ts';
+import { type ConfigSources, formatConfigValues, loadConfig } from '../config/load.ts';
 import type { CliRow, OptionSpec } from './cli-row.ts';
 import type { Input } from './input.ts';
 
@@ -12,8 +12,13 @@ export interface NodeCommands {
   start(sources: ConfigSources): Promise<void>;
   /** As `start`, and makes a domain and an account if they are not there. `address` null: the default one. */
   quickstart(sources: ConfigSources, address: string | null): Promise<void>;
-  /** What of `--set` is the node's own; the rest are settings of the cluster. Left out: all. @throws {OperationError} */
-  readonly nodeSets?: (sets: readonly string[]) => readonly string[];
+  /** Separates the node's own keys in `--set` from settings of the cluster. Absent: all are the node's. @throws {OperationError} */
+  readonly splitSets?: (sets: readonly string[]) => {
+    readonly node: readonly string[];
+    readonly warnings: readonly string[];
+  };
+  /** Names of the settings of the cluster, for error messages. */
+  readonly settingNames?: readonly string[];
 }
 
 export const configOptions: readonly OptionSpec[] = [
@@ -91,10 +96,13 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       needs: 'nothing',
       async run(cli, input) {
         const given = sourcesOf(input, cli.io.environment);
-        const sets = commands.nodeSets?.(given.sets ?? []) ?? given.sets ?? [];
-        const { config, sources, warnings } = loadConfig({ ...given, sets });
+        const split = commands.splitSets?.(given.sets ?? []) ?? { node: given.sets ?? [], warnings: [] };
+        const loaded = loadConfig({ ...given, sets: split.node, alsoKnown: commands.settingNames ?? [] });
+        const { config, sources } = loaded;
+        const warnings = [...loaded.warnings, ...split.warnings];
         for (const warning of warnings) cli.note(`warning: ${warning}`);
-        const from = [...sources].map(([key, source]) => `  ${key} from ${source}`).join('\n');
+        const values = formatConfigValues(config);
+        const from = [...sources].map(([key, source]) => `  ${key} from ${source}: ${values.get(key)}`).join('\n');
         await cli.print(
           { config, sources: Object.fromEntries(sources), warnings },
           () => `The configuration is right. ${from === '' ? 'All of it is default.' : `Not default:\n${from}`}`,

@@ -8,6 +8,7 @@ import { Argument, Command, CommanderError, Option } from 'commander';
 import type { ArgumentSpec, CliRow, OptionSpec } from './cli-row.ts';
 import { Input } from './input.ts';
 import type { CliIo } from './io.ts';
+import { tidyTyped } from './typed-words.ts';
 
 /** A parse that ended the command: help or version were shown, or a word was wrong (then the reason was shown). */
 export class CommandLineError extends Error {
@@ -92,8 +93,14 @@ function addRow(parent: Command, word: string, row: CliRow, spec: ProgramSpec): 
   const examples = row.examples.map((example) => `  $ ${example}`).join('\n');
   command.addHelpText('after', `\nExamples:\n${examples}`);
   command.action(async (...given: unknown[]) => {
-    const args = new Map((row.args ?? []).map((argument, i) => [argumentName(argument), given[i] as string]));
-    await spec.run(row, new Input(args, command.opts()));
+    const args = new Map(
+      (row.args ?? []).map((argument, i) => [argumentName(argument), tidyTyped(argument.name, given[i]) as string]),
+    );
+    const values = command.options.map((option) => {
+      const name = option.attributeName();
+      return [name, tidyTyped(option.flags, command.getOptionValue(name))];
+    });
+    await spec.run(row, new Input(args, Object.fromEntries(values)));
   });
 }
 

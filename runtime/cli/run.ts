@@ -13,6 +13,7 @@ import { nearest } from '../base/suggest.ts';
 import { AdminClient } from './admin-client.ts';
 import type { Cli, CliRow, PrintedList } from './cli-row.ts';
 import { exitStatus, exitStatusOf } from './codes.ts';
+import { explainFileError } from './file-errors.ts';
 import type { Input } from './input.ts';
 import type { CliIo } from './io.ts';
 import { buildProgram, CommandLineError } from './program.ts';
@@ -36,8 +37,9 @@ export async function runCli(words: readonly string[], spec: CliSpec): Promise<n
     return exitStatus.done;
   } catch (error) {
     if (error instanceof CommandLineError) return endOfParse(error, words, spec);
-    if (!(error instanceof OperationError)) throw error;
-    const data = errorData(error);
+    const refusal = error instanceof OperationError ? error : explainFileError(error);
+    if (refusal === null) throw error;
+    const data = errorData(refusal);
     spec.io.err(
       words.includes('--json') ? `${JSON.stringify({ error: data })}\n` : `ringpost: ${data.text} [${data.code}]\n`,
     );

@@ -7,6 +7,12 @@ export const unknownConfigKey = (key: string, source: string, near: string | nul
     `${source}: there is no key ${key}; ${near === null ? '`ringpost config describe` lists them' : `did you mean ${near}?`}`,
   );
 
+export const settingInConfigFile = (key: string, path: string): OperationError =>
+  refused(
+    'unknownConfigKey',
+    `${path}: ${key} is a setting of the whole cluster, not a configuration key. Fix: remove it from the file and run "ringpost set ${key} VALUE".`,
+  );
+
 export const badConfigValue = (text: string): OperationError => refused('badConfigValue', text);
 
 export const badConfigSet = (text: string): OperationError =>
@@ -15,8 +21,8 @@ export const badConfigSet = (text: string): OperationError =>
 export const configFileUnreadable = (path: string, cause: unknown): OperationError =>
   refused('configFileUnreadable', `cannot read ${path}: ${cause instanceof Error ? cause.message : String(cause)}`);
 
-export const badConfigFile = (path: string, cause: unknown): OperationError =>
-  refused('badConfigFile', `${path} is no TOML: ${cause instanceof Error ? cause.message : String(cause)}`);
+export const badConfigFile = (path: string, problem: string): OperationError =>
+  refused('badConfigFile', `${path} is not valid TOML: ${problem}`);
 
 export const dataInNodeFile = (path: string): OperationError =>
   refused(

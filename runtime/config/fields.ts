@@ -3,7 +3,8 @@
  * that the environment and `--set` give, and says in words what it allows.
  */
 import { z } from 'zod';
-import { formatSize, parseSize } from '../base/sizes.ts';
+import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../base/quantities.ts';
+import { formatSize } from '../base/sizes.ts';
 
 /** What the reference prints of a key. */
 export interface FieldFacts {
@@ -12,6 +13,13 @@ export interface FieldFacts {
   /** What is allowed, to complete "it must be …". */
   readonly form: string;
   readonly defaultText: string;
+  readonly unit?: FieldUnit;
+}
+
+/** Describes a key whose value is a duration or a size. */
+export interface FieldUnit {
+  readonly quantity: Quantity;
+  readonly max: number;
 }
 
 /** How one value is read: the value, or undefined when it is not allowed. */
@@ -25,13 +33,14 @@ export interface FieldOptions<T> {
   readonly defaultText?: string;
   readonly form: string;
   readonly read: Reading<T>;
+  readonly unit?: FieldUnit;
 }
 
 /** Throws of a reading carry a text that says more than `form` does. */
 export class Misfit extends Error {}
 
 export function field<T>(options: FieldOptions<T>): z.ZodType<T> {
-  const { does, form, read, defaultText = String(options.default) } = options;
+  const { does, form, read, unit, defaultText = String(options.default) } = options;
   const facts: FieldFacts = { does, form, defaultText: defaultText === '' ? 'none' : defaultText };
   return z
     .unknown()
@@ -42,7 +51,7 @@ export function field<T>(options: FieldOptions<T>): z.ZodType<T> {
       return z.NEVER;
     })
     .prefault(options.default)
-    .meta({ ...facts });
+    .meta({ ...facts, unit });
 }
 
 function misfitOf<T>(value: unknown, read: Reading<T>, form: string): { readonly value?: T; readonly text: string } {
@@ -57,26 +66,45 @@ function misfitOf<T>(value: unknown, read: Reading<T>, form: string): { readonly
 
 type Common = Pick<FieldOptions<never>, 'does' | 'defaultText'>;
 
-export function text(o: Common & { default: string; form: string; pattern?: RegExp }): z.ZodType<string> {
-  const { pattern = /^[^\0]*$/s } = o;
-  return field({ ...o, read: (value) => (typeof value === 'string' && pattern.test(value) ? value : undefined) });
+interface TextOptions extends Common {
+  readonly default: string;
+  readonly form: string;
+  readonly pattern?: RegExp;
+  /** Runs before the pattern is checked. Absent for paths, in which any character may be meant. */
+  readonly tidy?: (value: unknown) => unknown;
 }
+
+export function text(o: TextOptions): z.ZodType<string> {
+  const { pattern = /^[^\0]*$/s, tidy = (value) => value } = o;
+  return field({
+    ...o,
+    read(given) {
+      const value = tidy(given);
+      return typeof value === 'string' && pattern.test(value) ? value : undefined;
+    },
+  });
+}
+
+export const trimmed = (value: unknown): unknown => (typeof value === 'string' ? value.trim() : value);
+
+/** A keyword may be written in any letter case, and with blanks around it. */
+export const keywordOf = (value: unknown): unknown => (typeof value === 'string' ? value.trim().toLowerCase() : value);
 
 export function oneOf<const T extends string>(o: Common & { default: T; values: readonly T[] }): z.ZodType<T> {
   return field({
     ...o,
     form: `one of ${o.values.join(', ')}`,
-    read: (value) => o.values.find((each) => each === value),
+    read: (value) => o.values.find((each) => each.toLowerCase() === keywordOf(value)),
   });
 }
 
+const flagValues: ReadonlyMap<unknown, boolean> = new Map([
+  ...[true, 'true', 'yes', 'on'].map((spelling) => [spelling, true] as const),
+  ...[false, 'false', 'no', 'off'].map((spelling) => [spelling, false] as const),
+]);
+
 export function flag(o: Common & { default: 'true' | 'false' }): z.ZodType<boolean> {
-  return field({
-    ...o,
-    form: 'true or false',
-    read: (value) =>
-      value === true || value === 'true' ? true : value === false || value === 'false' ? false : undefined,
-  });
+  return field({ ...o, form: 'true or false', read: (value) => flagValues.get(keywordOf(value)) });
 }
 
 interface Range {
@@ -90,7 +118,7 @@ export function count(o: Common & Range): z.ZodType<number> {
   return field({
     ...o,
     form: `a whole number from ${min} to ${max}`,
-    read: (value) => within(o, typeof value === 'string' && /^\d{1,15}$/.test(value) ? Number(value) : value),
+    read: (value) => within(o, typeof value === 'string' && /^\d{1,15}$/.test(value.trim()) ? Number(value) : value),
   });
 }
 
@@ -98,7 +126,7 @@ export function milliseconds(o: Common & Range): z.ZodType<number> {
   return field({
     ...o,
     form: `milliseconds from ${o.min} to ${o.max}, or with a unit: 500ms, 30s, 5min`,
-    read: (value) => within(o, typeof value === 'string' ? parseMilliseconds(value) : value),
+    ...withUnit(durationQuantity, o),
   });
 }
 
@@ -107,7 +135,7 @@ export function sizeBytes(o: Common & Range): z.ZodType<number> {
     ...o,
     defaultText: `${o.default} (${formatSize(o.default)})`,
     form: `bytes from ${formatSize(o.min)} to ${formatSize(o.max)}, or with a unit: 512KB, 25MB, 2GB (1 KB is 1,024 bytes)`,
-    read: (value) => within(o, typeof value === 'string' ? parseSize(value) : value),
+    ...withUnit(sizeQuantity, o),
   });
 }
 
@@ -116,11 +144,15 @@ function within({ min, max }: Range, value: unknown): number | undefined {
   return fits ? value : undefined;
 }
 
-const unitMs: Readonly<Record<string, number>> = { '': 1, ms: 1, s: 1_000, min: 60_000, h: 3_600_000 };
-
-/** Null when it is no duration. */
-function parseMilliseconds(written: string): number | null {
-  const match = /^(\d{1,12}(?:\.\d{1,3})?)\s*([a-z]*)$/.exec(written.trim());
-  const unit = match === null ? undefined : unitMs[match[2] ?? ''];
-  return match === null || unit === undefined ? null : Math.round(Number(match[1]) * unit);
+function withUnit(quantity: Quantity, range: Range): Pick<FieldOptions<number>, 'read' | 'unit'> {
+  return {
+    unit: { quantity, max: range.max },
+    read(given) {
+      if (typeof given !== 'string' && typeof given !== 'number') return undefined;
+      const value = within(range, typeof given === 'string' ? quantity.parse(given) : given);
+      const warning = value === undefined ? unitWarning(quantity, String(given), range.max) : null;
+      if (warning !== null) throw new Misfit(warning.replace(/\.$/, ''));
+      return value;
+    },
+  };
 }

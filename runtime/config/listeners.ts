@@ -7,7 +7,7 @@
  */
 import { isIP } from 'node:net';
 import type { z } from 'zod';
-import { field, Misfit } from './fields.ts';
+import { field, keywordOf, Misfit } from './fields.ts';
 import { isLoopback } from './loopback.ts';
 
 export type ListenerTls = 'none' | 'starttls' | 'implicit';
@@ -80,12 +80,14 @@ export function parseListeners(value: unknown, protocol: ListenerProtocol): List
 }
 
 function entriesOf(value: unknown): readonly unknown[] {
-  if (value === 'off' || value === false) return [];
+  if (keywordOf(value) === 'off' || value === false) return [];
   if (Array.isArray(value)) return value;
   if (typeof value !== 'string') return [value];
   // The environment and --set have no tables; JSON stands in for them.
   if (/^\s*\[\s*\{/.test(value)) return parseJsonList(value);
-  return value.split(',').map((part) => part.trim());
+  const addresses = value.split(/[\s,]+/).filter((part) => part !== '');
+  // An empty value is an error, not `off`: it is usually a variable that was not set.
+  return addresses.length === 0 ? [value] : addresses;
 }
 
 function parseJsonList(json: string): unknown[] {
@@ -119,20 +121,20 @@ function parseListener(entry: unknown, protocol: ListenerProtocol): Listener {
 }
 
 function parseAddress(address: string): { readonly host: string; readonly port: number } {
-  const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(address);
+  const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(address.trim());
   const port = Number(match?.[3]);
   if (match === null || port > 65_535) throw new Misfit(`${JSON.stringify(address)} is no address with a port`);
   const host = match[1] ?? match[2] ?? '';
   if (host === '') return { host: '::', port };
   // A name could mean other addresses tomorrow; this one cannot.
-  if (host === 'localhost') return { host: '127.0.0.1', port };
+  if (host.toLowerCase() === 'localhost') return { host: '127.0.0.1', port };
   if (isIP(host) === 0) throw new Misfit(`${JSON.stringify(host)} is no IP address`);
   return { host, port };
 }
 
 function parseTls(tls: unknown, host: string, protocol: ListenerProtocol): ListenerTls {
   if (tls === undefined) return defaultTls(host, protocol);
-  const found = tlsOf[protocol].find((each) => each === tls);
+  const found = tlsOf[protocol].find((each) => each === keywordOf(tls));
   if (found === undefined) throw new Misfit(`tls ${JSON.stringify(tls)} is not one of ${tlsOf[protocol].join(', ')}`);
   return found;
 }

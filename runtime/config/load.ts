@@ -8,22 +8,15 @@
  * Promises: a key that does not exist is an error that names the nearest one, and a bad value is an error that names the
  * key, where the value came from and what is allowed. All bad values are named at once.
  */
-import { readFileSync } from 'node:fs';
 import { availableParallelism, hostname } from 'node:os';
-import { parse as parseToml } from 'smol-toml';
+import { unitWarning } from '../base/quantities.ts';
 import { nearest } from '../base/suggest.ts';
-import {
-  badConfigFile,
-  badConfigSet,
-  badConfigValue,
-  configFileUnreadable,
-  dataInNodeFile,
-  unknownConfigKey,
-} from './codes.ts';
+import { badConfigSet, badConfigValue, dataInNodeFile, settingInConfigFile, unknownConfigKey } from './codes.ts';
 import { type ConfigKey, configKeys, variablePrefix } from './keys.ts';
 import { isLoopback } from './loopback.ts';
 import { findNodeFile } from './node-file.ts';
 import { type Config, configSchema, type Machine } from './schema.ts';
+import { readTomlFile } from './toml-file.ts';
 
 export interface ConfigSources {
   /** Path of a TOML file. */
@@ -48,6 +41,12 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
+interface KnownNames {
+  readonly keys: readonly ConfigKey[];
+  /** Names of the settings of the cluster. */
+  readonly settings: readonly string[];
+}
+
 interface Given {
   readonly value: unknown;
   readonly source: string;
@@ -57,19 +56,32 @@ interface Given {
 export function loadConfig(from: ConfigSources = {}): LoadedConfig {
   const machine = from.machine ?? thisMachine();
   const keys = configKeys(machine);
+  const names = { keys, settings: from.alsoKnown ?? [] };
   const given = new Map<string, Given>();
   const warnings: string[] = [];
   for (const [key, value] of Object.entries(from.defaults ?? {}))
     given.set(known(key, 'defaults', keys), { value, source: 'default' });
   const beforeFile = new Map(given);
-  if (from.file !== undefined) takeFile(from.file, keys, given);
+  if (from.file !== undefined) takeFile(from.file, names, given);
   takeEnvironment(from.env ?? {}, keys, given, warnings);
-  for (const set of from.sets ?? []) takeSet(set, keys, given, from.alsoKnown ?? []);
-  if (from.file === undefined && from.withNodeFile === true) takeNodeFile(keys, beforeFile, given, machine);
+  for (const set of from.sets ?? []) takeSet(set, keys, given, names.settings);
+  if (from.file === undefined && from.withNodeFile === true) takeNodeFile(names, beforeFile, given, machine);
   const config = parsed(given, machine);
   checkRelations(config);
-  warnings.push(...doubts(config));
+  warnings.push(...doubts(config), ...unitWarnings(keys, given));
   return { config, warnings, sources: new Map([...given].map(([key, { source }]) => [key, source])) };
+}
+
+/** Returns the value of each key as text, with its unit where it has one. */
+export function formatConfigValues(config: Config, machine: Machine = thisMachine()): ReadonlyMap<string, string> {
+  return new Map(
+    configKeys(machine).map(({ key, unit }) => {
+      const value = key
+        .split('.')
+        .reduce<unknown>((section, name) => (section as Record<string, unknown>)[name], config);
+      return [key, unit === undefined ? JSON.stringify(value) : unit.quantity.format(value as number)];
+    }),
+  );
 }
 
 export function thisMachine(): Machine {
@@ -81,7 +93,7 @@ export function thisMachine(): Machine {
   return { hostname: own === '' ? 'localhost' : own, cores: availableParallelism() };
 }
 
-/** Answers `key`. @throws {OperationError} `unknownConfigKey` */
+/** Returns `key`. @throws {OperationError} `unknownConfigKey` */
 function known(key: string, source: string, keys: readonly ConfigKey[], alsoKnown: readonly string[] = []): string {
   const names = keys.map((each) => each.key);
   if (names.includes(key)) return key;
@@ -92,25 +104,13 @@ function known(key: string, source: string, keys: readonly ConfigKey[], alsoKnow
   throw unknownConfigKey(key, source, near);
 }
 
-function takeFile(path: string, keys: readonly ConfigKey[], given: Map<string, Given>): void {
-  let toml: string;
-  try {
-    toml = readFileSync(path, 'utf8');
-  } catch (cause) {
-    throw configFileUnreadable(path, cause);
-  }
-  let table: Record<string, unknown>;
-  try {
-    table = parseToml(toml);
-  } catch (cause) {
-    throw badConfigFile(path, cause);
-  }
-  takeTable(table, '', path, keys, given);
+function takeFile(path: string, names: KnownNames, given: Map<string, Given>): void {
+  takeTable(readTomlFile(path), '', path, names, given);
 }
 
 /** The data directory is known only when the other sources are; then the file goes below them, as any file does. */
 function takeNodeFile(
-  keys: readonly ConfigKey[],
+  names: KnownNames,
   beforeFile: ReadonlyMap<string, Given>,
   given: Map<string, Given>,
   machine: Machine,
@@ -119,7 +119,7 @@ function takeNodeFile(
   const path = typeof data === 'string' ? findNodeFile(data) : undefined;
   if (path === undefined) return;
   const inFile = new Map<string, Given>();
-  takeFile(path, keys, inFile);
+  takeFile(path, names, inFile);
   if (inFile.has('data')) throw dataInNodeFile(path);
   for (const [key, value] of inFile) {
     if (given.get(key) === beforeFile.get(key)) given.set(key, value);
@@ -130,16 +130,21 @@ function takeTable(
   table: Readonly<Record<string, unknown>>,
   prefix: string,
   path: string,
-  keys: readonly ConfigKey[],
+  names: KnownNames,
   given: Map<string, Given>,
 ): void {
   for (const [name, value] of Object.entries(table)) {
     const key = `${prefix}${name}`;
-    const isSection = keys.some((each) => each.key.startsWith(`${key}.`));
+    const isSection = [...names.keys.map((each) => each.key), ...names.settings].some((each) =>
+      each.toLowerCase().startsWith(`${key.toLowerCase()}.`),
+    );
     if (isSection && typeof value === 'object' && value !== null && !Array.isArray(value)) {
-      takeTable(value as Record<string, unknown>, `${key}.`, path, keys, given);
+      takeTable(value as Record<string, unknown>, `${key}.`, path, names, given);
+    } else if (names.settings.includes(key)) {
+      throw settingInConfigFile(key, path);
     } else {
-      given.set(known(key, path, keys), { value, source: path });
+      const properCase = names.keys.find((each) => each.key.toLowerCase() === key.toLowerCase())?.key ?? key;
+      given.set(known(properCase, path, names.keys), { value, source: path });
     }
   }
 }
@@ -216,6 +221,15 @@ function checkRelations({ limits, smtp, tls }: Config): void {
   if ((tls.certificate === '') !== (tls.key === '')) {
     throw badConfigValue('tls.certificate and tls.key belong together: set both, or none for a certificate of our own');
   }
+}
+
+function unitWarnings(keys: readonly ConfigKey[], given: ReadonlyMap<string, Given>): string[] {
+  return keys.flatMap(({ key, unit }) => {
+    const value = given.get(key)?.value;
+    if (unit === undefined || (typeof value !== 'string' && typeof value !== 'number')) return [];
+    const warning = unitWarning(unit.quantity, String(value), unit.max);
+    return warning === null ? [] : [`${key}: ${warning}`];
+  });
 }
 
 function doubts({ hostname: name, http }: Config): string[] {

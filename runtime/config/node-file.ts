@@ -7,12 +7,11 @@
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parse as parseToml, stringify } from 'smol-toml';
-import { badConfigFile, badConfigSet } from './codes.ts';
+import { stringify } from 'smol-toml';
+import { badConfigSet } from './codes.ts';
+import { readTomlFile, type TomlTable } from './toml-file.ts';
 
 const nodeFileName = 'ringpost.toml';
-
-type Table = Record<string, unknown>;
 
 /** Its path, where there is one. */
 export function findNodeFile(dataDirectory: string): string | undefined {
@@ -27,7 +26,7 @@ export function findNodeFile(dataDirectory: string): string | undefined {
  */
 export function keepInNodeFile(dataDirectory: string, sets: readonly string[], program = 'ringpost'): string | null {
   const path = join(dataDirectory, nodeFileName);
-  const before = existsSync(path) ? readTable(path) : {};
+  const before = existsSync(path) ? readTomlFile(path) : {};
   const after = structuredClone(before);
   for (const set of sets) {
     const equals = set.indexOf('=');
@@ -49,7 +48,7 @@ export function isNodeFileOwn(dataDirectory: string, program = 'ringpost'): bool
   const path = join(dataDirectory, nodeFileName);
   return (
     !existsSync(path) ||
-    readFileSync(path, 'utf8').trim() === `${header(program)}\n${stringify(readTable(path))}`.trim()
+    readFileSync(path, 'utf8').trim() === `${header(program)}\n${stringify(readTomlFile(path))}`.trim()
   );
 }
 
@@ -60,24 +59,15 @@ const header = (program: string): string =>
     '',
   ].join('\n');
 
-function readTable(path: string): Table {
-  try {
-    return parseToml(readFileSync(path, 'utf8'));
-  } catch (cause) {
-    // Not ours to replace: whoever wrote it has to mend it.
-    throw badConfigFile(path, cause);
-  }
-}
-
 /** A key that was written in the middle of a table goes there, else tables are made. */
-function put(table: Table, [name = '', ...rest]: readonly string[], value: string): void {
+function put(table: TomlTable, [name = '', ...rest]: readonly string[], value: string): void {
   if (rest.length === 0) {
     table[name] = value;
     return;
   }
   const inner = table[name];
   const isTable = typeof inner === 'object' && inner !== null && !Array.isArray(inner);
-  const next: Table = isTable ? (inner as Table) : {};
+  const next: TomlTable = isTable ? (inner as TomlTable) : {};
   table[name] = next;
   put(next, rest, value);
 }

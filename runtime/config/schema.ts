@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { logLevels } from '../observe/logger.ts';
-import { count, flag, milliseconds, oneOf, sizeBytes, text } from './fields.ts';
+import { count, flag, milliseconds, oneOf, sizeBytes, text, trimmed } from './fields.ts';
 import { hostPort, nodeAddresses, seedPlaces } from './host-ports.ts';
 import { listeners } from './listeners.ts';
 import { sourceAddresses } from './sources.ts';
@@ -44,6 +44,7 @@ export function configSchema(machine: Machine) {
       default: machine.hostname,
       defaultText: "the machine's own name",
       pattern: hostnamePattern,
+      tidy: (value) => (typeof value === 'string' ? value.trim().replace(/\.$/, '') : value),
       form: 'a host name such as mail.example.org',
       does:
         'Name that this node gives in its SMTP greeting, in Received lines and in its own certificate. Other servers ' +
@@ -53,6 +54,7 @@ export function configSchema(machine: Machine) {
       id: text({
         default: 'n1',
         pattern: /^[a-z0-9][a-z0-9-]{0,31}$/,
+        tidy: trimmed,
         form: 'up to 32 of a-z, 0-9 and -',
         does: 'Name of this node in its cluster. Written into the data directory at first start, and the same for ever.',
       }),
@@ -96,7 +98,11 @@ export function configSchema(machine: Machine) {
   });
 }
 
-const label = { pattern: /^[\w.-]{0,64}$/, form: 'up to 64 letters, digits, dots, hyphens and underscores, or empty' };
+const label = {
+  tidy: trimmed,
+  pattern: /^[\w.-]{0,64}$/,
+  form: 'up to 64 letters, digits, dots, hyphens and underscores, or empty',
+};
 
 function labels(machine: Machine) {
   return {
@@ -273,6 +279,7 @@ function dns() {
       default: '',
       defaultText: "the machine's own",
       form: 'IP addresses such as 192.0.2.53 or 127.0.0.1:5353, separated by blanks or commas, or empty',
+      tidy: (value) => trimmed(Array.isArray(value) ? value.join(', ') : value),
       pattern: /^(?:(?:\d+\.\d+\.\d+\.\d+(?::\d+)?|\[[\da-f:.]+\](?::\d+)?|[\da-f:]+)(?:[\s,]+|$))*$/i,
       does:
         'Resolvers that outgoing mail is routed by, and mesh.seeds. One of your own near by that caches is best: each mail for a domain ' +

@@ -90,7 +90,7 @@ export const allowances: readonly Allowance[] = [
     doors: ['files'],
     because: 'a foreign data file would crash lmdb: it looks first',
   },
-  { place: 'runtime/config/load.ts', doors: ['files'], because: 'it reads the configuration file' },
+  { place: 'runtime/config/toml-file.ts', doors: ['files'], because: 'it reads the configuration file' },
   {
     place: 'runtime/config/node-file.ts',
     doors: ['files'],

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readIdentity, readPendingCa, writeIdentity } from '../../../cluster/identity/identity-files.ts';
@@ -128,4 +128,20 @@ void test('join that reaches nobody says so; its words are kept for the next try
   assert.match(said.err, /\[memberUnreachable\]/);
   assert.ok(!holdsNode(data));
   assert.match(readFileSync(join(data, 'ringpost.toml'), 'utf8'), /id = "n2"/);
+});
+
+void test('join takes two loopback addresses with the same port for different nodes', async (t) => {
+  const data = join(emptyDirectory(t), 'n2');
+  const own = ['--data', data, '--node', 'n2', '--set', 'mesh.listen=127.0.0.12:1'];
+  const said = await say(['join', '127.0.0.11:1', '--token', token, ...own]);
+  assert.match(said.err, /\[memberUnreachable\]/);
+});
+
+void test('a data directory that cannot be written gives an error, not a stack trace', async (t) => {
+  const data = emptyDirectory(t);
+  // Permissions do not stop root; a directory in the place of the file stops every user.
+  mkdirSync(join(data, 'ringpost.toml.new'));
+  const said = await say(['init', '--data', data]);
+  assert.equal(said.status, 1);
+  assert.match(said.err, /ringpost\.toml\.new.*\[fileUnusable\]/);
 });

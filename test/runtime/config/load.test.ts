@@ -129,7 +129,7 @@ void test('a file that is not there, or no TOML, says which', () => {
     message: /\/nowhere\/node\.toml/,
   });
   withFile('smtp = [', (file) =>
-    assert.throws(() => load({ file }), { code: 'badConfigFile', message: /node\.toml is no TOML/ }),
+    assert.throws(() => load({ file }), { code: 'badConfigFile', message: /node\.toml is not valid TOML: line 1/ }),
   );
   assert.throws(() => load({ sets: ['no value'] }), { code: 'badConfigSet' });
 });

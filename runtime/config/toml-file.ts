@@ -1,0 +1,47 @@
+/** Reads a TOML file as editors save it: with a byte order mark, in UTF-16, or with any line ends. */
+import { readFileSync } from 'node:fs';
+import { parse as parseToml, TomlError } from 'smol-toml';
+import { decodeTextFile } from '../base/text-file.ts';
+import { badConfigFile, configFileUnreadable } from './codes.ts';
+
+export type TomlTable = Record<string, unknown>;
+
+/** @throws {OperationError} `configFileUnreadable`, `badConfigFile` */
+export function readTomlFile(path: string): TomlTable {
+  const { text, isEncodingGuessed } = decodeTextFile(readBytes(path));
+  const table = parse(path, text);
+  // A guess is harmless in a comment. In a value it could name another file or directory.
+  const guessedValue = isEncodingGuessed ? /"[^"]*[^\0-\x7f][^"]*"/.exec(JSON.stringify(table)) : null;
+  if (guessedValue !== null)
+    throw badConfigFile(path, `${guessedValue[0]} is not encoded in UTF-8. Save the file as UTF-8.`);
+  return table;
+}
+
+function readBytes(path: string): Uint8Array {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    throw configFileUnreadable(path, cause);
+  }
+}
+
+function parse(path: string, text: string): TomlTable {
+  try {
+    return parseToml(text);
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error;
+    const hint = hintFor(text.split('\n')[error.line - 1] ?? '');
+    throw badConfigFile(path, `line ${error.line}: ${error.message.trimEnd()}${hint === null ? '' : `\n${hint}`}`);
+  }
+}
+
+/** Names the usual causes of a syntax error, some of which are invisible in an editor. */
+function hintFor(line: string): string | null {
+  if (/[\u2018-\u201f]/.test(line)) return 'The line has typographic quotes. Replace them with straight quotes (").';
+  if (/[\u00a0\u2000-\u200d\u202f\u3000\ufeff]/.test(line))
+    return 'The line has a non-breaking space or an invisible character. Retype it with ordinary spaces.';
+  if (/^\s*(?:;|\/\/)/.test(line)) return 'A comment starts with #.';
+  if (/=\s*(?!true\b|false\b|[\d_]+\s*(?:#|$))[^\s"'[{]/.test(line))
+    return 'Put text values in double quotes, for example hostname = "mail.example.org".';
+  return null;
+}
