@@ -5,7 +5,9 @@ import { isAlone, testFiles } from './support/together.ts';
 
 const shared = ['actors', 'cluster', 'runtime'].map((room) => join(import.meta.dirname, room));
 const isShared = (path: string): boolean => shared.some((room) => path.startsWith(`${room}/`)) && !isAlone(path);
-const lone = testFiles(import.meta.dirname).filter((path) => !isShared(path));
+// These need the package registry, and have npm scripts of their own.
+const needsNetwork = (path: string): boolean => path.endsWith('.network.test.ts');
+const lone = testFiles(import.meta.dirname).filter((path) => !isShared(path) && !needsNetwork(path));
 const all = [...shared.map((room) => join(room, 'together.ts')), ...lone].map((path) => relative(process.cwd(), path));
 // The shell cuts the list at blanks, and a file that is not there would be left out in silence.
 const lost = all.filter((path) => !existsSync(path) || /\s/.test(path));

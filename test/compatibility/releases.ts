@@ -1,0 +1,48 @@
+/** The released commits, and each of them as a program that runs with its own dependencies and its own Node. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { repositoryRoot } from '../../bench/peers/child.ts';
+
+/** Oldest first. Add the full hash of each release; never remove one. */
+export const releases: readonly string[] = ['2fa00c9099c299c746015a333eb08d37d734529f'];
+
+export const currentProgram: string = join(repositoryRoot, 'bin/ringpost.mjs');
+
+/** Outside the repository, so that a release cannot resolve a package from the current node_modules. */
+const cacheDir = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'ringpost-releases');
+
+/** Replaces its process with the release on the release's Node, so that signals reach the server itself. */
+const launcher = `const node = \`\${import.meta.dirname}/node_modules/node-\${process.platform}-\${process.arch}/bin/node\`;
+process.execve(node, [node, \`\${import.meta.dirname}/bin/ringpost.mjs\`, ...process.argv.slice(2)], process.env);
+`;
+
+/** Returns the script that runs a release. The first call installs it, which needs the package registry. */
+export function releasedProgram(commit: string): string {
+  const home = join(cacheDir, commit);
+  if (!existsSync(home)) install(commit, home);
+  return join(home, 'launch.mjs');
+}
+
+function install(commit: string, home: string): void {
+  mkdirSync(cacheDir, { recursive: true });
+  const staging = mkdtempSync(join(cacheDir, 'installing-'));
+  try {
+    execFileSync('tar', ['-x', '-C', staging], { input: archiveOf(commit) });
+    execFileSync('npm', ['ci', '--omit=dev', '--include=optional'], { cwd: staging, stdio: 'pipe' });
+    writeFileSync(join(staging, 'launch.mjs'), launcher);
+    // Another test file may have installed it meanwhile.
+    if (!existsSync(home)) renameSync(staging, home);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+function archiveOf(commit: string): Buffer {
+  try {
+    return execFileSync('git', ['archive', commit], { cwd: repositoryRoot, maxBuffer: 2 ** 30, stdio: 'pipe' });
+  } catch (cause) {
+    throw new Error(`Cannot read release ${commit} from git. Fix: run "git fetch --unshallow".`, { cause });
+  }
+}

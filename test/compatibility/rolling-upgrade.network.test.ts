@@ -1,0 +1,149 @@
+/** Three nodes of each release are upgraded one at a time. At each step every node, old or new, serves every mailbox. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { until } from '../../bench/measure/wait.ts';
+import { nodeProgram } from '../../bench/peers/child.ts';
+import { mailboxes } from '../../actors/mailbox/protocol.ts';
+import { shardOf } from '../../runtime/actor/shard.ts';
+import type { ProcessCluster } from '../support/process-cluster.ts';
+import type { ClusterNode } from '../support/process-cluster-node.ts';
+import { expectDone, runCommand } from '../support/process-command.ts';
+import { addAccount } from '../support/process-mailboxes.ts';
+import { ann } from '../support/process-place.ts';
+import { readMailbox } from './contents.ts';
+import { currentProgram, releases } from './releases.ts';
+import {
+  messageOf,
+  relayedSubjects,
+  sendByHttp,
+  sendBySmtp,
+  type Site,
+  startSite,
+  storedFlags,
+  withImap,
+} from './site.ts';
+
+const waitMsMax = 60_000;
+
+interface Account {
+  readonly address: string;
+  readonly mailboxId: string;
+}
+
+/** Uses the cluster, and keeps what it must hold as a result. */
+class Traffic {
+  readonly #site: Site;
+  readonly #users: readonly string[];
+  readonly #token: string;
+  /** Each user's INBOX in UID order, as `subject flag…`. */
+  readonly #inbox: string[] = [];
+  readonly #relayed: string[] = [];
+
+  constructor(site: Site, users: readonly string[], token: string) {
+    this.#site = site;
+    this.#users = users;
+    this.#token = token;
+  }
+
+  /** Writes through each of `nodes`, then reads through each. */
+  async round(name: string, nodes: readonly ClusterNode[]): Promise<void> {
+    for (const node of nodes) await this.#write(node, `${name}-${node.id}`);
+    for (const user of this.#users) {
+      for (const node of nodes) await this.#read(node, user);
+      const [expected, ...others] = await Promise.all(nodes.map((node) => readMailbox(node, user)));
+      for (const other of others) assert.deepEqual(other, expected, 'all nodes serve the same mailbox');
+    }
+    await until('the relay has all mail', () => this.#site.relay.mails.length >= this.#relayed.length, waitMsMax);
+    assert.deepEqual(relayedSubjects(this.#site), this.#relayed.toSorted());
+  }
+
+  async #write(node: ClusterNode, name: string): Promise<void> {
+    const uid = this.#inbox.length + 1;
+    await sendBySmtp(node, this.#users, messageOf(`smtp-${name}`, 500));
+    for (const user of this.#users) {
+      await withImap(node, user, async (imap) => {
+        const hasArrived = async (): Promise<boolean> => {
+          const status = await imap.status('INBOX', { uidNext: true });
+          return status !== false && status.uidNext === uid + 1;
+        };
+        await until(`${user} has smtp-${name}`, hasArrived, waitMsMax);
+        await imap.mailboxOpen('INBOX');
+        assert.ok(await imap.append('INBOX', messageOf(`append-${name}`), ['\\Seen']), `APPEND through ${node.id}`);
+        assert.ok(await imap.messageFlagsAdd([uid], ['\\Flagged', name], { uid: true }), `STORE through ${node.id}`);
+      });
+    }
+    this.#inbox.push(`smtp-${name} \\Flagged ${name}`, `append-${name} \\Seen`);
+    await sendByHttp(node, this.#token, name);
+    this.#relayed.push(name);
+  }
+
+  #read(node: ClusterNode, user: string): Promise<void> {
+    return withImap(node, user, async (imap) => {
+      await imap.mailboxOpen('INBOX');
+      const messages = await imap.fetchAll('1:*', { envelope: true, flags: true });
+      const found = messages.map(({ envelope, flags }) => [envelope?.subject, ...storedFlags(flags)].join(' '));
+      assert.deepEqual(found, this.#inbox, `FETCH through ${node.id}`);
+      for (const [query, text] of [
+        [{ flagged: true }, '\\Flagged'],
+        [{ subject: 'append-' }, 'append-'],
+        [{ body: 'Grüße, line 499 of' }, 'smtp-'],
+      ] as const) {
+        const uids = this.#inbox.flatMap((entry, index) => (entry.includes(text) ? [index + 1] : []));
+        assert.deepEqual(await imap.search(query, { uid: true }), uids, `SEARCH ${text} through ${node.id}`);
+      }
+    });
+  }
+}
+
+async function leaderOf(cluster: ProcessCluster, mailboxId: string): Promise<string | null | undefined> {
+  const { shards } = await cluster.status();
+  const shard = shardOf(mailboxes.kind, mailboxId, shards.total);
+  return (await cluster.leaders()).find((row) => row.shard === shard)?.leader;
+}
+
+/** Adds accounts until each node leads the mailbox of one. Returns them by node. */
+async function addLedAccounts(cluster: ProcessCluster): Promise<Map<string, Account>> {
+  await cluster.node('n1').ask(['rebalance']);
+  const accounts = new Map<string, Account>();
+  for (let i = 0; accounts.size < cluster.nodes.length; i++) {
+    assert.ok(i < 200, 'each node leads some shards');
+    const address = `user-${i}@example.org`;
+    const mailboxId = await addAccount(cluster.node('n1').life, address);
+    const leader = await leaderOf(cluster, mailboxId);
+    if (typeof leader === 'string') accounts.set(leader, { address, mailboxId });
+  }
+  return accounts;
+}
+
+async function upgrade(t: TestContext, commit: string): Promise<void> {
+  const site = await startSite(t, commit, 3);
+  const { cluster } = site;
+  const { nodes } = cluster;
+  await addAccount(cluster.node('n1').life, ann);
+  const accounts = await addLedAccounts(cluster);
+  const users = Array.from(accounts.values(), ({ address }) => address);
+  const { token } = await cluster.node('n1').ask<{ token: string }>(['token', 'create', ann, '--scope', 'api']);
+  const traffic = new Traffic(site, users, token);
+  await traffic.round('before', nodes);
+  for (const node of nodes) {
+    const check = await runCommand(nodeProgram(), [currentProgram, 'upgrade', 'check', '--data', node.dir]);
+    expectDone(check, `upgrade check on ${node.id}`);
+    assert.equal((await node.terminate()).code, 0);
+    await traffic.round(
+      `without-${node.id}`,
+      nodes.filter((other) => other !== node),
+    );
+    node.program = currentProgram;
+    await node.start();
+    await cluster.waitServed({ isAtGoal: true });
+    // So the next round covers every pairing of an old or new listener with an old or new leader.
+    for (const [id, { mailboxId }] of accounts) {
+      await until(`${id} leads its mailbox`, async () => (await leaderOf(cluster, mailboxId)) === id, waitMsMax, 250);
+    }
+    await traffic.round(`with-${node.id}`, nodes);
+  }
+}
+
+for (const commit of releases) {
+  void test(`three nodes of ${commit.slice(0, 7)} are upgraded one at a time`, (t) => upgrade(t, commit));
+}

@@ -1,0 +1,85 @@
+/** Collects every public name that this program offers, from its tables and from a node that it starts. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { startRemote } from '../../support/courier-remote.ts';
+import { RingpostNode } from '../../support/process-node.ts';
+import { steadyPort } from '../../support/process-ports.ts';
+import { runInProcess } from './command-line.ts';
+import { httpNames } from './http.ts';
+import {
+  JsonRecorder,
+  recordCluster,
+  recordDirectory,
+  recordDkim,
+  recordMailbox,
+  recordQueue,
+  runProgram,
+} from './json-output.ts';
+import { fieldPaths } from './names.ts';
+import { declaredNames } from './tables.ts';
+
+export async function collectNames(): Promise<string[]> {
+  const scratch = mkdtempSync(join(tmpdir(), 'ringpost-surface-'));
+  try {
+    return [...declaredNames(), ...(await exitNames(scratch)), ...(await namesOfNode(scratch))];
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+async function exitNames(emptyDir: string): Promise<string[]> {
+  const failed = await runProgram(['status', '--json', '--data', emptyDir]);
+  const names = [
+    `exit failure: ${failed.status}`,
+    `exit unknown command: ${(await runProgram(['no-such-command'])).status}`,
+    ...fieldPaths(JSON.parse(failed.stderr)).map((path) => `json error: ${path}`),
+  ];
+  for (const line of ['--version', '--help', '-h', 'status --no-such-flag', 'status --config none --help']) {
+    names.push(`exit ${line}: ${(await runInProcess(line.split(' '))).status}`);
+  }
+  return names;
+}
+
+async function namesOfNode(scratch: string): Promise<string[]> {
+  const dataDir = join(scratch, 'n1');
+  const cli = new JsonRecorder(dataDir);
+  const keys = await cli.spawn<{ key: string; environment: string }[]>('config describe');
+  const meshPort = await steadyPort();
+  await cli.spawn(`init --node n1 --set mesh.listen=127.0.0.1:${meshPort}`, ['--data', dataDir]);
+  await cli.spawn('config check', ['--data', dataDir]);
+  const sets = [
+    'hostname=mx.example.org',
+    `imaps.listen=127.0.0.1:${await steadyPort()}`,
+    `submissions.listen=127.0.0.1:${await steadyPort()}`,
+    // Nothing listens there, so every lookup fails at once.
+    `dns.servers=127.0.0.1:${await steadyPort()}`,
+  ];
+  const node = await RingpostNode.start({ dataDir, sets });
+  const relay = await startRemote({ RCPT: '451 4.7.1 try again later' });
+  try {
+    await recordDirectory(cli, scratch);
+    await recordDkim(cli);
+    await recordMailbox(cli, scratch);
+    await recordQueue(cli, relay.port);
+    const served = await httpNames(`http://127.0.0.1:${node.httpPort}`);
+    const second = [
+      '--data',
+      join(scratch, 'n2'),
+      '--node',
+      'n2',
+      '--set',
+      `mesh.listen=127.0.0.1:${await steadyPort()}`,
+    ];
+    await recordCluster(cli, meshPort, second);
+    return [
+      ...keys.flatMap(({ key, environment }) => [`config ${key}`, `environment ${environment}`]),
+      ...cli.names,
+      ...served,
+      `exit SIGTERM: ${(await node.stop()).code}`,
+    ];
+  } finally {
+    await node.kill();
+    await relay.stop();
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The fields of `--json` output, collected by running the commands against a real node.
+ *
+ * Only fields that appear in this scenario are seen. A command whose output depends on timing waits for a fixed state.
+ */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { until } from '../../../bench/measure/wait.ts';
+import { nodeProgram } from '../../../bench/peers/child.ts';
+import { type CliResult, expectDone, runCommand } from '../../support/process-command.ts';
+import { programPath } from '../../support/process-node.ts';
+import { commandRows, runInProcess } from './command-line.ts';
+import { fieldPaths } from './names.ts';
+
+const ann = 'ann@example.org';
+const message =
+  'From: bob@example.net\r\nTo: ann@example.org\r\nSubject: hello\r\nMessage-ID: <1@example.net>\r\n\r\nHello\r\n';
+const waitMsMax = 60_000;
+
+export const runProgram = (words: readonly string[]): Promise<CliResult> =>
+  runCommand(nodeProgram(), [programPath, ...words]);
+
+/** Runs commands with `--json` and records the fields of their output. */
+export class JsonRecorder {
+  readonly names: string[] = [];
+  readonly dataDir: string;
+
+  constructor(dataDir: string) {
+    this.dataDir = dataDir;
+  }
+
+  /** Runs a command against the node. `paths` follow the words of `line`, and may contain spaces. */
+  async run<T>(line: string, paths: readonly string[] = [], input = ''): Promise<T> {
+    const words = [...line.split(' '), ...paths, '--data', this.dataDir, '--json'];
+    return this.#record(line, await runInProcess(words, input));
+  }
+
+  /** Runs a command that needs the whole program. */
+  async spawn<T>(line: string, more: readonly string[] = []): Promise<T> {
+    return this.#record(line, await runProgram([...line.split(' '), ...more, '--json']));
+  }
+
+  /** Repeats a command, without recording it, until its output satisfies `isReached`. */
+  async waitFor<T>(line: string, isReached: (output: T) => boolean): Promise<void> {
+    const check = async (): Promise<boolean> => isReached(await new JsonRecorder(this.dataDir).run<T>(line));
+    await until(`${line} shows the expected state`, check, waitMsMax, 50);
+  }
+
+  #record<T>(line: string, result: CliResult): T {
+    // A check that finds a problem prints its result and then fails.
+    const printed = result.stdout.length > 0 ? result.stdout : expectDone(result, line);
+    const output = JSON.parse(printed.toString('utf8')) as T;
+    const command = commandRows.find(({ name }) => `${line} `.startsWith(`${name} `))?.name ?? line;
+    this.names.push(`flag ${command}: --json`, ...fieldPaths(output).map((path) => `json ${command}: ${path}`));
+    if (result.status !== 0) this.names.push(`exit ${command}: ${result.status}`);
+    return output;
+  }
+}
+
+export async function recordDirectory(cli: JsonRecorder, scratch: string): Promise<void> {
+  await cli.run('domain add example.org');
+  await cli.run(`account add ${ann} --name Ann --quota 1GB`);
+  await cli.run(`domain set example.org --catch-all ${ann}`);
+  await cli.run('domain list');
+  await cli.run('domain add example.com');
+  await cli.run('domain remove example.com');
+  const accounts = join(scratch, 'accounts.jsonl');
+  writeFileSync(accounts, '{"address":"eve@example.org"}\n');
+  await cli.run('account import', [accounts]);
+  await cli.run('account add cy@example.org');
+  for (const verb of ['passwd', 'disable', 'enable']) await cli.run(`account ${verb} cy@example.org`);
+  await cli.run('account set cy@example.org --save-sent on');
+  await cli.run('account list');
+  await cli.run('account remove cy@example.org --yes');
+  await cli.run(`address add info@example.org --to ${ann}`);
+  await cli.run('address add away@example.org --forward bob@example.net');
+  await cli.run('address list');
+  await cli.run('address remove info@example.org');
+  const { id } = await cli.run<{ id: string }>(`token create ${ann} --scope api --label backup --expires 1d`);
+  await cli.run(`token list ${ann}`);
+  await cli.run(`token revoke ${ann} ${id}`);
+}
+
+export async function recordDkim(cli: JsonRecorder): Promise<void> {
+  const [old] = await cli.run<{ selector: string }[]>('dkim list example.org');
+  const { selectors } = await cli.run<{ selectors: string[] }>('dkim rotate example.org');
+  await cli.run(`dkim activate example.org ${selectors[0]}`);
+  await cli.run(`dkim retire example.org ${old?.selector}`);
+  await cli.run(`dkim remove example.org ${old?.selector}`);
+  await cli.run('dns example.org');
+  await cli.run('dns example.org --check');
+}
+
+export async function recordMailbox(cli: JsonRecorder, scratch: string): Promise<void> {
+  const file = join(scratch, 'hello.eml');
+  writeFileSync(file, message);
+  await cli.run(`mailbox import ${ann}`, [file]);
+  await cli.run(`mailbox list ${ann}`);
+  await cli.run(`mailbox show ${ann} 1`);
+  await cli.run(`mailbox folders ${ann}`);
+  await cli.run(`mailbox quota ${ann} 2GB`);
+  await cli.run(`mailbox export ${ann} --folder INBOX`, [join(scratch, 'export.mbox')]);
+}
+
+/** @param relayPort of a server that defers every recipient */
+export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise<void> {
+  await cli.run(`set relay 127.0.0.1:${relayPort}`);
+  await cli.run('get relay');
+  await cli.run('settings');
+  await cli.run('settings --history');
+  const { id } = await cli.run<{ id: string }>(
+    `send --from ${ann} --to bob@example.net --subject hello`,
+    [],
+    'Hello\n',
+  );
+  await cli.waitFor<{ state: string; attempts: number }[]>(
+    'queue list',
+    ([item]) => item?.state === 'queued' && item.attempts > 0,
+  );
+  await cli.run('queue pause example.net');
+  for (const line of [
+    'queue list',
+    `queue show ${id}`,
+    'queue domains',
+    'queue in-doubt',
+    `trace ${id}`,
+    `trace ${ann}`,
+  ]) {
+    await cli.run(line);
+  }
+  for (const verb of ['hold', 'release', 'drop', 'undrop', 'retry']) await cli.run(`queue ${verb} --id ${id} --yes`);
+  await cli.run(`queue reroute --id ${id} --yes --to 127.0.0.1:${relayPort}`);
+  await cli.run('status');
+  await cli.run('queue resume example.net');
+  for (const line of ['list', 'retry --all', 'drop --all']) await cli.run(`dead-letters ${line}`);
+}
+
+/** Adds a second node that never starts, so that there is a problem to report and a node to remove. */
+export async function recordCluster(cli: JsonRecorder, meshPort: number, second: readonly string[]): Promise<void> {
+  for (const line of ['ca status', 'ca rotate', 'cluster members', 'cluster shards --all', 'cluster leaders']) {
+    await cli.run(line);
+  }
+  await cli.run('cluster status');
+  await cli.run('cluster watch --times 1');
+  await cli.spawn('upgrade check', ['--data', cli.dataDir]);
+  const { token } = await cli.run<{ token: string }>('token create');
+  await cli.spawn(`join 127.0.0.1:${meshPort} --token ${token}`, second);
+  for (const line of ['rebalance', 'drain', 'undrain', 'remove n2', 'promote']) await cli.run(`${line} --dry-run`);
+  await cli.run('cluster status');
+}

@@ -1,0 +1,72 @@
+/** Public names that the program declares: commands, flags, settings, admin routes, metric labels and error codes. */
+import { adminRows } from '../../../actors/admin/admin-rows.ts';
+import { statusOf } from '../../../actors/edge/http/v1/problem.ts';
+import { settingNames } from '../../../actors/settings/seeds.ts';
+import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { exitStatusOf } from '../../../runtime/cli/codes.ts';
+import { counterRows, type GaugeRow, gaugeRows } from '../../../runtime/observe/metric-table.ts';
+import { productFiles, readRepository } from '../../tidy/repository.ts';
+import { type Node, nodesOf } from '../../tidy/syntax.ts';
+import { commandRows } from './command-line.ts';
+
+export function declaredNames(): string[] {
+  const labelled = Object.entries<GaugeRow>({ ...counterRows, ...gaugeRows });
+  return [
+    ...commandRows.flatMap(namesOfCommand),
+    ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),
+    ...adminRows.map(({ name }) => `route POST /admin/${name}`),
+    ...labelled.flatMap(([name, { label }]) => (label === undefined ? [] : [`metric ${name}{${label}}`])),
+    ...errorCodes().flatMap(namesOfErrorCode),
+  ];
+}
+
+/** Arguments are listed by position, and flags without their placeholder: both of those names are only help text. */
+function namesOfCommand({ name, args = [], options = [] }: CliRow): string[] {
+  const positions = args.flatMap((argument, index) => {
+    const position = `command ${name}: argument ${index + 1}`;
+    return argument.name.startsWith('[') ? [position, `${position} is optional`] : [position];
+  });
+  const flags = options.flatMap((option) => {
+    const value = option.flags.includes('<') ? ' VALUE' : '';
+    return (option.flags.match(/(?<=^|[ ,])--?[\w-]+/g) ?? []).map((flag) => `flag ${name}: ${flag}${value}`);
+  });
+  return [`command ${name}`, ...positions, ...flags];
+}
+
+/** The statuses are listed only where they differ from those of an unknown code. */
+function namesOfErrorCode(code: string): string[] {
+  const error = { code, transient: false, text: '' };
+  const other = { ...error, code: '' };
+  return [
+    `error ${code}`,
+    ...(exitStatusOf(error) === exitStatusOf(other) ? [] : [`error ${code}: exit ${exitStatusOf(error)}`]),
+    ...(statusOf(error) === statusOf(other) ? [] : [`error ${code}: HTTP ${statusOf(error)}`]),
+  ];
+}
+
+const errorConstructors = new Set(['refused', 'tryLater']);
+
+/** Error codes have no table, so they are read from the syntax trees of all product files. */
+function errorCodes(): string[] {
+  return productFiles(readRepository()).flatMap((file) => nodesOf(file).flatMap(codesCreatedBy));
+}
+
+function codesCreatedBy(node: Node): string[] {
+  if (node.type === 'CallExpression' && node.callee.type === 'Identifier') {
+    return errorConstructors.has(node.callee.name) ? literalsOf(node.arguments[0]) : [];
+  }
+  if (node.type !== 'ObjectExpression') return [];
+  const fields = new Map<string, Node>();
+  for (const property of node.properties) {
+    if (property.type === 'Property' && property.key.type === 'Identifier') {
+      fields.set(property.key.name, property.value);
+    }
+  }
+  return fields.has('text') ? literalsOf(fields.get('code')) : [];
+}
+
+function literalsOf(node: Node | undefined): string[] {
+  if (node?.type === 'ConditionalExpression') return [node.consequent, node.alternate].flatMap(literalsOf);
+  if (node?.type !== 'Literal' || typeof node.value !== 'string') return [];
+  return /^[a-z]\w*$/.test(node.value) ? [node.value] : [];
+}
