@@ -2,7 +2,7 @@
  * Line ends of a mail, found 16 bytes at a time: every byte that comes in is looked at for them twice.
  *
  * JavaScript has no such instructions, so two loops are WebAssembly (`line-ends.wat`). Bytes are copied into its memory first, which
- * costs less than looking at them.
+ * costs less than looking at them. Without WebAssembly SIMD (x64 before SSE4.1) the results are the same, but slower.
  */
 
 /** What `line-ends.wat` compiles to. */
@@ -20,12 +20,19 @@ interface Loops {
 
 /** Node has it; its types come with those of browsers only. */
 declare const WebAssembly: {
+  validate(bytes: Uint8Array): boolean;
   Module: new (bytes: Uint8Array) => object;
   Instance: new (module: object) => { readonly exports: Loops };
 };
 
-const loops = new WebAssembly.Instance(new WebAssembly.Module(Buffer.from(compiled, 'base64'))).exports;
-const memory = new Uint8Array(loops.memory.buffer);
+/** Returns null if this CPU cannot run the module. */
+function loadLoops(): Loops | null {
+  const bytes = Buffer.from(compiled, 'base64');
+  return WebAssembly.validate(bytes) ? new WebAssembly.Instance(new WebAssembly.Module(bytes)).exports : null;
+}
+
+const loops = loadLoops();
+const memory = new Uint8Array(loops?.memory.buffer ?? new ArrayBuffer(0));
 /** The first part of the memory is for `plainLinesOf`, the rest for `countLines`. */
 const plainBytesMax = 256 * 1024;
 const countedBytesMax = memory.length - plainBytesMax;
@@ -37,6 +44,7 @@ export function countLines(raw: Uint8Array, from: number, to: number): number {
   let lines = 0;
   let at = from;
   while (to - at >= blockBytes) {
+    if (loops === null) break;
     const bytes = Math.min(countedBytesMax, to - at - ((to - at) % blockBytes));
     memory.set(raw.subarray(at, at + bytes), plainBytesMax);
     lines += loops.countLineFeeds(plainBytesMax, plainBytesMax + bytes);
@@ -55,6 +63,8 @@ export type SkipPlainLines = (at: number, to: number) => number;
 
 /** Of `chunk` from `from` on. Good until the next call, and while the chunk does not change. */
 export function plainLinesOf(chunk: Buffer, from: number): SkipPlainLines {
+  // Skipping nothing is always correct: the caller then scans each line itself.
+  if (loops === null) return (at) => at;
   const end = Math.min(chunk.length, from + plainBytesMax);
   memory.set(chunk.subarray(from, end));
   return (at, to) => {
