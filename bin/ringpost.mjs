@@ -7,11 +7,12 @@
  * Leaves to others: everything else (`runtime/main.ts`). Plain JavaScript for Node 20, so no newer syntax here.
  */
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import module, { createRequire } from 'node:module';
 import { availableParallelism, constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { cLibraryProblem } from './c-library.mjs';
+import { cacheDirectory } from './cache-directory.mjs';
 
 const nodeMajorMin = 24;
 /**
@@ -54,11 +55,16 @@ const mallocSettings = {
   MALLOC_MMAP_THRESHOLD_: '262144',
 };
 const nodeCommands = ['start', 'quickstart'];
+/** These create or open a data directory, so they need the storage engine. */
+const storageCommands = [...nodeCommands, 'init', 'join', 'drill'];
 const here = fileURLToPath(import.meta.url);
-const root = dirname(dirname(here));
 
 const words = process.argv.slice(2);
-const flags = nodeCommands.includes(words.find((word) => !word.startsWith('-'))) ? v8Flags : [];
+const command = words.find((word) => !word.startsWith('-'));
+const flags = nodeCommands.includes(command) ? v8Flags : [];
+
+const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
+if (problem !== null) fail(problem);
 
 if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) await runHere();
 else runOn(bundledNode());
@@ -70,28 +76,19 @@ async function runHere() {
     const line = [process.execPath, ...process.execArgv, ...flags, here, ...words];
     process.execve(process.execPath, line, environment());
   }
-  rememberCompiled();
-  // Node strips no types below node_modules, so a package carries the emitted JavaScript.
-  if (!here.includes('/node_modules/')) {
-    await import('../runtime/threads/quick-loading.ts');
-    return import('../runtime/main.ts');
-  }
-  if (existsSync(join(root, 'dist/runtime/main.js'))) {
-    await import('../dist/runtime/threads/quick-loading.js');
-    return import('../dist/runtime/main.js');
-  }
-  return fail(`${root} was packed without dist/. Cure: npm run build && npm pack, and install that package.`);
+  enableCompileCache();
+  if (here.includes('/node_modules/')) await import('./strip-types.mjs');
+  await import('../runtime/threads/quick-loading.ts');
+  await import('../runtime/main.ts');
 }
 
-/**
- * Compiled code is kept for the next time: most of what a short command takes is compiling. Beside our own code, and
- * where only its owner writes, since what lies there is run; not in a temporary directory, where anybody could put it.
- * Where we may not write, nothing is kept and nothing fails.
- */
-function rememberCompiled() {
+/** Keeps compiled code for the next run: compiling takes most of the time of a short command. */
+function enableCompileCache() {
+  const directory = process.env.NODE_COMPILE_CACHE ?? cacheDirectory();
+  if (directory === null) return;
   // Worker threads do not inherit the setting, but they read the variable.
-  process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules/.cache/ringpost');
-  module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
+  process.env.NODE_COMPILE_CACHE = directory;
+  module.enableCompileCache(directory);
 }
 
 /** Path of the Node that came along. Ends the process, with the cure, when there is none. */
@@ -103,7 +100,7 @@ function bundledNode() {
     return fail(
       `it needs Node ${nodeMajorMin} or newer, this is ${process.version}, and the Node that it brings along ` +
         `(${name}, an optional dependency for Linux on x64 and arm64) is not installed. ` +
-        `Cure: npm ci --include=optional, or install Node ${nodeMajorMin}.`,
+        `Fix: install Ringpost again with npm's --include=optional, or install Node ${nodeMajorMin}.`,
     );
   }
 }

@@ -9,6 +9,7 @@ import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { withTypeStripping } from '../../runtime/threads/type-stripping.ts';
 
 const program = fileURLToPath(new URL('../../bin/ringpost.mjs', import.meta.url));
 const drillProgram = fileURLToPath(new URL('../../test/drill/main.ts', import.meta.url));
@@ -53,7 +54,10 @@ export function run(words: readonly string[], clock: Clock, input = ''): Promise
 /** The drill, on the terminal of this process: what it prints, and Ctrl-C, are as if it were this one. @returns its status */
 export function runDrill(words: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [drillProgram, ...words], { stdio: 'inherit' });
+    const child = spawn(process.execPath, [drillProgram, ...words], {
+      stdio: 'inherit',
+      env: withTypeStripping(process.env),
+    });
     // A signal to this process alone must not leave a cluster behind.
     const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
     process.once('SIGINT', pass).once('SIGTERM', pass);

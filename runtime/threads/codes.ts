@@ -11,6 +11,9 @@ export const deadlinePassed = (): OperationError =>
 export const workerLost = (name: string): OperationError =>
   tryLater('workerLost', `${name} ended before it answered; it is restarted by itself; try again`);
 
+/** The thread ended before it served, usually because one of its modules failed to load. */
+export const workerEndedAtStart = (cause: string): OperationError => tryLater('workerLost', cause);
+
 /** A caller's bug: something in the value is no plain data (a function, a promise), or it is nested too deep. */
 export const notSendable = (what: string): OperationError =>
   refused('notSendable', `${what} cannot cross to another thread`);

@@ -13,9 +13,11 @@ import type { Readable } from 'node:stream';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
+import { workerEndedAtStart } from './codes.ts';
 import { RemoteControl } from './control-channel.ts';
 import { CoreServer } from './core-server.ts';
 import type { CoreTarget } from './core-target.ts';
+import { typeStrippingOptions } from './type-stripping.ts';
 import type { WorkerSeed } from './worker-main.ts';
 
 /** The part of a logger that is needed here. */
@@ -42,6 +44,8 @@ export class EdgeWorker {
   readonly #port: MessagePort;
   #server: CoreServer | undefined;
   #reason = 'it exited';
+  /** The uncaught error or the exit code that ended the thread, without a stack trace. */
+  #cause: string | undefined;
 
   constructor(options: EdgeWorkerOptions, onEnd: (reason: string) => void) {
     const { name, entry, clock, log } = options;
@@ -52,6 +56,7 @@ export class EdgeWorker {
     this.control = new RemoteControl(control.port1, name, clock);
     this.#port = core.port1;
     this.#worker = new Worker(new URL('./edge-thread.ts', import.meta.url), {
+      ...typeStrippingOptions,
       name,
       workerData: seed,
       transferList: [core.port2, control.port2],
@@ -64,8 +69,10 @@ export class EdgeWorker {
     forwardLines(this.#worker.stderr, (line) => log.warn({ thread: name }, line));
     this.#worker.on('error', (error) => {
       this.#reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
+      this.#cause = String(error);
     });
     this.#worker.on('exit', (code) => {
+      this.#cause ??= `it exited with code ${code}`;
       this.control.lose();
       control.port1.close();
       if (this.#server === undefined) this.#port.close();
@@ -81,7 +88,13 @@ export class EdgeWorker {
       ...{ port: this.#port, target, clock, peer: name },
       onBug: (error) => log.error({ thread: name, err: error }, 'the core failed to answer a worker'),
     });
-    await this.control.start({ shardCount: target.shardCount, config });
+    try {
+      await this.control.start({ shardCount: target.shardCount, config });
+    } catch (error) {
+      if (this.#cause === undefined) throw error;
+      log.error({ thread: name, reason: this.#reason }, 'worker ended while it started');
+      throw workerEndedAtStart(this.#cause);
+    }
   }
 
   /** Ends the thread at once. `onEnd` is called before this settles. */

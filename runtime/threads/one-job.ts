@@ -5,6 +5,7 @@
  */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { type ErrorData, OperationError } from '../base/errors.ts';
+import { typeStrippingOptions } from './type-stripping.ts';
 
 type Answer = { readonly done: unknown } | { readonly refused: ErrorData };
 
@@ -15,7 +16,7 @@ type Answer = { readonly done: unknown } | { readonly refused: ErrorData };
  */
 export async function askThread(entry: URL, order: unknown): Promise<unknown> {
   const answer = await new Promise<Answer>((resolve, reject) => {
-    const worker = new Worker(entry, { workerData: order });
+    const worker = new Worker(entry, { ...typeStrippingOptions, workerData: order });
     worker.once('message', resolve);
     worker.once('error', reject);
     worker.once('exit', () => reject(new Error('a thread ended without an answer')));

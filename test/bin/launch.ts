@@ -1,7 +1,7 @@
 /** Starting `bin/ringpost.mjs` from a tree of the test's own, under whichever Node, and reading how it ended. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -26,15 +26,14 @@ export function olderNode(): string | null {
 }
 
 /** What the command imports first: it changes how modules are found, of which there are none. */
-const first = { 'runtime/threads/quick-loading.ts': '', 'dist/runtime/threads/quick-loading.js': '' };
+const first = { 'runtime/threads/quick-loading.ts': '' };
 
 /** A tree with `bin/ringpost.mjs` and `files` (path -> text), gone after the test. Returns the path of the command. */
 export function tree(t: TestContext, folder: string, files: Readonly<Record<string, string>>): string {
   const top = mkdtempSync(join(tmpdir(), 'ringpost-bin-'));
   t.after(() => rmSync(top, { recursive: true }));
   const command = join(top, folder, 'bin/ringpost.mjs');
-  mkdirSync(dirname(command), { recursive: true });
-  copyFileSync(join(root, 'bin/ringpost.mjs'), command);
+  cpSync(join(root, 'bin'), dirname(command), { recursive: true });
   for (const [path, text] of Object.entries({ 'package.json': '{ "type": "module" }', ...first, ...files })) {
     const file = join(top, folder, path);
     mkdirSync(dirname(file), { recursive: true });

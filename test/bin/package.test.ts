@@ -1,27 +1,60 @@
-/** What a package carries: emitted JavaScript that runs below node_modules. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+/** The output of `npm pack`, unpacked below node_modules. Real installs are in `install.network.test.ts`. */
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { ending, launch, linkPackages, root, tree } from './launch.ts';
+import { tempDir } from '../support/process-place.ts';
+import { importsOf } from '../tidy/syntax.ts';
+import { root } from './launch.ts';
+import { assertRoundTrip, run } from './round-trip.ts';
 
-void test('package: the emitted code names no source, and says its version', async (t) => {
-  const command = tree(t, 'node_modules/ringpost', {});
-  const home = dirname(dirname(command));
-  execFileSync(join(root, '.ci/build'), [join(home, 'dist')], { stdio: 'pipe' });
-  linkPackages(command);
+interface Manifest {
+  readonly dependencies: Readonly<Record<string, string>>;
+  readonly scripts: Readonly<Record<string, string>>;
+}
 
-  // An import or a worker entry that still ends in .ts would be missing there.
-  const sources = /(?:from |import\(|new URL\()'\.[^']*\.ts'/;
-  const emitted = globSync('dist/**/*.js', { cwd: home });
-  deepEqual(
-    emitted.filter((path) => sources.test(readFileSync(join(home, path), 'utf8'))),
+const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Manifest;
+
+/** Returns the imports of the program and of the drill that an installed package could not resolve. */
+function unresolvedImports(home: string): string[] {
+  const sources = globSync('{bin,runtime,actors,cluster}/**/*.{ts,mjs}', { cwd: home });
+  const reached = new Set([...sources, 'test/drill/main.ts', 'bench/sink/main.ts']);
+  const unresolved: string[] = [];
+  for (const path of reached) {
+    for (const { specifier, target, isTypeOnly } of importsOf({ path, text: readFileSync(join(home, path), 'utf8') })) {
+      if (isTypeOnly || specifier.startsWith('node:')) continue;
+      const isDependency = Object.keys(manifest.dependencies).some((name) => `${specifier}/`.startsWith(`${name}/`));
+      if (target !== null && existsSync(join(home, target))) reached.add(target);
+      else if (!isDependency) unresolved.push(`${path} imports ${specifier}`);
+    }
+  }
+  return unresolved;
+}
+
+void test('package: it has no script that npm runs for an install from a tarball or from git', () => {
+  const special = ['build', 'prepare', 'prepack', 'preinstall', 'install', 'postinstall'];
+  assert.deepEqual(
+    special.filter((name) => name in manifest.scripts),
     [],
   );
+});
 
-  const { code, out, errors } = await ending(launch(process.execPath, command, '--version'));
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
-  match(out, new RegExp(`\\b${version.replaceAll('.', '\\.')}\\b`), errors);
-  equal(code, 0);
+void test('package: the packed sources run below node_modules', async (t) => {
+  const project = tempDir(t);
+  const home = join(project, 'node_modules/ringpost');
+  mkdirSync(home, { recursive: true });
+  const packed = execFileSync('npm', ['pack', '--silent', '--offline', '--pack-destination', project], { cwd: root });
+  execFileSync('tar', ['-xzf', join(project, packed.toString().trim()), '--strip-components=1', '-C', home]);
+  for (const name of new Set(Object.keys(manifest.dependencies).map((each) => each.split('/')[0]!))) {
+    symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
+  }
+  const installed = { command: [process.execPath, join(home, 'bin/ringpost.mjs')], options: { cwd: project } } as const;
+
+  await t.test('every import is packed or a dependency', () => assert.deepEqual(unresolvedImports(home), []));
+  await t.test('a node takes and returns a message', () => assertRoundTrip(installed));
+  await t.test('the drill loads in its child process', async () => {
+    const { errors } = await run(installed, ['drill', '--faults', 'no-such-fault']);
+    assert.match(errors, /no-such-fault/);
+  });
 });

@@ -1,12 +1,12 @@
-/** The `ringpost` command on a machine whose Node is too old, too new to be packed, or bare. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+/** The `ringpost` command on a machine whose Node is too old or missing, or whose C library is too old. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ending, launch, linkPackages, olderNode, root, tree } from './launch.ts';
+import { type Ending, ending, launch, linkPackages, olderNode, root, tree } from './launch.ts';
 
 const found = olderNode();
 const old = found ?? process.execPath;
@@ -118,23 +118,27 @@ void test('ringpost: without the bundled Node it says what is wrong and what cur
   equal(code, 1);
   match(
     errors,
-    /^ringpost does not start: it needs Node 24 or newer, this is v\d+\..*node-linux-\w+.*Cure: npm ci --include=optional/,
+    /^ringpost does not start: it needs Node 24 or newer, this is v\d+\..*node-linux-\w+.*--include=optional/,
   );
 });
 
-void test('ringpost: an installed package runs what was emitted, since Node strips no types there', async (t) => {
-  const command = tree(t, 'node_modules/ringpost', {
-    'runtime/main.ts': program,
-    'dist/runtime/main.js': "console.log('emitted');",
-  });
-  equal((await ending(launch(process.execPath, command))).out, 'emitted\n');
-});
+/** Starts the command as if the system had this version of glibc. */
+function withGlibc(version: string, command: string, word: string): Promise<Ending> {
+  const preload = `process.report.getReport = () => ({ header: { glibcVersionRuntime: '${version}' } });`;
+  return ending(launch(process.execPath, `--import=data:text/javascript,${preload}`, command, word));
+}
 
-void test('ringpost: a package without the emitted code says how to make one', async (t) => {
-  const command = tree(t, 'node_modules/ringpost', { 'runtime/main.ts': program });
-  const { code, errors } = await ending(launch(process.execPath, command));
-  equal(code, 1);
-  match(errors, /packed without dist\/.*Cure: npm run build && npm pack/);
+void test('ringpost: an old glibc is named where the storage engine is needed and does not load', async (t) => {
+  const command = tree(t, '.', { 'runtime/main.ts': program });
+  for (const version of ['2.31', '2.9']) {
+    const { code, errors } = await withGlibc(version, command, 'start');
+    equal(code, 1);
+    ok(errors.includes(`needs glibc 2.34 or newer, and this system has ${version}. Fix:`), errors);
+  }
+  equal((await withGlibc('2.34', command, 'start')).code, 0);
+  equal((await withGlibc('2.31', command, 'status')).code, 0);
+  linkPackages(command);
+  equal((await withGlibc('2.31', command, 'start')).code, 0);
 });
 
 void test('ringpost --version: an older Node says the version of the package', needsOlder, async () => {

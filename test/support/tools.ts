@@ -18,6 +18,7 @@ const packageOf = {
   postfix: 'postfix',
   ps: 'procps',
   python3: 'python3',
+  'qemu-x86_64': 'qemu-user',
   script: 'bsdutils',
   'smtp-sink': 'postfix',
   'smtp-source': 'postfix',

@@ -185,5 +185,7 @@ export const allowances: readonly Allowance[] = [
   { place: 'runtime/cli/lines.ts', doors: ['files'], because: 'it reads the file that a user named' },
   { place: 'runtime/cli/admin-client.ts', doors: ['network'], because: "it speaks to a node's admin API" },
   { place: 'runtime/threads/', doors: ['threads'], because: 'it makes the threads and the ports between them' },
-  { place: 'bin/ringpost.mjs', doors: ['files', 'processes'], because: 'it hands over to the Node that came along' },
+  { place: 'bin/ringpost.mjs', doors: ['processes'], because: 'it hands over to the Node that came along' },
+  { place: 'bin/cache-directory.mjs', doors: ['files'], because: 'it creates and checks the code cache' },
+  { place: 'bin/strip-types.mjs', doors: ['files', 'threads'], because: 'it loads and caches sources in each thread' },
 ];

@@ -12,7 +12,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   actors: ['runtime'],
   cluster: ['runtime'],
-  bin: ['runtime', 'dist'],
+  bin: ['runtime'],
 };
 
 /** The composition root: the only file above all three rooms. */

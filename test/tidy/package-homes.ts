@@ -16,7 +16,8 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   hashring: 'cluster/placement/ring.ts',
   hono: 'actors/edge/http/',
   koffi: 'runtime/threads/malloc-trim.ts',
-  lmdb: 'runtime/store/lmdb-store.ts',
+  // The launcher only checks whether it loads.
+  lmdb: ['runtime/store/lmdb-store.ts', 'bin/c-library.mjs'],
   mailauth: 'actors/dkim/signature.ts',
   msgpackr: 'runtime/codec/codec.ts',
   // The courier speaks by its SMTP client; mails of parts are made with its composer.

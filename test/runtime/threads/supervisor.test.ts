@@ -5,7 +5,7 @@ import { Supervisor } from '../../../runtime/threads/supervisor.ts';
 import type { FrailConfig } from './frail-edge.ts';
 import { PlainTarget } from './plain-target.ts';
 
-function supervised(config: Partial<FrailConfig> = {}) {
+function supervised(config: Partial<FrailConfig> = {}, entry = new URL('./frail-edge.ts', import.meta.url)) {
   const target = new PlainTarget();
   const lines: string[] = [];
   const log = (_fields: unknown, text: string): void => void lines.push(text);
@@ -13,7 +13,7 @@ function supervised(config: Partial<FrailConfig> = {}) {
   const backUp: (() => void)[] = [];
   const supervisor = new Supervisor({
     name: 'frail-1',
-    entry: new URL('./frail-edge.ts', import.meta.url),
+    entry,
     clock: systemClock,
     heapMegabytesMax: 32,
     config: (): FrailConfig => ({ ...config, generation: ++generation }),
@@ -54,6 +54,18 @@ void test('a first start that fails says why and is not repeated', async () => {
   });
   assert.equal(edge.status, 'stopped');
 });
+
+for (const [source, message] of [
+  ['throw new RangeError("no such instruction")', /frail-1 did not start: RangeError: no such instruction$/],
+  ['import "node:no-such-module"', /frail-1 did not start: .*no-such-module/],
+  ['process.exit(7)', /frail-1 did not start: .*code 7/],
+] as const) {
+  void test(`a worker that fails to load reports the cause: ${source}`, async () => {
+    const { edge } = supervised({}, new URL(`data:text/javascript,${source}`));
+    edge.load();
+    await assert.rejects(edge.begin(), { code: 'workerLost', message });
+  });
+}
 
 for (const fault of ['throw', 'exit', 'memory']) {
   void test(`fault "${fault}": what is pending fails as transient, and the worker serves again`, async () => {
