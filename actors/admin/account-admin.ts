@@ -151,27 +151,39 @@ export interface ImportOutcome {
   readonly failed: readonly { readonly address: string; readonly error: ErrorData }[];
 }
 
+const importedAccount = z
+  .strictObject({
+    address: z.string(),
+    passwordHash: z.string().max(1_024).nullable().default(null),
+    password: z.string().min(1).max(1_024).optional(),
+    displayName: z.string().max(200).default(''),
+    quotaBytes: z.int().min(0).optional(),
+  })
+  .refine((one) => one.password === undefined || one.passwordHash === null, 'give password or passwordHash, not both');
+
 export const accountImport = adminRow({
   name: 'account-import',
   permission: 'account.write',
   summary: 'Make many accounts',
   args: z.strictObject({
-    accounts: z
-      .array(z.strictObject({ address: z.string(), passwordHash: z.string().max(1_024).nullable().default(null) }))
-      .min(1)
-      .max(1_000),
+    accounts: z.array(importedAccount).min(1).max(1_000),
   }),
   async run(context, args): Promise<ImportOutcome> {
-    const quotaBytes = await defaultQuotaBytes(context);
+    const defaultQuota = await defaultQuotaBytes(context);
+    // Logins wait in the same queue as these hashes, so only one of them is queued at a time.
+    const atOnce = args.accounts.some((one) => one.password !== undefined) ? 1 : accountsAtOnceMax;
     const domains = new Map<string, Promise<unknown>>();
-    const outcomes = await mapBounded(args.accounts, accountsAtOnceMax, async ({ address: text, passwordHash }) => {
+    const outcomes = await mapBounded(args.accounts, atOnce, async (account) => {
+      const { address: text, displayName, quotaBytes = defaultQuota } = account;
       try {
         const address = parseAddress(text);
-        if (passwordHash !== null) context.checkPasswordHash(passwordHash);
+        if (account.passwordHash !== null) context.checkPasswordHash(account.passwordHash);
         const known = domains.get(address.domain) ?? requireDomain(context, address.domain);
         domains.set(address.domain, known);
         await known;
-        await addAccount(context, { address, displayName: '', passwordHash, quotaBytes });
+        const passwordHash =
+          account.password === undefined ? account.passwordHash : await context.hashPassword(account.password);
+        await addAccount(context, { address, displayName, passwordHash, quotaBytes });
         return null;
       } catch (error) {
         return { address: text, error: errorData(error) };

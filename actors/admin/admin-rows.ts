@@ -9,6 +9,7 @@ import { dkimAdmin } from './dkim.ts';
 import { dnsAdmin } from './dns.ts';
 import { domainAdmin } from './domain.ts';
 import { mailboxAdmin } from './mailbox.ts';
+import { mailboxImportFolders } from './mailbox-import-folders.ts';
 import { mailboxExport, mailboxImport } from './mailbox-transfer.ts';
 import { queueAdmin } from './queue-admin.ts';
 import { queueControlAdmin } from './queue-control.ts';
@@ -30,6 +31,7 @@ export const adminRows: readonly AdminRow[] = [
   ...tokenAdmin,
   ...mailboxAdmin,
   mailboxImport,
+  mailboxImportFolders,
   mailboxExport,
   ...sendAdmin,
   ...queueAdmin,

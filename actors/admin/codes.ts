@@ -1,6 +1,5 @@
 /** Every refusal of the mail subcommands, by code. Each text ends with what cures it. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
-import { badFile } from '../../runtime/cli/codes.ts';
 
 export const noSuchDomain = (domain: string): OperationError =>
   refused('noSuchDomain', `${domain} is not a domain of this server. Cure: ringpost domain add ${domain}`);
@@ -101,24 +100,10 @@ export const noSuchQueued = (id: string): OperationError =>
 export const emptyPassword = (): OperationError =>
   refused('emptyPassword', 'the password is empty. Cure: give one on standard input, or none at all to have one made');
 
-export const badAccounts = (why: string): OperationError =>
-  refused(
-    'badAccounts',
-    `${why}. Cure: one JSON object a line, e.g. {"address": "ann@example.org", "passwordHash": null}`,
-  );
-
 export const unknownFormat = (path: string): OperationError =>
   refused(
     'unknownFormat',
     `${path} looks like no mbox, no Maildir (cur/ and new/) and no .eml. Cure: name it with --format mbox|maildir|eml`,
-  );
-
-/** @param why as the system says it, which names the file or directory */
-export const unreadableMail = (path: string, why: string): OperationError =>
-  badFile(
-    path,
-    `${why}. Cure: run the command as a user who may read all of it, or mend what is named, and repeat it; ` +
-      'what is there already is not doubled',
   );
 
 export const targetExists = (path: string): OperationError =>

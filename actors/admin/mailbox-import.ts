@@ -2,19 +2,20 @@
  * `ringpost mailbox import`: mail from files into a mailbox.
  *
  * Promises: flags and dates are kept; when it breaks off, repeating it within a day doubles nothing, since each mail
- * carries a fingerprint of its bytes, its folder and how many equal ones came before it.
+ * carries a fingerprint of its bytes, its folder and how many equal ones came before it. It succeeds only
+ * when mail was found and none was skipped.
  */
 import { hash } from 'node:crypto';
 import type { Cli, CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
-import { OperationError } from '../../runtime/base/errors.ts';
+import { OperationError, refused } from '../../runtime/base/errors.ts';
 import { startProgress } from '../../runtime/cli/progress.ts';
-import { formatCount } from '../../runtime/cli/units.ts';
 import { encodeFrameHead } from './frames.ts';
-import type { FileMessage } from './mail-files/file-message.ts';
-import { detectFormat, type MailFormat, mailFormats, readMail } from './mail-files/mail-source.ts';
+import { type MailFormat, mailFormats, readMail, type SourceItem } from './mail-files/mail-source.ts';
+import { importFolders, type SourceFolders } from './mailbox-import-folders.ts';
+import { ImportReport } from './mailbox-import-report.ts';
 import { mailboxImport, type ImportOutcome } from './mailbox-transfer.ts';
-import { importedBefore, partlyImported } from './codes.ts';
+import { unknownFormat } from './codes.ts';
 
 const batchBytesMax = 4 * 1024 * 1024;
 const batchMessagesMax = 500;
@@ -31,12 +32,13 @@ export function formatOption(text: string | null): MailFormat | null {
 
 interface Batch {
   readonly parts: Uint8Array[];
-  messages: number;
+  /** Where each message came from, for the report. */
+  readonly sources: { readonly path: string; readonly number: number | null }[];
   sizeBytes: number;
   share: number;
 }
 
-const newBatch = (): Batch => ({ parts: [], messages: 0, sizeBytes: 0, share: 0 });
+const newBatch = (): Batch => ({ parts: [], sources: [], sizeBytes: 0, share: 0 });
 
 export const mailboxImportCli: readonly CliRow[] = [
   {
@@ -44,12 +46,12 @@ export const mailboxImportCli: readonly CliRow[] = [
     permission: mailboxImport.permission,
     summary: 'Put the mails of an mbox, a Maildir or .eml files into a mailbox',
     details:
-      'Flags and dates are kept, and folders of a Maildir or of a directory of files. It can be repeated within a day\n' +
-      'without doubling anything. Lines that end with LF get CRLF. What Thunderbird has deleted or moved away, and not yet\n' +
-      'removed from its file, is left out.',
+      'Reads mbox files, Maildirs, .eml files, Thunderbird and Apple Mail directories, and Google Takeout. Folders, flags,\n' +
+      'keywords, dates and subscriptions are kept. Skipped files are listed. The exit status is 1 when mail was skipped or\n' +
+      'none was found. Repeating the command within a day imports nothing twice.',
     args: [
       { name: '<address>', summary: 'an address that leads to the mailbox' },
-      { name: '<path>', summary: 'an mbox file, a Maildir, an .eml file, or a directory of .eml or .mbox files' },
+      { name: '<path>', summary: 'an mbox or .eml file, a Maildir, or a directory tree of them' },
     ],
     options: [
       { flags: '--folder <name>', summary: 'folder for all of it; made when it is not there (INBOX)' },
@@ -63,84 +65,86 @@ export const mailboxImportCli: readonly CliRow[] = [
     ],
     needs: 'node',
     async run(cli, input) {
-      const path = input.argument('path');
-      const format = formatOption(input.option('format')) ?? (await detectFormat(path));
+      const [address, path] = [input.argument('address'), input.argument('path')];
+      const format = formatOption(input.option('format'));
+      const report = new ImportReport();
       const progress = startProgress(cli.io, cli.clock, 'mails', input.flag('progress'));
-      const total = { imported: 0, repeated: 0, gone: 0, refused: 0, expunged: 0 };
-      let firstRefusal = '';
-      const target = { address: input.argument('address'), again: input.flag('again') };
+      const target = { address, again: input.flag('again') };
       const send = async (batch: Batch): Promise<void> => {
-        if (batch.messages === 0) return;
-        for (const outcome of await sendBatch(cli, target, batch)) {
-          if (typeof outcome === 'string') total[outcome]++;
-          else if (total.refused++ === 0) firstRefusal = `${outcome.text} [${outcome.code}]`;
+        if (batch.sources.length === 0) return;
+        const outcomes = await sendBatch(cli, target, batch);
+        for (const [i, { path: file, number }] of batch.sources.entries()) {
+          report.count(outcomes[i] as ImportOutcome, file, number);
         }
-        progress.report(total.imported + total.repeated + total.gone + total.refused, batch.share);
+        progress.report(report.sent, batch.share);
       };
-      const label = labeller(input.option('folder'));
-      let batch = newBatch();
-      for await (const message of readMail(path, format)) {
-        if (message.isExpunged === true) {
-          total.expunged++;
-          continue;
-        }
-        addToBatch(batch, label(message), message);
-        if (batch.sizeBytes < batchBytesMax && batch.messages < batchMessagesMax) continue;
-        await send(batch);
-        batch = newBatch();
-      }
-      await send(batch);
+      const { folders, isRecognised } = await sendAll(readMail(path, format), input.option('folder'), report, send);
       progress.end();
-      await cli.print(total, summaryOf);
-      if (total.refused > 0) throw partlyImported(total.refused, firstRefusal);
-      if (total.gone > 0) throw importedBefore(total.gone);
+      await importFolders(cli, { address, path }, folders, report);
+      await report.print(cli);
+      report.requireComplete();
+      if (report.sent > 0) return;
+      if (!isRecognised && format === null) throw unknownFormat(path);
+      throw refused('nothingImported', `${path} holds no messages to import. Fix: check the path and --format`);
     },
   },
 ];
 
-interface Total {
-  readonly imported: number;
-  readonly repeated: number;
-  readonly gone: number;
-  readonly refused: number;
-  readonly expunged: number;
-}
-
-function summaryOf({ imported, repeated, gone, refused, expunged }: Total): string {
-  const lines = [
-    `${formatCount(imported)} imported, ${formatCount(repeated)} were there already, ${formatCount(refused)} refused.`,
-  ];
-  if (gone > 0) lines.push(`${formatCount(gone)} were imported before and have been deleted or moved since.`);
-  if (expunged > 0) lines.push(`${formatCount(expunged)} left out: the file has them marked as deleted.`);
-  return lines.join('\n');
-}
-
-/** Says of each mail where it goes and how many of the same bytes went there before. */
-function labeller(
-  folder: string | null,
-): (message: FileMessage) => { readonly folder: string; readonly occurrence: number } {
-  const seen = new Map<string, number>();
-  return (message) => {
-    const target = folder ?? message.folder ?? 'INBOX';
-    const digest = hash('sha256', message.bytes, 'base64url').slice(0, 22);
-    const key = `${target}/${digest}`;
-    const occurrence = seen.get(key) ?? 0;
-    seen.set(key, occurrence + 1);
-    return { folder: target, occurrence };
-  };
+/**
+ * Sends all messages in batches, and collects the folders.
+ * @param onlyFolder the folder for all messages; the folders of the source are then ignored
+ */
+async function sendAll(
+  items: AsyncIterable<SourceItem>,
+  onlyFolder: string | null,
+  report: ImportReport,
+  send: (batch: Batch) => Promise<void>,
+): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean }> {
+  const folders: SourceFolders = { names: new Set(), subscriptions: null };
+  const occurrences = new Map<string, number>();
+  let isRecognised = false;
+  let batch = newBatch();
+  for await (const item of items) {
+    isRecognised ||= item.kind !== 'skipped';
+    if (item.kind === 'skipped') report.skip(item.skipped);
+    if (item.kind === 'folder' && onlyFolder === null && item.folder !== null) folders.names.add(item.folder);
+    if (item.kind === 'subscriptions' && onlyFolder === null) folders.subscriptions = item.folders;
+    if (item.kind !== 'message') continue;
+    const { bytes, isExpunged, labelFolders } = item.message;
+    if (isExpunged === true) {
+      report.total.expunged++;
+      continue;
+    }
+    const digest = hash('sha256', bytes, 'base64url').slice(0, 22);
+    const labels = onlyFolder === null ? labelFolders : undefined;
+    for (const folder of labels ?? [onlyFolder ?? item.folder ?? 'INBOX']) {
+      folders.names.add(folder);
+      const key = `${folder}/${digest}`;
+      const occurrence = occurrences.get(key) ?? 0;
+      // A Takeout with one file per label repeats a message in each file, with all of its labels.
+      if (labels !== undefined && occurrence > 0) continue;
+      occurrences.set(key, occurrence + 1);
+      addToBatch(batch, { folder, occurrence }, item);
+      if (batch.sizeBytes < batchBytesMax && batch.sources.length < batchMessagesMax) continue;
+      await send(batch);
+      batch = newBatch();
+    }
+  }
+  await send(batch);
+  return { folders, isRecognised };
 }
 
 function addToBatch(
   batch: Batch,
   label: { readonly folder: string; readonly occurrence: number },
-  message: FileMessage,
+  { message, path, number, share }: SourceItem & { readonly kind: 'message' },
 ): void {
   const { bytes, flags, dateMs } = message;
   const head = encodeFrameHead({ ...label, flags, dateMs }, bytes.byteLength);
   batch.parts.push(head, bytes);
   batch.sizeBytes += head.byteLength + bytes.byteLength;
-  batch.messages++;
-  batch.share = message.share;
+  batch.sources.push({ path, number });
+  batch.share = share;
 }
 
 /** Sends it, and again while something in it may yet succeed; what an earlier attempt put there counts as imported. */

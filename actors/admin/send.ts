@@ -3,11 +3,10 @@ import { z } from 'zod';
 import { adminRow } from '../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../runtime/cli/codes.ts';
-import { readWhole } from '../../runtime/cli/lines.ts';
+import { readMessage, readText } from './send-input.ts';
 
 /** One commit takes all recipients; the engine's bound on a turn is the same. */
 const recipientsMax = 1_000;
-const mailBytesMax = 100 * 1024 * 1024;
 
 const send = adminRow({
   name: 'send',
@@ -55,7 +54,7 @@ export const sendCli: readonly CliRow[] = [
       if (from === null || to.length === 0) throw wrongUsage('say who sends it and who gets it: --from A --to B');
       if (file !== null && subject !== null) throw wrongUsage('a mail from --file has its own subject');
       if (file === null && cli.io.isInTerminal) cli.note('Type the text of the mail, and end it with Ctrl-D:');
-      const bytes = await readWhole(file ?? '-', cli.io, mailBytesMax);
+      const bytes = file === null ? await readText(cli) : await readMessage(cli, file);
       const args = { from, to: [...to], subject: file === null ? (subject ?? '') : null };
       await cli.print(await cli.node.upload(send, args, bytes), ({ id, resend }) => {
         const again = resend ? ', as it was before' : '';

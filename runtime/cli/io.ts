@@ -1,5 +1,7 @@
 /** The standard streams, as a thing that is handed in: a test reads what a command said. */
 import type { Readable, Writable } from 'node:stream';
+import { badFile } from './codes.ts';
+import { decodeText } from './text-encoding.ts';
 
 export interface CliIo {
   /** Results. Settles once the reader has taken it, so that a pipe never makes us hold a whole mailbox. */
@@ -38,18 +40,20 @@ function write(stream: Writable, chunk: string | Uint8Array): Promise<void> {
   });
 }
 
-/** All of standard input, without one final line end. Stops reading at `bytesMax`. */
+/**
+ * Reads standard input as UTF-8 or UTF-16, without a BOM and without line ends at its start and end. Spaces are kept.
+ * @throws {OperationError} `badFile` when it has another encoding or more than `bytesMax`
+ */
 export async function readSecret(io: CliIo, bytesMax = 4_096): Promise<string> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of io.stdin) {
     chunks.push(chunk);
     size += chunk.byteLength;
-    if (size > bytesMax) break;
+    if (size > bytesMax)
+      throw badFile('standard input', `it has more than ${bytesMax} bytes. Fix: give only the secret`);
   }
-  return Buffer.concat(chunks)
-    .toString('utf8')
-    .replace(/\r?\n$/, '');
+  return decodeText(Buffer.concat(chunks), 'standard input').replace(/^[\r\n]+|[\r\n]+$/g, '');
 }
 
 /** Asks a person for a word, when there is one to ask. True when it was given, or when nobody is there. */

@@ -1,26 +1,22 @@
-/** A file that a user named, or standard input where the name is `-`: line by line, or whole. */
+/** Reads a file that a user named, or standard input where the name is `-`. */
 import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
 import { badFile } from './codes.ts';
 import type { CliIo } from './io.ts';
+import { decodeText } from './text-encoding.ts';
 
-/** @throws {OperationError} `badFile` when it cannot be read */
-export async function* readLines(path: string, io: CliIo): AsyncGenerator<string, void, undefined> {
-  const input = path === '-' ? Readable.from(io.stdin) : createReadStream(path);
-  let failure: Error | null = null;
-  // readline does not pass its input's error on.
-  input.once('error', (error: Error) => {
-    failure = error;
-    lines.close();
-  });
-  const lines = createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY });
-  yield* lines;
-  if (failure !== null) throw badFile(path, (failure as Error).message);
+/** The name of a file argument in messages. */
+export const sourceName = (path: string): string => (path === '-' ? 'standard input' : path);
+
+/**
+ * Reads a UTF-8 or UTF-16 text whose lines end with LF, CRLF or CR.
+ * @throws {OperationError} `badFile` when it cannot be read or decoded, or has more than `bytesMax`
+ */
+export async function readLines(path: string, io: CliIo, bytesMax: number): Promise<string[]> {
+  return decodeText(await readWhole(path, io, bytesMax), sourceName(path)).split(/\r{0,2}\n|\r/);
 }
 
 /** @throws {OperationError} `badFile` when it cannot be read, or has more than `bytesMax` */
-export async function readWhole(path: string, io: CliIo, bytesMax: number): Promise<Uint8Array> {
+export async function readWhole(path: string, io: CliIo, bytesMax: number): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   try {
@@ -30,8 +26,8 @@ export async function readWhole(path: string, io: CliIo, bytesMax: number): Prom
       if (size > bytesMax) break;
     }
   } catch (error) {
-    throw badFile(path, (error as Error).message);
+    throw badFile(sourceName(path), (error as Error).message);
   }
-  if (size > bytesMax) throw badFile(path, `it has more than ${bytesMax} bytes`);
+  if (size > bytesMax) throw badFile(sourceName(path), `it has more than ${bytesMax} bytes`);
   return Buffer.concat(chunks);
 }

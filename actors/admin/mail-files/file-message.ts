@@ -1,19 +1,26 @@
 /** A mail on its way between a file and a mailbox, and the line ends that either wants. */
 
-/** One mail as a file has it. */
+/** One message as a file stores it. */
 export interface FileMessage {
-  /** Folder that the file is in, e.g. `Work/2024`; null when the kind of file knows none. */
-  readonly folder: string | null;
   /** Lines end with CRLF. */
   readonly bytes: Uint8Array;
   readonly flags: readonly string[];
   /** When it arrived; null when the file does not tell. */
   readonly dateMs: number | null;
-  /** How much of the whole has been read with it: 0 … 1. */
-  readonly share: number;
-  /** It was deleted or moved away, and is in the file only until its program tidies that up. */
+  /** It was deleted or moved away, and is in the file only until its mail client compacts the folder. */
   readonly isExpunged?: boolean;
+  /** The folders that its Gmail labels stand for. They replace the folder of the file. */
+  readonly labelFolders?: readonly string[];
 }
+
+/** More than any mail server accepts. It bounds the memory that a corrupt or highly compressed file can take. */
+export const messageBytesMax = 256 * 1024 * 1024;
+
+/** A file cannot be imported. The message gives the cause and the fix, without the path. */
+export class UnreadableFile extends Error {}
+
+export const tooLarge = (): UnreadableFile =>
+  new UnreadableFile('it holds a message of more than 256 MiB. Fix: remove that message');
 
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
@@ -50,15 +57,19 @@ export function withoutCrlf(bytes: Uint8Array): Uint8Array {
   return out.subarray(0, to);
 }
 
-const dateBytesLooked = 64 * 1024;
+const headerBytesMax = 64 * 1024;
+
+/** The header as Latin-1 text with LF line ends, unfolded, and cut at 64 KiB. */
+export function headerText(bytes: Uint8Array): string {
+  const top = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.byteLength, headerBytesMax));
+  const text = top.toString('latin1');
+  const end = text.search(/(?:^|\n)\r?\n/);
+  return (end < 0 ? text : text.slice(0, end)).replace(/\r$/gm, '').replace(/\n[ \t]+/g, ' ');
+}
 
 /** When a mail arrived by its own header: the date of the topmost Received field, else Date. Null when it has neither. */
 export function headerDateMs(bytes: Uint8Array): number | null {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.byteLength, dateBytesLooked)).toString(
-    'latin1',
-  );
-  const header = text.split(/\r?\n\r?\n/, 1)[0] as string;
-  const unfolded = header.replace(/\r?\n[ \t]+/g, ' ');
+  const unfolded = headerText(bytes);
   const received = /^Received:.*;([^;\r\n]+)$/im.exec(unfolded)?.[1];
   const date = /^Date:(.+)$/im.exec(unfolded)?.[1];
   for (const text of [received, date]) {

@@ -2,8 +2,9 @@
  * Maildir names: the flags of a mail stand in its file's name (`…:2,FS`), a folder is a directory `.Work.2024` beside
  * `cur/` and `new/` (Maildir++), or `Work/2024` there.
  *
- * Leaves to others: reading and writing the files (`mail-source.ts`, `mail-target.ts`). Keywords have no letters that
- * two programs agree on, so they stay behind; `$Forwarded` has one (P).
+ * Dovecot writes keywords as the letters a to z, and lists their names in each folder's `dovecot-keywords` file.
+ *
+ * Leaves to others: reading and writing the files (`mail-source.ts`, `mail-target.ts`).
  */
 
 import { BadSyntax } from '../../edge/imap/syntax/bad-syntax.ts';
@@ -19,12 +20,43 @@ const letters = [
   ['T', '\\Deleted'],
 ] as const;
 
-export function parseMaildirFlags(fileName: string): readonly string[] {
-  const info = /:2,([A-Za-z]*)$/.exec(fileName)?.[1] ?? '';
-  return letters
+/** Windows and SMB shares allow no colon in a file name, so tools write one of the other characters there. */
+const infoPattern = /[:;!_\uf022\uf03a]2,([A-Za-z]*)(?:,[^:]*)?$/;
+
+export const maildirInfo = (fileName: string): string => infoPattern.exec(fileName)?.[1] ?? '';
+
+/** @param keywords the result of `parseDovecotKeywords` for the file's folder */
+export function parseMaildirFlags(fileName: string, keywords: ReadonlyMap<string, string> = new Map()): string[] {
+  const info = maildirInfo(fileName);
+  return [...letters, ...keywords]
     .filter(([letter]) => info.includes(letter))
     .map(([, flag]) => flag)
     .sort();
+}
+
+/** Maps letters to keywords. The line `0 Invoice` names the letter a. */
+export function parseDovecotKeywords(lines: readonly string[]): ReadonlyMap<string, string> {
+  const keywords = new Map<string, string>();
+  for (const line of lines) {
+    const [, index, name] = /^(\d+) +(\S.*)$/.exec(line.trim()) ?? [];
+    if (name !== undefined && Number(index) < 26) keywords.set(String.fromCharCode(0x61 + Number(index)), name);
+  }
+  return keywords;
+}
+
+/**
+ * Reads the folder names in a subscriptions file of Dovecot or Courier. Dovecot's version 2 begins with `V<tab>2` and
+ * separates the parts of a name with tabs. The older files use the separator of the folder layout.
+ */
+export function parseSubscriptions(lines: readonly string[], separator: string): string[] {
+  const names = lines.filter((line) => line.trim() !== '');
+  const isVersion2 = names[0] === 'V\t2';
+  return names.slice(isVersion2 ? 1 : 0).map((name) =>
+    name
+      .split(isVersion2 ? '\t' : separator)
+      .map((part) => unescapePart(withoutUtf7(part)))
+      .join('/'),
+  );
 }
 
 /** Letters in ASCII order, as the format demands. */
@@ -56,7 +88,7 @@ export function folderOfMaildir(directory: string): string | null {
 }
 
 /** Their names are those of IMAP; one that is no UTF-7 means what it says. */
-function withoutUtf7(part: string): string {
+export function withoutUtf7(part: string): string {
   try {
     return decodeModifiedUtf7(part);
   } catch (error) {
@@ -74,5 +106,5 @@ export function escapePart(part: string): string {
 }
 
 export function unescapePart(part: string): string {
-  return part.replace(/%([0-9A-F]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  return part.replace(/%([0-7][0-9A-F])/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
 }

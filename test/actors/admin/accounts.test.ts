@@ -188,7 +188,10 @@ void describe('domains, accounts and addresses', () => {
     const bad = await world.cli(['account', 'import', '-'], `{"address": "x@no.example"}\n`);
     assert.equal(bad.status, 1);
     assert.match(bad.err, /x@no\.example: no\.example is not a domain/);
-    assert.match((await world.cli(['account', 'import', '-'], 'nonsense')).err, /line 1 is no JSON.*\[badAccounts\]/);
+    assert.match(
+      (await world.cli(['account', 'import', '-'], 'nonsense')).err,
+      /Line 1 is not valid JSON.*\[badAccounts\]/,
+    );
   });
 });
 

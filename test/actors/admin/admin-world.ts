@@ -42,9 +42,9 @@ export interface AdminWorld {
   /** For calling a row's steps directly. */
   readonly context: AdminContext;
   /** `ringpost <words> --data …` */
-  cli(words: readonly string[], input?: string): Promise<CliSaid>;
+  cli(words: readonly string[], input?: string | Uint8Array): Promise<CliSaid>;
   /** The same, which must succeed; parsed when it is JSON. */
-  json(words: readonly string[], input?: string): Promise<any>;
+  json(words: readonly string[], input?: string | Uint8Array): Promise<any>;
   /** Kills every command behind the n-th from now on, once: a node that dies in the middle. */
   failAfterAsks(count: number): void;
   stop(): Promise<void>;
@@ -112,7 +112,8 @@ export async function adminWorld(
     commands: () => Promise.resolve({ ...context, rows: adminRows }),
     bug: (what, error) => void bugs.push({ what, error }),
   });
-  const cli = (words: readonly string[], input = ''): Promise<CliSaid> => say([...words, '--data', directory], input);
+  const cli = (words: readonly string[], input: string | Uint8Array = ''): Promise<CliSaid> =>
+    say([...words, '--data', directory], input);
   return {
     directory,
     context,
@@ -135,7 +136,11 @@ export async function adminWorld(
 }
 
 /** One run of the command, with all subcommands. */
-export async function say(words: readonly string[], input = '', isInTerminal = false): Promise<CliSaid> {
+export async function say(
+  words: readonly string[],
+  input: string | Uint8Array = '',
+  isInTerminal = false,
+): Promise<CliSaid> {
   const out: Buffer[] = [];
   let err = '';
   const io: CliIo = {

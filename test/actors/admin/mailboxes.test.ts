@@ -13,6 +13,17 @@ import { type AdminWorld, adminWorld } from './admin-world.ts';
 const mail = (subject: string, text = 'Hello.'): string =>
   `From: bob@example.net\r\nSubject: ${subject}\r\nMessage-ID: <${subject}@example.net>\r\n\r\n${text}\r\n`;
 
+const noneImported = {
+  imported: 0,
+  repeated: 0,
+  gone: 0,
+  refused: 0,
+  expunged: 0,
+  foldersCreated: 0,
+  subscribed: 0,
+  skipped: [],
+};
+
 void describe('mailbox list, show, import, export', () => {
   let world: AdminWorld;
   before(async () => {
@@ -108,8 +119,8 @@ void describe('mailbox list, show, import, export', () => {
     ];
     await writeFile(path, entries.join(''));
     const words = ['mailbox', 'import', 'bob@x.example', path, '--folder', 'Old/2025'];
-    assert.deepEqual(await world.json(words), { imported: 4, repeated: 0, gone: 0, refused: 0, expunged: 0 });
-    assert.deepEqual(await world.json(words), { imported: 0, repeated: 4, gone: 0, refused: 0, expunged: 0 });
+    assert.deepEqual(await world.json(words), { ...noneImported, imported: 4, subscribed: 2 });
+    assert.deepEqual(await world.json(words), { ...noneImported, repeated: 4 });
     const rows = await world.json(['mailbox', 'list', 'bob@x.example', '--folder', 'Old/2025']);
     assert.deepEqual(
       rows.map((row: any) => [row.uid, row.subject]),
@@ -158,7 +169,7 @@ void describe('mailbox list, show, import, export', () => {
       /^0 imported, 1 were there already, 0 refused\.\n1 were imported before and have been deleted/m,
     );
     assert.match(said.err, /--again.*\[importedBefore\]/);
-    const back = { imported: 1, repeated: 1, gone: 0, refused: 0, expunged: 0 };
+    const back = { ...noneImported, imported: 1, repeated: 1 };
     assert.deepEqual(await world.json([...words, '--again']), back);
     assert.deepEqual(await world.json([...words, '--again']), { ...back, imported: 0, repeated: 2 });
   });

@@ -24,6 +24,12 @@ const lines = fc.array(
       'x-status:',
       'X-Mozilla-Status: 000b',
       'X-UIDL: 7',
+      'From',
+      'From - ',
+      '\ufeffFrom a Thu Nov 20 14:03:07 2025',
+      'Content-Length: 0',
+      'Content-Length: 2',
+      'X-Gmail-Labels: Starred',
     ),
     fc.string({ unit: fc.constantFrom('a', '>', 'F', ' ', 'é', '\t', '\u0000') }),
   ),
@@ -49,7 +55,7 @@ void test('mbox: what is written is read back, to the byte, with flags and dates
     fc.asyncProperty(written, fc.integer({ min: 1, max: 50 }), async (mails, size) => {
       const file = Buffer.concat(mails.map(([bytes, of]) => mboxEntry(bytes, of)));
       const read = [];
-      for await (const one of readMbox(sliced(file, size), 'test.mbox', file.length)) read.push(one);
+      for await (const one of readMbox(sliced(file, size))) read.push(one);
       assert.deepEqual(
         read.map((one) => [Buffer.from(one.bytes).toString('latin1'), one.dateMs]),
         mails.map(([bytes, of]) => [bytes.toString('latin1'), of.dateMs]),
@@ -67,7 +73,7 @@ void test('mbox: what is written is read back, to the byte, with flags and dates
 
 async function readOne(text: string) {
   const file = Buffer.from(text);
-  for await (const one of readMbox(sliced(file, 1_000), 'test.mbox', file.length)) return one;
+  for await (const one of readMbox(sliced(file, 1_000))) return one;
   throw new Error('there is no message');
 }
 
@@ -116,9 +122,9 @@ void test('mbox: a line of a mail that begins like the next mail stays in its ow
 
 void test('mbox: a file that is none is refused by name', async () => {
   const reading = async (): Promise<void> => {
-    for await (const _ of readMbox(sliced(Buffer.from('hello\n'), 10), 'x.mbox', 6));
+    for await (const _ of readMbox(sliced(Buffer.from('hello\n'), 10)));
   };
-  await assert.rejects(reading, /x\.mbox: an mbox file begins with/);
+  await assert.rejects(reading, /an mbox file begins with/);
 });
 
 void test('line ends: CRLF is made of LF once, and undone', () => {
@@ -163,4 +169,100 @@ void test('Maildir: any folder name becomes one directory below, and comes back'
 void test('Maildir: folders of Dovecot have the names that people gave them', () => {
   assert.equal(folderOfMaildir('.Entw&APw-rfe.R&-D'), 'Entwürfe/R&D');
   assert.equal(folderOfMaildir('.A&B'), 'A&B');
+});
+
+async function readAll(text: string, chunkBytes = 7): Promise<string[]> {
+  const all = [];
+  for await (const { bytes } of readMbox(sliced(Buffer.from(text), chunkBytes)))
+    all.push(Buffer.from(bytes).toString());
+  return all;
+}
+
+const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
+const three = ['one', 'two', 'three'].map((subject) => `From: bob@example.net\nSubject: ${subject}\n\nHello.\n`);
+const usual = 'From bob@example.net Thu Nov 20 14:03:07 2025';
+
+void test('mbox: every separator style divides messages, with or without an empty line before it', async () => {
+  const separators = [
+    usual,
+    'From ',
+    'From',
+    'From - ',
+    'From -',
+    'From - Sat Apr 12 2025 15:59:28',
+    'From - Sat, 12 Apr 2025 15:59:28 GMT',
+    'From ???@??? Thu Nov 20 14:03 2025',
+    'From 1610000000000000000@xxx Tue Mar 05 09:00:01 +0000 2019',
+    'From bob@example.net 2025-11-20T14:03:07Z',
+    'From bob@example.net',
+    'From nobody',
+    `${usual}\n`,
+  ];
+  for (const separator of separators) {
+    for (const gap of ['\n', '']) {
+      const file = three.map((one) => `${separator}\n${one}${gap}`).join('');
+      for (const text of [file, crlf(file), `\n \n${file}`])
+        assert.deepEqual(await readAll(text), three.map(crlf), text);
+    }
+  }
+});
+
+void test('mbox: joined files that each begin with a BOM are divided', async () => {
+  assert.deepEqual(await readAll(three.map((one) => `${usual}\n${one}\n`).join('\ufeff')), three.map(crlf));
+});
+
+void test('mbox: a separator is found at every offset around the end of the lookahead', async () => {
+  for (let length = 69_500; length < 70_100; length += 3) {
+    const long = `Subject: long\n\n${'x'.repeat(length)}\n`;
+    const read = await readAll(`From \n${long}From \n${long}`, 73_900);
+    assert.deepEqual(
+      read.map((one) => one.length),
+      [crlf(long).length, crlf(long).length],
+    );
+  }
+});
+
+void test('mbox: unquoted prose does not divide a message, even with a time or a header after it', async () => {
+  for (const prose of [
+    'From 10:00\nTo: 12:00',
+    'From 10:00 to 12:00 on 5 March 2024\nNote: closed',
+    'From my inbox\nFrom: eve\nSubject: x',
+  ]) {
+    const text = `Subject: x\n\nHi.\n\n${prose}\n`;
+    assert.deepEqual(await readAll(`${usual}\n${text}`), [crlf(text)]);
+  }
+});
+
+void test('mbox: an exact Content-Length keeps unquoted separators in the body; a wrong one is ignored', async () => {
+  const body = `A patch:\n\n${usual}\nSubject: inner\n\n>From there\n`;
+  const counted = `Subject: outer\nContent-Length: ${body.length}\n\n${body}`;
+  const file = `${usual}\n${counted}\n`.repeat(2);
+  for (const text of [file, crlf(file)]) assert.deepEqual(await readAll(text), [crlf(counted), crlf(counted)]);
+  for (const length of [0, 3, 6, 8, 40, 9_999, 1e12]) {
+    const wrong = `Subject: x\nContent-Length: ${length}\n\nHello.\n`;
+    assert.deepEqual(await readAll(`${usual}\n${wrong}\n`.repeat(2)), [crlf(wrong), crlf(wrong)]);
+  }
+});
+
+void test('mbox: the internal first message of UW IMAP and Dovecot is not mail', async () => {
+  const internal = "Subject: DON'T DELETE THIS MESSAGE -- FOLDER INTERNAL DATA\nX-IMAP: 1 2\n\nx\n";
+  assert.deepEqual(await readAll(`${usual}\n${internal}\n${usual}\n${three[0]}`), [crlf(three[0] as string)]);
+});
+
+void test('mbox: a separator with the year before the time gives the date', async () => {
+  assert.equal((await readOne('From - Thu Nov 20 2025 14:03:07\nSubject: x\n')).dateMs, 1_763_647_387_000);
+  assert.equal((await readOne('From - Thu Nov 20 2025 15:03:07 GMT+0100\nSubject: x\n')).dateMs, 1_763_647_387_000);
+});
+
+void test('mbox: Gmail labels give folders and flags', async () => {
+  const read = async (labels: string, before = 'X-GM-THRID: 1'): Promise<unknown> => {
+    const { labelFolders, flags } = await readOne(`${usual}\n${before}\nX-Gmail-Labels: ${labels}\nSubject: x\n\nx\n`);
+    return [labelFolders, flags];
+  };
+  assert.deepEqual(await read('Inbox,Important,Category Updates,Unread'), [['INBOX'], ['$Important']]);
+  assert.deepEqual(await read('Archived,Opened,IMAP_$Forwarded'), [['Archive'], ['$Forwarded', '\\Seen']]);
+  assert.deepEqual(await read('Sent,"Smith, Ann",\n Work/2019'), [['Sent', 'Smith, Ann', 'Work/2019'], ['\\Seen']]);
+  assert.deepEqual(await read('Work,Trash,Starred'), [['Trash'], ['\\Flagged', '\\Seen']]);
+  assert.deepEqual(await read('=?UTF-8?Q?Posteingang,Ge=C3=B6ffnet,B=C3=BCro?='), [['INBOX', 'Büro'], ['\\Seen']]);
+  assert.deepEqual(await read('Trash', 'Received: x'), [undefined, []], 'a sender wrote it');
 });
