@@ -9,26 +9,24 @@ import type { FolderId } from './protocol.ts';
 import { badFolderName } from './refusals.ts';
 import { type FolderRow, folderNameKey, inboxId, rootId } from './rows.ts';
 
-const partBytesMax = 255;
-export const depthMax = 32;
+const partCharactersMax = 255;
+export const depthMax = 100;
 
-/** RFC 9051 §5.1: * and % are wildcards of LIST. RFC 5198 §2 has no controls and no line separators. */
-const forbidden = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}*%]/u;
+/** RFC 9051 §5.1 requires Net-Unicode, which has no controls and no line separators (RFC 5198 §2). */
+const forbidden = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u;
 
 /** @throws {OperationError} `badFolderName` */
 export function parseFolderName(name: string): readonly string[] {
-  if (name.length > depthMax * (partBytesMax + 1)) throw badFolderName('it is too long');
+  if (name.length > depthMax * (partCharactersMax + 1)) throw badFolderName('it is too long');
   // RFC 9051 §6.3.4: a final separator only says that folders will be made below.
   const parts = name.normalize('NFC').replace(/\/$/, '').split('/');
   if (parts.length > depthMax) throw badFolderName(`it has more than ${depthMax} parts`);
   for (const part of parts) {
     if (part === '') throw badFolderName('a part of it is empty');
     if (part === '.' || part === '..') throw badFolderName(`"${part}" is no part of a name`);
-    if (forbidden.test(part)) throw badFolderName('* and % and control characters are not taken');
-    // At an end they are taken: mailboxes of other servers have such names, and are copied here.
-    if (part.trim() === '') throw badFolderName('a part of it is blank');
-    if (Buffer.byteLength(part) > partBytesMax)
-      throw badFolderName(`a part of it is longer than ${partBytesMax} bytes`);
+    if (forbidden.test(part)) throw badFolderName('it contains a control character or a line separator');
+    if (part.length > partCharactersMax)
+      throw badFolderName(`a part of it is longer than ${partCharactersMax} characters`);
   }
   return parts;
 }

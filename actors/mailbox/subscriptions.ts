@@ -13,7 +13,7 @@ import { badFolderName, noSuchFolder, tooManySubscriptions } from './refusals.ts
 import { inboxId, type SubscriptionRow, subscriptionKey } from './rows.ts';
 
 const subscriptionsMax = 5_000;
-/** Of a whole name, which is one part of a key here; with 32 parts it could be eight times as long. */
+/** Of a whole name, which is one part of a key here; the name of a folder may be longer. */
 const nameBytesMax = 1_000;
 
 export function subscribe(

@@ -1,7 +1,7 @@
 /** What went wrong, in the words of IMAP: `NO [CODE] text` or `BAD text` (RFC 9051 §7.1). */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { Refusal } from './dialogue.ts';
-import { BadCharset, BadSyntax } from './syntax/bad-syntax.ts';
+import { BadCharset, BadMailboxName, BadSyntax } from './syntax/bad-syntax.ts';
 
 const codes: ReadonlyMap<string, string> = new Map([
   ['noSuchFolder', 'NONEXISTENT'],
@@ -26,6 +26,7 @@ const codes: ReadonlyMap<string, string> = new Map([
 /** `NO …` or `BAD …`; null for what nobody foresaw. */
 export function failureText(error: unknown): string | null {
   if (error instanceof BadCharset) return `NO [BADCHARSET (UTF-8 US-ASCII)] ${printable(error.message)}`;
+  if (error instanceof BadMailboxName) return no('CANNOT', error.message);
   if (error instanceof BadSyntax) return `BAD ${printable(error.message)}`;
   if (error instanceof Refusal) return no(error.code, error.message);
   if (!(error instanceof OperationError)) return null;

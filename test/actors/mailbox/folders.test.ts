@@ -57,20 +57,16 @@ void test('names that no folder may have are refused', () => {
     '/',
     'a//b',
     '/a',
-    'a*',
-    '%',
     'a\nb',
     'a\u0000',
     'a\u0001',
     'x'.repeat(100) + '\u0004',
     '..',
     'a/./b',
-    ' ',
-    'a/ /b',
     'x'.repeat(256),
-    'a/'.repeat(33) + 'a',
+    'a/'.repeat(100) + 'a',
     '\ud800',
-    'é'.repeat(128),
+    'é'.repeat(256),
   ];
   for (const name of bad) assert.throws(() => make(box, name), refusal('badFolderName'), JSON.stringify(name));
   assert.throws(() => make(box, 'x', '\\Nonsense'), refusal('badSpecialUse'));
@@ -104,7 +100,7 @@ void test('a rename may change the case alone, and not take a name, INBOX, or a 
   assert.throws(rename(a, 'A/x'), refusal('badFolderName'));
   assert.throws(rename(inbox, 'Other'), refusal('inboxStays'));
   assert.throws(rename(99, 'Other'), refusal('noSuchFolder'));
-  assert.throws(rename(a, `${'x/'.repeat(31)}y`), refusal('badFolderName'));
+  assert.throws(rename(a, `${'x/'.repeat(99)}y`), refusal('badFolderName'));
 });
 
 void test('a deleted folder is gone at once, its messages soon after, and its name brings back no UID', () => {

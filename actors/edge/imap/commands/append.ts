@@ -1,31 +1,39 @@
 /**
- * APPEND (RFC 9051 §6.3.12): a mail of the client's own, with its flags and date.
+ * APPEND (RFC 9051 §6.3.12) and MULTIAPPEND (RFC 3502): messages from the client, each with its flags and date.
  *
- * Promises: what is too large, or has no folder, is refused before it is sent, where the client waits for that; the bytes
- * are held once, and count for the memory of all as they come; who sends too slowly is cut off; OK is said when the mail is on the disks of a majority.
+ * Promises: all messages of a command are stored or none is. A message that is too large is refused before it is sent, if the
+ * client waits. Bytes count against the shared upload memory as they arrive, and a client that sends too slowly is cut off. OK
+ * is sent when the messages are on the disks of a majority.
  */
+import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
-import { mailboxes, withoutForeignFlags } from '../../../mailbox/protocol.ts';
+import { type AppendedMessage, mailboxes, withoutForeignFlags } from '../../../mailbox/protocol.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
 import { commitMsFor } from '../../door/commit-time.ts';
-import { watchPace } from '../../door/pace.ts';
+import { type Pace, watchPace } from '../../door/pace.ts';
 import { BodyCollector, type CollectedBody } from '../../smtp/body-collector.ts';
+import { normalizedMessage } from '../appended-bytes.ts';
 import { command, type Dialogue, Refusal, requireAccount } from '../dialogue.ts';
 import { requireFolder } from '../folder-names.ts';
+import { type AppendOptions, parseAppendOptions } from '../syntax/append-options.ts';
 import { ArgumentReader } from '../syntax/argument-reader.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
 import type { CommandStream, Input } from '../syntax/command-stream.ts';
-
-interface Arguments {
-  readonly name: string;
-  readonly flags: readonly string[];
-  readonly internalDateMs: number | null;
-  /** RFC 6855 §4: `UTF8 (~{…}…)`. */
-  readonly isInParentheses: boolean;
-}
+import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 
 type Upload = Extract<Input, { readonly kind: 'upload' }>;
+
+interface Received extends AppendOptions {
+  readonly body: CollectedBody;
+}
+
+/** The limits of one MULTIAPPEND, which is one turn of the mailbox and one log entry. */
+const messagesMax = 1_000;
+const totalBytesMax = 64 * 1024 * 1024;
+const metadataBytesMax = 3 * 1024 * 1024;
+/** Messages beyond this are stored without their structure; FETCH then computes it. */
+const structureBytesMax = 1024 * 1024;
 
 /** For one that comes without a mail; the others go to `appendMail`. */
 export const append = command({
@@ -43,52 +51,133 @@ export async function appendMail(
   stream: CommandStream,
   next: () => Promise<Input>,
 ): Promise<string> {
-  const { edge } = dialogue;
-  const { sizeBytes } = upload;
-  let args: Arguments;
-  let accountId: string;
+  const receiver = new MessageReceiver(dialogue, stream, next);
   try {
-    const { facts } = requireAccount(dialogue);
-    ({ accountId } = facts);
-    args = readArguments(new ArgumentReader(upload.command.arguments, dialogue.hasUtf8));
-    const { messageBytesMax } = edge.limits;
-    // RFC 7889 §4.
-    if (sizeBytes > messageBytesMax) throw new Refusal('TOOBIG', `A mail here has at most ${messageBytesMax} bytes`);
-    if (sizeBytes === 0) throw new Refusal(null, 'A mail of no bytes is none');
-    if (!edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
-    await requireRoom(dialogue, args.name, facts.mailboxId, sizeBytes, upload.isWaiting);
-  } catch (error) {
-    stream.refuseUpload();
-    throw error;
-  }
-  const collector = new BodyCollector(sizeBytes, edge.uploads, accountId);
-  try {
-    stream.acceptUpload();
-    if (upload.isWaiting) dialogue.send('+ Ready for the mail\r\n');
-    const rest = await receive(dialogue, collector, next);
-    if (rest !== (args.isInParentheses ? ')' : '')) throw new BadSyntax('APPEND takes one mail, and nothing behind it');
-    if (collector.dropped !== null) throw tooMany();
-    return await commit(dialogue, args, collector.finish());
+    await receiver.receiveAll(upload);
+    return await commit(dialogue, receiver.folder, receiver.messages);
   } finally {
-    collector.release();
+    receiver.release();
   }
 }
 
-function readArguments(reader: ArgumentReader): Arguments {
-  const name = reader.mailboxName();
-  reader.space();
-  const flags = reader.isNext('(') ? reader.flagList() : [];
-  if (flags.length > 0 || !reader.isAtEnd) reader.take(' ');
-  const internalDateMs = reader.isNext('"') ? reader.dateTime() : null;
-  if (internalDateMs !== null) reader.space();
-  const isInParentheses = !reader.isAtEnd;
-  if (isInParentheses) {
-    if (reader.keyword() !== 'UTF8') throw new BadSyntax('a mail comes behind the flags and the date');
-    reader.space();
-    reader.expect('(');
+/** Receives the messages of one command, and holds their upload memory until `release`. */
+class MessageReceiver {
+  folder = '';
+  readonly messages: Received[] = [];
+  readonly #dialogue: Dialogue;
+  readonly #stream: CommandStream;
+  readonly #next: () => Promise<Input>;
+  readonly #collectors: BodyCollector[] = [];
+  #totalBytes = 0;
+
+  constructor(dialogue: Dialogue, stream: CommandStream, next: () => Promise<Input>) {
+    this.#dialogue = dialogue;
+    this.#stream = stream;
+    this.#next = next;
   }
-  reader.end();
-  return { name, flags: withoutForeignFlags(flags), internalDateMs, isInParentheses };
+
+  async receiveAll(first: Upload): Promise<void> {
+    const dialogue = this.#dialogue;
+    const pace = watchPace(dialogue.edge.clock, () => dialogue.leave('This mail comes too slowly'));
+    try {
+      for (let upload: Upload | null = first; upload !== null; ) upload = await this.#receive(upload, pace);
+    } finally {
+      pace.stop();
+    }
+  }
+
+  release(): void {
+    for (const collector of this.#collectors) collector.release();
+  }
+
+  /** @returns the next message of the command; null after the last */
+  async #receive(upload: Upload, pace: Pace): Promise<Upload | null> {
+    const options = await this.#refusingOnError(() => this.#admit(upload));
+    const collector = this.#newCollector(upload.sizeBytes);
+    this.#stream.acceptUpload();
+    if (upload.isWaiting) this.#dialogue.send('+ Ready for the mail\r\n');
+    // A message that finds no memory is still read to its end, because the session continues after it.
+    for (;;) {
+      const input = await this.#next();
+      if (input.kind === 'piece') {
+        pace.came(input.bytes.length);
+        collector.take(input.bytes, 0, input.bytes.length);
+      } else if (input.kind === 'upload') {
+        await this.#refusingOnError(() => this.#keep(options, collector));
+        return input;
+      } else if (input.kind === 'uploaded') {
+        this.#keep(options, collector);
+        this.#readerAfterMessage(input.rest).end();
+        return null;
+      } else if (input.kind === 'bad') throw new BadSyntax(input.text);
+    }
+  }
+
+  /** Runs `step` while the stream waits for a decision on an announced message. */
+  async #refusingOnError<T>(step: () => T | Promise<T>): Promise<T> {
+    try {
+      return await step();
+    } catch (error) {
+      this.#stream.refuseUpload();
+      throw error;
+    }
+  }
+
+  async #admit({ command: sent, sizeBytes, isWaiting }: Upload): Promise<AppendOptions> {
+    const dialogue = this.#dialogue;
+    const { accountId, mailboxId } = requireAccount(dialogue).facts;
+    const isFirst = this.messages.length === 0;
+    const reader = this.#readerAfterMessage(sent.arguments);
+    if (isFirst) this.folder = reader.mailboxName();
+    const options = parseAppendOptions(reader);
+    this.#requireSize(sizeBytes);
+    // RFC 3502 §6.3.11: this is how a client cancels the command.
+    if (sizeBytes === 0) throw new Refusal(null, 'A mail of no bytes is none');
+    if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > totalBytesMax))
+      throw tooLargeBatch();
+    if (!dialogue.edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
+    await requireRoom(dialogue, this.folder, mailboxId, sizeBytes, isWaiting);
+    return options;
+  }
+
+  #readerAfterMessage(text: string): ArgumentReader {
+    const reader = new ArgumentReader(text, this.#dialogue.hasUtf8);
+    if (this.messages.at(-1)?.isInParentheses === true) reader.expect(')');
+    return reader;
+  }
+
+  /** RFC 7889 §4. */
+  #requireSize(sizeBytes: number, when = ''): void {
+    const { messageBytesMax } = this.#dialogue.edge.limits;
+    if (sizeBytes > messageBytesMax)
+      throw new Refusal('TOOBIG', `A mail here has at most ${messageBytesMax} bytes${when}`);
+  }
+
+  #newCollector(sizeBytes: number): BodyCollector {
+    const { accountId } = requireAccount(this.#dialogue).facts;
+    const collector = new BodyCollector(sizeBytes, this.#dialogue.edge.uploads, accountId);
+    this.#collectors.push(collector);
+    return collector;
+  }
+
+  #keep(options: AppendOptions, collector: BodyCollector): void {
+    let body = bodyOf(collector);
+    const normalized = normalizedMessage(body.bytes);
+    if (normalized !== null) {
+      this.#requireSize(normalized.length, ', counted with CRLF line ends and binary parts as base64');
+      collector.release();
+      const replacement = this.#newCollector(normalized.length);
+      replacement.take(normalized, 0, normalized.length);
+      body = bodyOf(replacement);
+    }
+    this.#totalBytes += body.bytes.length;
+    this.messages.push({ ...options, body });
+  }
+}
+
+function bodyOf(collector: BodyCollector): CollectedBody {
+  if (collector.dropped !== null) throw tooMany();
+  return collector.finish();
 }
 
 /** Asked in front of the mail only where the client waits: it costs a question, and the commit looks again. */
@@ -114,51 +203,63 @@ const roomAskedBytesMin = 256 * 1024;
 
 const tooMany = (): Refusal => new Refusal('INUSE', 'Too many mails are being received at once; try again');
 const noFolder = (): Refusal => new Refusal('TRYCREATE', 'There is no such folder; create it first');
+const tooLargeBatch = (): Refusal =>
+  new Refusal(
+    'LIMIT',
+    `One APPEND takes at most ${messagesMax} messages and ${totalBytesMax} bytes, fewer with large headers. ` +
+      'Nothing was stored; send them in smaller batches',
+  );
 
-/** @returns what stood behind the mail. What finds no room is read to its end all the same, since the session goes on behind it. */
-async function receive(dialogue: Dialogue, collector: BodyCollector, next: () => Promise<Input>): Promise<string> {
-  const pace = watchPace(dialogue.edge.clock, () => dialogue.leave('This mail comes too slowly'));
-  try {
-    for (;;) {
-      const input = await next();
-      if (input.kind === 'piece') {
-        pace.came(input.bytes.length);
-        collector.take(input.bytes, 0, input.bytes.length);
-      } else if (input.kind === 'uploaded') return input.rest;
-      else if (input.kind === 'bad') throw new BadSyntax(input.text);
-    }
-  } finally {
-    pace.stop();
-  }
-}
-
-async function commit(dialogue: Dialogue, args: Arguments, { bytes, hash }: CollectedBody): Promise<string> {
-  const { core, clock, random, limits } = dialogue.edge;
-  const { principal, facts } = requireAccount(dialogue);
-  const nowMs = clock.nowMs();
-  const message = {
-    mailId: timeOrderedId(nowMs, random),
-    body: { hash, sizeBytes: bytes.length },
-    header: headerFacts(bytes).facts,
-    envelope: { reversePath: '', submitter: principal.id, tenant: null, stream: null, tags: [] },
-    receivedAtMs: nowMs,
-    structure: packedStructureOf(bytes),
-  };
-  const { name: folder, flags, internalDateMs } = args;
-  const wanted = { folder, flags, internalDateMs: internalDateMs ?? nowMs, fingerprint: null, createFolder: false };
-  const { uid, uidValidity, folderId } = await core
-    .ask(mailboxes.ref(facts.mailboxId), { kind: 'append', message, ...wanted } as const, {
-      ...dialogue.options,
-      timeoutMs: commitMsFor(limits.addingMsMax, bytes.length),
-      bodies: [{ hash, bytes }],
-    })
-    .catch((error: unknown) => {
-      throw isNoFolder(error) ? noFolder() : error;
-    });
+async function commit(dialogue: Dialogue, folder: string, received: readonly Received[]): Promise<string> {
+  const { core, limits } = dialogue.edge;
+  const messages = await describe(dialogue, received);
+  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const bodies = [...new Map(received.map(({ body }) => [body.hash, body])).values()];
+  const sizeBytes = bodies.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  const options = { ...dialogue.options, timeoutMs: commitMsFor(limits.addingMsMax, sizeBytes), bodies };
+  // A single message uses the command that every release knows.
+  const single = { ...messages[0]!, kind: 'append', folder, fingerprint: null, createFolder: false } as const;
+  const asked =
+    messages.length === 1
+      ? core.ask(ref, single, options).then((answer) => [answer])
+      : core.ask(ref, { kind: 'appendMany', folder, messages }, options);
+  const added = await asked.catch((error: unknown) => {
+    throw refusalOf(error);
+  });
+  const { uidValidity, folderId } = added[0]!;
   // RFC 9051 §6.3.12: a client that has the folder open is told of the mail.
   const selected = dialogue.selection?.folder;
   if (selected?.folderId === folderId) await selected.syncIfPossible();
-  return `[APPENDUID ${uidValidity} ${uid}] It is on disk`;
+  return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(added.map(({ uid }) => uid)))}] It is on disk`;
 }
 
-const isNoFolder = (error: unknown): boolean => (error as { code?: unknown }).code === 'noSuchFolder';
+async function describe(dialogue: Dialogue, received: readonly Received[]): Promise<readonly AppendedMessage[]> {
+  const { clock, random } = dialogue.edge;
+  const submitter = requireAccount(dialogue).principal.id;
+  const nowMs = clock.nowMs();
+  const messages: AppendedMessage[] = [];
+  let metadataBytes = 0;
+  for (const { body, flags, internalDateMs } of received) {
+    if (messages.length > 0) await dialogue.rest();
+    const message = {
+      mailId: timeOrderedId(nowMs, random),
+      body: { hash: body.hash, sizeBytes: body.bytes.length },
+      header: headerFacts(body.bytes).facts,
+      envelope: { reversePath: '', submitter, tenant: null, stream: null, tags: [] },
+      receivedAtMs: nowMs,
+      structure: metadataBytes < structureBytesMax ? packedStructureOf(body.bytes) : null,
+    };
+    messages.push({ message, flags: withoutForeignFlags(flags), internalDateMs: internalDateMs ?? nowMs });
+    metadataBytes += Buffer.byteLength(JSON.stringify(messages.at(-1)));
+    if (metadataBytes > metadataBytesMax) throw tooLargeBatch();
+  }
+  return messages;
+}
+
+function refusalOf(error: unknown): unknown {
+  if (!(error instanceof OperationError)) return error;
+  if (error.code === 'noSuchFolder') return noFolder();
+  if (error.code === 'turnTooLarge') return tooLargeBatch();
+  if (error.code !== 'unknownCommand') return error;
+  return new Refusal('UNAVAILABLE', 'The cluster is being upgraded. Nothing was stored; append one message at a time');
+}

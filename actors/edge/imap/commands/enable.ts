@@ -6,7 +6,7 @@ const known: ReadonlySet<string> = new Set<Extension>(['IMAP4REV2', 'UTF8=ACCEPT
 export const enable = command({
   needs: 'login',
   parse(reader) {
-    const names = [reader.atom()];
+    const names = reader.isAtEnd ? [] : [reader.atom()];
     while (reader.take(' ')) names.push(reader.atom());
     return names;
   },

@@ -29,7 +29,7 @@ function readSpecialUse(reader: ArgumentReader): string | null {
     if (option !== 'USE') throw new BadSyntax(`CREATE knows USE, not ${shown(option)}`);
     reader.space();
     uses = reader.flagList();
-  });
+  }, true);
   if (uses.length > 1) throw new Refusal('USEATTR', 'A folder has one special use at most');
   return uses[0] ?? null;
 }
@@ -51,10 +51,28 @@ export const rename = command({
     return { from, to: reader.mailboxName() };
   },
   async run(dialogue, { from, to }) {
-    const { folderId } = await requireFolder(dialogue, from);
+    const { folderId, name } = await requireFolder(dialogue, from);
+    if (name === 'INBOX') return await emptyInboxInto(dialogue, to);
     await dialogue.edge.core.ask(refOf(dialogue), { kind: 'renameFolder', folderId, name: to }, dialogue.options);
   },
 });
+
+/** RFC 9051 §6.3.6: renaming INBOX moves its messages to a new folder. INBOX and the folders below it stay. */
+async function emptyInboxInto(dialogue: Dialogue, name: string): Promise<void> {
+  const { core, limits, mirrors } = dialogue.edge;
+  const ref = refOf(dialogue);
+  const target = await core.ask(ref, { kind: 'createFolder', name, specialUse: null }, dialogue.options);
+  const inbox = await mirrors.select(ref.key, 'INBOX');
+  if (inbox === null) return;
+  const all = Array.from({ length: inbox.messages }, (_, index) => inbox.uidAt(index + 1));
+  inbox.close();
+  const move = { kind: 'move', folderId: inbox.folderId, toFolderId: target.folderId } as const;
+  const options = { ...dialogue.options, timeoutMs: limits.addingMsMax };
+  for (let at = 0; at < all.length; at += limits.uidsAskedMax) {
+    await core.ask(ref, { ...move, uids: all.slice(at, at + limits.uidsAskedMax) }, options);
+  }
+  await dialogue.selection?.folder.syncIfPossible();
+}
 
 export const subscribe = subscribing('subscribe');
 export const unsubscribe = subscribing('unsubscribe');

@@ -2,18 +2,11 @@
 import { command } from '../dialogue.ts';
 import { formatString } from '../syntax/response.ts';
 
-const fieldsMax = 30;
-
 export const id = command({
   needs: 'nothing',
   parse(reader) {
-    if (!reader.isNext('(')) return void reader.nstring();
-    let count = 0;
-    reader.listOf(() => {
-      if (count++ % 2 === 0) reader.string();
-      else reader.nstring();
-    }, true);
-    if (count > 2 * fieldsMax) return undefined;
+    if (reader.isNext('(')) reader.listOf(() => reader.astring(), true);
+    else if (!reader.isAtEnd) reader.nstring();
   },
   run(dialogue) {
     const fields = { name: 'Ringpost', version: dialogue.edge.version };

@@ -15,7 +15,7 @@ interface Entry {
   readonly folder: Folder | null;
   readonly isSubscribed: boolean;
   readonly hasChildren: boolean;
-  /** Something below it is subscribed, or has a special use. */
+  /** Something below it is subscribed or has a special use, and does not match the pattern. */
   readonly hasChosenBelow: boolean;
 }
 
@@ -66,13 +66,15 @@ async function entriesOf(
   ]);
   const byName = new Map(folders.map((folder) => [foldName(folder.name), folder]));
   const subscribed = new Set(subscriptions.map(foldName));
-  const parents = new Set(folders.flatMap(({ name }) => namesAbove(foldName(name))));
+  const parents = namesAbove(byName.keys());
+  const isMatching = matcher(reference, patterns);
+  const gone = select.subscribed ? subscriptions.filter((name) => !byName.has(foldName(name))) : [];
   const chosen = folders.filter(({ name, specialUse }) => {
     return (select.subscribed && subscribed.has(foldName(name))) || (select.specialUse && specialUse !== null);
   });
-  const chosenAbove = new Set(chosen.flatMap(({ name }) => namesAbove(foldName(name))));
-  const isMatching = matcher(reference, patterns);
-  const gone = select.subscribed ? subscriptions.filter((name) => !byName.has(foldName(name))) : [];
+  // RFC 5258 §3.5: a parent stands in only for descendants that are not listed themselves.
+  const unlisted = [...chosen.map(({ name }) => name), ...gone].filter((name) => !isMatching(name));
+  const chosenAbove = namesAbove(unlisted.map(foldName));
   return [...folders.map(({ name }) => name), ...gone].filter(isMatching).map((name) => {
     const folded = foldName(name);
     return {
@@ -85,9 +87,15 @@ async function entriesOf(
   });
 }
 
-function namesAbove(name: string): string[] {
-  const parts = name.split('/');
-  return parts.slice(1).map((_, i) => parts.slice(0, i + 1).join('/'));
+function namesAbove(names: Iterable<string>): ReadonlySet<string> {
+  const above = new Set<string>();
+  for (const name of names) {
+    for (let end = name.lastIndexOf('/'); end > 0; end = name.lastIndexOf('/', end - 1)) {
+      if (above.has(name.slice(0, end))) break;
+      above.add(name.slice(0, end));
+    }
+  }
+  return above;
 }
 
 /** `*` is anything, `%` anything within one level (RFC 9051 §6.3.9). INBOX matches in any case of letters. */

@@ -69,7 +69,7 @@ function readArguments(reader: ArgumentReader): Arguments {
       if (option === 'CONDSTORE') hasCondStore = true;
       else if (option === 'QRESYNC') known = readKnown(reader);
       else throw new BadSyntax(`SELECT knows CONDSTORE and QRESYNC, not ${shown(option)}`);
-    });
+    }, true);
   }
   return { name, hasCondStore: hasCondStore || known !== null, known };
 }

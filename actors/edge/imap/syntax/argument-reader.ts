@@ -2,18 +2,22 @@
  * A cursor over the arguments of a command (RFC 9051 §9). Each method reads one thing and moves on, or throws a `BadSyntax`
  * that says what was expected.
  *
+ * It accepts unambiguous sloppiness that clients send: extra spaces, no space before a list or between quoted strings, and
+ * wildcards or UTF-8 in an unquoted string.
+ *
  * Text comes out as Unicode: IMAP's strings are UTF-8 here, whether quoted or literal.
  */
 import { isUtf8 } from 'node:buffer';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadMailboxName, BadSyntax, shown } from './bad-syntax.ts';
 import { parseDate, parseDateTime } from './date-time.ts';
 import { decodeModifiedUtf7 } from './modified-utf7.ts';
 import { parseSequenceSet, type SequenceSet } from './sequence-set.ts';
 
 /** RFC 9051 §9 ATOM-CHAR: no controls, no blank, none of `(){%*"\]`. All patterns match where the cursor stands. */
 const atom = /[!#$&'+,\-./0-9:;<=>?@A-Z[^_`a-z|}~]+/y;
-const astringCharacters = /[!#$&'+,\-./0-9:;<=>?@A-Z[\]^_`a-z|}~]+/y;
-const patternCharacters = /[!#$%&'*+,\-./0-9:;<=>?@A-Z[\]^_`a-z|}~]+/y;
+/** No controls, no blank, none of `(){"`. */
+const unquotedString = /[!#-'*-z|}~\x80-\xff]+/y;
+const spaces = / +/y;
 const flag = /\\?[!#$&'+,\-./0-9:;<=>?@A-Z[^_`a-z|}~]+/y;
 /** What the protocol itself names: no `[`, since `BODY[` is a name and a bracket. */
 const name = /[A-Za-z\d.=+\-_/]+/y;
@@ -28,6 +32,7 @@ export class ArgumentReader {
   readonly #text: string;
   readonly #isUtf8: boolean;
   #at = 0;
+  #decode = decodeUtf8;
 
   /**
    * @param text of `Command.arguments`
@@ -36,6 +41,12 @@ export class ArgumentReader {
   constructor(text: string, hasUtf8 = false) {
     this.#text = text;
     this.#isUtf8 = hasUtf8;
+    this.#run(spaces);
+  }
+
+  /** From here on, strings are decoded with `decode`, which gets one character per byte. */
+  useCharset(decode: (bytes: string) => string): void {
+    this.#decode = decode;
   }
 
   /** Nothing is left. */
@@ -45,6 +56,7 @@ export class ArgumentReader {
 
   /** @throws {BadSyntax} when anything is left */
   end(): void {
+    this.#run(spaces);
     if (!this.isAtEnd) throw this.#expected('the end of the command');
   }
 
@@ -52,10 +64,13 @@ export class ArgumentReader {
     if (!this.take(' ')) throw this.#expected('a space');
   }
 
-  /** True and past it, when this character comes next. */
+  /** True and past it, when this character comes next. A space counts only where another argument follows it. */
   take(character: string): boolean {
+    if (character === ' ') return this.#takeSeparator();
+    if (character === ')') this.#run(spaces);
     if (!this.isNext(character)) return false;
     this.#at += 1;
+    if (character === '(') this.#run(spaces);
     return true;
   }
 
@@ -90,7 +105,7 @@ export class ArgumentReader {
   }
 
   astring(): string {
-    return this.#tryString() ?? this.#match(astringCharacters, 'an atom or a string');
+    return this.#tryString() ?? this.#unquoted('an atom or a string');
   }
 
   /** Null for NIL. */
@@ -133,7 +148,14 @@ export class ArgumentReader {
 
   /** A mailbox name in which `*` and `%` may stand without quotes. */
   mailboxPattern(): string {
-    return this.#decodeName(this.#tryString() ?? this.#match(patternCharacters, 'a pattern of mailbox names'));
+    const pattern = this.#tryString() ?? this.#unquoted('a pattern of mailbox names');
+    try {
+      return this.#decodeName(pattern);
+    } catch (error) {
+      // A wildcard may cut an encoded run. Such a pattern is matched as it stands.
+      if (error instanceof BadMailboxName) return pattern;
+      throw error;
+    }
   }
 
   /** `(a b c)`. Also `()`, where `isEmptyAllowed`. */
@@ -156,6 +178,15 @@ export class ArgumentReader {
     return parseDate(this.astring());
   }
 
+  #takeSeparator(): boolean {
+    if (this.#run(spaces) !== '') return !this.isAtEnd && !this.isNext(')');
+    return this.isNext('(') || (this.isNext('"') && /[")]/.test(this.#text.charAt(this.#at - 1)));
+  }
+
+  #unquoted(what: string): string {
+    return this.#decode(this.#match(unquotedString, what));
+  }
+
   #decodeName(name: string): string {
     return this.#isUtf8 ? name : decodeModifiedUtf7(name);
   }
@@ -176,7 +207,7 @@ export class ArgumentReader {
       text += escaped + this.#run(plainText);
     }
     if (!this.take('"')) throw this.#expected('the closing " of a string');
-    return decodeUtf8(text);
+    return this.#decode(text);
   }
 
   /** Null when it only begins like one: `~` may begin an atom. */
@@ -191,7 +222,7 @@ export class ArgumentReader {
     const text = this.#text.slice(from, to);
     // RFC 9051 §9 CHAR8.
     if (text.includes('\0')) throw new BadSyntax('a literal that is no mail holds no NUL');
-    return decodeUtf8(text);
+    return this.#decode(text);
   }
 
   #match(pattern: RegExp, what: string): string {

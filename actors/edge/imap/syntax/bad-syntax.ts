@@ -8,6 +8,11 @@ export class BadCharset extends BadSyntax {
   override readonly name = 'BadCharset';
 }
 
+/** A name that is not valid modified UTF-7. The command itself is well-formed, so the answer is `NO [CANNOT]`. */
+export class BadMailboxName extends BadSyntax {
+  override readonly name = 'BadMailboxName';
+}
+
 /** Shows a piece of a command in an answer: short, and without anything that could end the line. */
 export function shown(text: string): string {
   const piece = text.slice(0, 20).replace(/[^\x20-\x7e]/g, '?');

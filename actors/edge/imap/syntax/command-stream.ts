@@ -44,7 +44,8 @@ export type Input =
   | { readonly kind: 'continue' }
   /**
    * APPEND has come as far as its mail. `command.arguments` is what stands before it, with a space at the end. Answer by
-   * `acceptUpload()` (and `+ …` if `isWaiting`) or `refuseUpload()`, then go on.
+   * `acceptUpload()` (and `+ …` if `isWaiting`) or `refuseUpload()`, then go on. RFC 3502: each further message of the command
+   * comes as another `upload` in place of `uploaded`, with what stands between the two messages.
    */
   | {
       readonly kind: 'upload';
@@ -80,7 +81,7 @@ const literalMarkLengthMax = 26;
 /** RFC 9051 §9: a tag is made of ASTRING-CHARs without `+`. */
 const tagLengthMax = 255;
 const commandTag = /^([!#$&',\-./0-9:;<=>?@A-Z[\]^_`a-z|}~]{1,255}) /;
-const commandName = /(UID )?([A-Z][A-Z\d-]{0,39})(?: |(?=\r?\n))/iy;
+const commandName = / *(UID +)?([A-Z][A-Z\d-]{0,39})(?: |(?=\r?\n))/iy;
 
 export class CommandStream {
   readonly #limits: CommandLimits;
@@ -141,6 +142,7 @@ export class CommandStream {
     invariant(this.#askedUpload !== null, 'an upload is answered once');
     this.#askedUpload = null;
     this.#isUploading = true;
+    this.#lineBytes = 0;
     this.#before = '';
     this.#place = this.#leftBytes === 0 ? 'line' : 'upload';
   }
@@ -265,14 +267,14 @@ export class CommandStream {
     const head = this.#head!;
     const sizeBytes = Number(mark[2]);
     const isWaiting = mark[3] === '';
-    if (this.#isUploading) return this.#refuse(head.tag, 'APPEND takes one mail', mark);
     const text = this.#before + line;
     // The first argument of APPEND is the name of a mailbox, which may be a literal too.
-    if (head.name === 'APPEND' && text.length > head.length) {
+    if (this.#isUploading || (head.name === 'APPEND' && text.slice(head.length).trim() !== '')) {
       this.#leftBytes = sizeBytes;
       this.#line = '';
       this.#askedUpload = { isWaiting };
-      return { kind: 'upload', command: commandOf(head, text), sizeBytes, isWaiting, isBinary: mark[1] === '~' };
+      const command = commandOf(this.#isUploading ? { ...head, length: 0 } : head, text);
+      return { kind: 'upload', command, sizeBytes, isWaiting, isBinary: mark[1] === '~' };
     }
     this.#literalBytes += sizeBytes;
     if (this.#literalBytes > this.#limits.literalBytesMax)

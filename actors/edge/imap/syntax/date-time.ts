@@ -3,7 +3,13 @@ import { BadSyntax, shown } from './bad-syntax.ts';
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 const datePattern = /^(\d{1,2})-([A-Za-z]{3})-(\d{4})$/;
-const dateTimePattern = /^([ \d]\d)-([A-Za-z]{3})-(\d{4}) (\d\d):(\d\d):(\d\d) ([+-])(\d\d)([0-5]\d)$/;
+/** Wider than the grammar: clients omit the padding of day and hour, and write the zone in other ways or not at all. */
+const dateTimePattern = /^ ?(\d{1,2})-([A-Za-z]{3})-(\d{4}) +(\d{1,2}):(\d\d):(\d\d)(?: +([^ (]+))? *(?:\([^()]*\))?$/;
+const offsetPattern = /^(?:GMT|UTC)?([+-]?)(\d\d):?(\d\d)$/i;
+/** Hours from UTC. RFC 5322 §4.3: any other name counts as UTC. */
+const zoneHours: ReadonlyMap<string, number> = new Map(
+  Object.entries({ EDT: -4, EST: -5, CDT: -5, CST: -6, MDT: -6, MST: -7, PDT: -7, PST: -8 }),
+);
 const dayMs = 86_400_000;
 /** The Gregorian calendar repeats after them. */
 const daysOf400Years = 146_097;
@@ -20,11 +26,19 @@ export function parseDate(text: string): number {
 export function parseDateTime(text: string): number {
   const found = dateTimePattern.exec(text);
   const day = found === null ? null : dayNumber(found[1]!, found[2]!, found[3]!);
-  const [hour, minute, second, zoneHour, zoneMinute] = [4, 5, 6, 8, 9].map((group) => Number(found?.[group]));
-  if (day === null || hour! > 23 || minute! > 59 || second! > 60)
+  const [hour = 0, minute = 0, second = 0] = [4, 5, 6].map((group) => Number(found?.[group]));
+  const zoneMinutes = zoneOffsetMinutes(found?.[7] ?? 'UTC');
+  const seconds = (hour * 60 + minute) * 60 + second;
+  if (day === null || zoneMinutes === null || seconds > 86_400 || minute > 59 || second > 60)
     throw new BadSyntax(`a date and time is written "17-Jul-1996 02:44:25 -0700", not ${shown(text)}`);
-  const zoneMinutes = (zoneHour! * 60 + zoneMinute!) * (found![7] === '-' ? -1 : 1);
-  return day * dayMs + ((hour! * 60 + minute! - zoneMinutes) * 60 + second!) * 1000;
+  return day * dayMs + (seconds - zoneMinutes * 60) * 1000;
+}
+
+function zoneOffsetMinutes(zone: string): number | null {
+  if (/^[A-Za-z]{1,5}$/.test(zone)) return (zoneHours.get(zone.toUpperCase()) ?? 0) * 60;
+  const [, sign, hours, minutes] = offsetPattern.exec(zone) ?? [];
+  if (sign === undefined || Number(minutes) > 59) return null;
+  return (Number(hours) * 60 + Number(minutes)) * (sign === '-' ? -1 : 1);
 }
 
 /** To the second, in UTC, with the quotes. */

@@ -2,13 +2,13 @@
  * Names of mailboxes as clients of IMAP4rev1 write them (RFC 3501 §5.1.3): printable ASCII as it is, `&` as `&-`, the rest
  * as UTF-16 in base64 with `,` for `/`, between `&` and `-`.
  */
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadMailboxName, shown } from './bad-syntax.ts';
 
 /** What is between never holds another `&`: a scan for `-` from each of thousands would take seconds. */
 const run = /&([^&-]*)-/g;
 const beyondAscii = /&|[^\x20-\x7e]+/g;
 
-/** @throws {BadSyntax} */
+/** @throws {BadMailboxName} */
 export function decodeModifiedUtf7(text: string): string {
   if (!text.includes('&')) return text;
   const decoded = text.replace(run, (_, code: string) => (code === '' ? '&' : decodeRun(code)));
@@ -33,6 +33,8 @@ function encodeRun(text: string): string {
   return Buffer.from(text, 'utf16le').swap16().toString('base64').replace(/=+$/, '').replaceAll('/', ',');
 }
 
-function notUtf7(text: string): BadSyntax {
-  return new BadSyntax(`${shown(text)} is no modified UTF-7 (RFC 3501 §5.1.3); & alone is written &-`);
+function notUtf7(text: string): BadMailboxName {
+  return new BadMailboxName(
+    `${shown(text)} is not valid modified UTF-7 (RFC 3501 section 5.1.3); & alone is written &-`,
+  );
 }

@@ -17,9 +17,9 @@ export const wholeMessage: Section = { part: [], text: null, fields: [] };
 
 const texts: ReadonlySet<string> = new Set(['HEADER', 'HEADER.FIELDS', 'HEADER.FIELDS.NOT', 'TEXT', 'MIME']);
 const specification = /^((?:[1-9]\d{0,8}(?:\.|$))*)(.*)$/;
-/** RFC 5322 §3.6.8 ftext. */
-const fieldName = /^[!-9;-~]{1,1000}$/;
-const atomic = /^[^\\"(){%*]+$/;
+/** Wider than RFC 5322 §3.6.8 ftext: a name that no field can have matches nothing. */
+const fieldName = /^[ -~]{0,1000}$/;
+const atomic = /^[^\\"(){%* ]+$/;
 
 /** With its brackets. `label` is how the response names it. @throws {BadSyntax} */
 export function readSection(reader: ArgumentReader): { readonly section: Section; readonly label: string } {

@@ -24,7 +24,7 @@ const numberMax = 0xffff_ffff;
 /** @throws {BadSyntax} */
 export function parseSequenceSet(text: string): SequenceSet {
   if (text === '$') return { isSaved: true, ranges: [] };
-  return { isSaved: false, ranges: text.split(',').map(parseRange) };
+  return { isSaved: false, ranges: text.replace(/,$/, '').split(',').map(parseRange) };
 }
 
 /**
@@ -105,7 +105,7 @@ function parseRange(text: string): Range {
 
 function parseNumber(text: string): number {
   if (text === '*') return lastOne;
-  const number = /^[1-9]\d{0,9}$/.test(text) ? Number(text) : 0;
+  const number = /^\d{1,10}$/.test(text) ? Number(text) : 0;
   if (number === 0 || number > numberMax)
     throw new BadSyntax(`a sequence set has numbers from 1 to ${numberMax} and *, not ${shown(text)}`);
   return number;

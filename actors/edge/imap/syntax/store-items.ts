@@ -27,15 +27,15 @@ export function parseStore(reader: ArgumentReader): StoreRequest {
   return { mode: modes[found[1] as keyof typeof modes], isSilent: found[2] !== undefined, flags, unchangedSince };
 }
 
-function readUnchangedSince(reader: ArgumentReader): number {
+function readUnchangedSince(reader: ArgumentReader): number | null {
   const [since] = reader.listOf(() => {
     const name = reader.keyword();
     if (name !== 'UNCHANGEDSINCE') throw new BadSyntax(`STORE knows (UNCHANGEDSINCE …), not ${shown(name)}`);
     reader.space();
     return reader.modSeq();
-  });
+  }, true);
   reader.space();
-  return since!;
+  return since ?? null;
 }
 
 /** RFC 9051 §9 store-att-flags: the parentheses may be left out. */

@@ -23,7 +23,7 @@ void test('SELECT costs one question, and so does each sync when nothing changed
   assert.equal((await mirrors.select('box', 'Trash'))!.messages, 0);
   assert.equal(world.queries, 3);
   assert.equal(await mirrors.select('box', 'nowhere'), null);
-  await assert.rejects(mirrors.select('box', 'a*'), { code: 'badFolderName' });
+  await assert.rejects(mirrors.select('box', 'a//b'), { code: 'badFolderName' });
 });
 
 void test('sets of numbers become ranges of what is there', async () => {

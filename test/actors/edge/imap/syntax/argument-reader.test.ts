@@ -69,7 +69,7 @@ void describe('the arguments of an IMAP command', () => {
         'a number here is at most 4294967295',
         'expected a space or the ) of a list at "a b"',
         'expected the end of the command at "a b"',
-        '"&Jjo" is no modified UTF-7 (RFC 3501 §5.1.3); & alone is written &-',
+        '"&Jjo" is not valid modified UTF-7 (RFC 3501 section 5.1.3); & alone is written &-',
       ],
     );
   });

@@ -91,7 +91,7 @@ void describe('what SEARCH is asked', () => {
     assert.throws(() => parseSearch(read('CHARSET KOI8-R TEXT x')), { name: 'BadCharset' });
     assert.throws(() => parseSearch(read(`${'NOT '.repeat(101)}ALL`)), { name: 'BadSyntax' });
     assert.throws(() => parseSearch(read(`${'('.repeat(101)}ALL${')'.repeat(101)}`)), { name: 'BadSyntax' });
-    for (const text of ['', 'FOO', 'OR ALL', 'ALL ', 'FROM', 'RETURN (ALL)', 'constructor'])
+    for (const text of ['', 'FOO', 'OR ALL', 'FROM', 'RETURN (ALL)', 'constructor'])
       assert.throws(() => parseSearch(read(text)), { name: 'BadSyntax' }, text);
   });
 });
@@ -107,7 +107,7 @@ void describe('what STORE and LIST are told', () => {
       flags: ['a', 'b'],
       unchangedSince: null,
     });
-    for (const text of ['FLAGS', '*FLAGS (a)', 'FLAGS (a', '() FLAGS (a)'])
+    for (const text of ['FLAGS', '*FLAGS (a)', 'FLAGS (a', '(a) FLAGS (a)'])
       assert.throws(() => parseStore(read(text)), { name: 'BadSyntax' }, text);
   });
 

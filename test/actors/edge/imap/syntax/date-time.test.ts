@@ -11,10 +11,16 @@ void describe('dates of IMAP', () => {
     assert.equal(parseDate('2-Jan-1970'), 1);
   });
 
+  void test('are read without padding, and with the zone written in other ways', () => {
+    const times = ['8:28:47 +0000', '08:28:47', '08:28:47 GMT', '08:28:47 0000', '03:28:47 EST', '09:28:47 +01:00'];
+    for (const time of [...times, '09:28:47 +0100 (CET)', '09:28:47 GMT+01:00'])
+      assert.equal(parseDateTime(`3-Feb-2025 ${time}`), Date.UTC(2025, 1, 3, 8, 28, 47), time);
+  });
+
   void test('are refused when there is no such day or time', () => {
     for (const text of ['30-Feb-2026', '0-Jan-2026', '1-Foo-2026', '1-Jan-26', ''])
       assert.throws(() => parseDate(text), { name: 'BadSyntax' }, text);
-    for (const text of ['29-Feb-2026 00:00:00 +0000', '01-Jan-2026 24:00:00 +0000', '1-Jan-2026 00:00:00 +0000'])
+    for (const text of ['29-Feb-2026 00:00:00 +0000', '01-Jan-2026 24:00:01 +0000', '1-Jan-2026 00:00:00 +0090'])
       assert.throws(() => parseDateTime(text), { name: 'BadSyntax' }, text);
   });
 

@@ -23,7 +23,7 @@ void describe('a sequence set', () => {
   });
 
   void test('is refused when it is none', () => {
-    for (const text of ['', '0', '1,', ':1', '1:', '1:2:3', '4294967296', '01', '$,1', '1 2'])
+    for (const text of ['', '0', '1,,', ':1', '1:', '1:2:3', '4294967296', '00', '$,1', '1 2'])
       assert.throws(() => parseSequenceSet(text), { name: 'BadSyntax' }, text);
   });
 
