@@ -55,8 +55,8 @@ import type { CoreApi } from './threads/core-api.ts';
 const version = (JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as { version: string })
   .version;
 
-/** What a person types to run this program again: a clone is not on the PATH. */
-const program = import.meta.url.includes('/node_modules/') ? 'ringpost' : 'npx ringpost';
+/** What a person types to run this program again: only a global install is on the PATH. */
+const program = import.meta.url.includes('/lib/node_modules/') ? 'ringpost' : 'npx ringpost';
 
 /**
  * `settings`: all cluster settings but their secrets, now and at every change; `addressChanged`, `domainChanged`,
