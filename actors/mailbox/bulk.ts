@@ -44,7 +44,7 @@ export function rowBytes({ prefix, header, flags, address, reversePath, structur
     prefix.byteLength +
     (structure?.length ?? 0) +
     3 * (texts + address.length + reversePath.length) +
-    16 * flags.length
+    16 * (flags.length + (header.referenceKeys?.length ?? 0))
   );
 }
 

@@ -18,6 +18,7 @@ import { checkRoom, hasRoom } from './quota.ts';
 import { noSuchFolder } from './refusals.ts';
 import { inboxId, messageKey, type MessageRow } from './rows.ts';
 import { isOwnCopy, tellSender } from './tell-sender.ts';
+import { findThread } from './threads.ts';
 
 /** From an edge, for a mail with one recipient: this is where it is accepted. @throws `noSuchMailbox` */
 export function deliver(
@@ -99,12 +100,12 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
 }
 
 function contentOf(turn: Turn, message: IncomingMessage): Omit<MessageRow, 'modSeq'> {
-  // RFC 8474 §5: bytes that differ need ids that differ, and the prefix of each delivery is its own. Threads are
-  // found by no one yet, so each message is one (RFC 8474 §5.2 allows it).
+  // RFC 8474 §5: bytes that differ need ids that differ, and the prefix of each delivery is its own.
   const emailId = turn.newId();
   return {
     emailId,
-    threadId: emailId,
+    // RFC 8474 §5.2: a thread id must differ from every email id.
+    threadId: findThread(turn, message.header) ?? `T${emailId}`,
     mailId: message.mailId,
     flags: [],
     internalDateMs: message.receivedAtMs,

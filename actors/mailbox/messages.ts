@@ -1,7 +1,7 @@
 /**
  * The one place where a message is added, changed or removed.
  *
- * Promises: message row, feed, tombstones, \Deleted index, counters and the hold on its body change together, so that
+ * Promises: message row, feed, tombstones, \Deleted index, thread index, counters and the hold on its body change together, so that
  * counters equal a recount, the feed has exactly one row a live message, and no body outlives or precedes its message.
  * UIDs strictly grow and are never given twice (RFC 9051 §2.3.1.1).
  */
@@ -22,6 +22,7 @@ import {
   messageKey,
   sizeOf,
 } from './rows.ts';
+import { indexThread, unindexThread } from './threads.ts';
 
 /** RFC 9051 §9: a UID is a non-zero 32-bit number; the last one stays unused, so that UIDNEXT can be told. */
 const uidMax = 4_294_967_294;
@@ -47,6 +48,7 @@ export function addMessage(box: OpenMailbox, folder: OpenFolder, content: Omit<M
   turn.put(messageKey(folder.id, uid), message);
   turn.put(feedKey(message.modSeq), [folder.id, uid, 'added', message.flags] satisfies FeedRow);
   if (isDeleted(message)) turn.put(deletedKey(folder.id, uid), true);
+  indexThread(turn, message);
   turn.holdBody(message.body, bodyTag(folder.id, uid));
   count(box, folder, message, 1);
   folder.row.highestModSeq = head.modSeq;
@@ -80,6 +82,7 @@ export function removeMessage(box: OpenMailbox, folder: OpenFolder, uid: Uid, me
   turn.delete(messageKey(folder.id, uid));
   turn.delete(feedKey(message.modSeq));
   if (isDeleted(message)) turn.delete(deletedKey(folder.id, uid));
+  unindexThread(turn, message);
   folder.row.highestModSeq = rememberTombstone(box, folder.id, uid);
   turn.releaseBody(message.body.hash, bodyTag(folder.id, uid));
   count(box, folder, message, -1);

@@ -1,8 +1,8 @@
 /**
  * What a mailbox keeps: the keys of its rows, and what is in each.
  *
- * A delivery writes five of them (head, folder, message, feed, fingerprint), whatever the size of the mailbox. The
- * small ones that exist once a message are tuples, since their names would be most of their bytes.
+ * A delivery writes five of them (head, folder, message, feed, fingerprint) and up to three thread index rows, whatever the
+ * size of the mailbox. The small ones that exist once a message are tuples, since their names would be most of their bytes.
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../runtime/store/keys.ts';
@@ -31,6 +31,8 @@ export const feedKey = (modSeq: ModSeq): Key => ['c', modSeq];
 export const tombstoneKey = (modSeq: ModSeq): Key => ['g', modSeq];
 /** By day, so that expiry is a range from the start. */
 export const fingerprintKey = (day: number, fingerprint: string): Key => ['fp', day, fingerprint];
+/** The thread index, by the key of a Message-ID that messages have or refer to. */
+export const threadKey = (idKey: string): Key => ['th', idKey];
 /** Addresses that lead here. */
 export const addressKey = (address: string): Key => ['a', address];
 /** By name in lower case: a subscription, or the word that there is none. */
@@ -106,6 +108,7 @@ export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: nu
 export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: string];
 /** What a turn of a COPY or MOVE did that goes on: pairs of old and new UID, and the first item that was still to do. */
 export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
+export type ThreadRow = readonly [threadId: string, messages: number];
 export type SubscriptionRow = readonly [name: string, isSubscribed: boolean];
 
 export const sizeOf = (row: MessageRow): number => row.prefix.byteLength + row.body.sizeBytes;

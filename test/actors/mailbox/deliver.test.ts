@@ -23,22 +23,22 @@ void test('a delivery is a message with what the envelope and header said of it'
   assert.equal(stored.internalDateMs, message.receivedAtMs);
   assert.equal(stored.sizeBytes, 500 + sampleRecipient().prefix.byteLength);
   assert.deepEqual(stored.flags, []);
-  assert.equal(stored.threadId, stored.emailId);
+  assert.equal(stored.threadId, `T${stored.emailId}`);
   assert.deepEqual(box.query({ kind: 'message', folderId: inbox, uid: 1 }), stored);
   assert.deepEqual([...box.holds], [['1:1', message.body.hash]]);
 });
 
-void test('a delivery writes five rows, however many messages and folders there are', () => {
+void test('a delivery writes six rows, however many messages and folders there are', () => {
   const box = new MailboxBench();
   box.deliverMany(3000);
   for (let i = 0; i < 100; i++) box.ask({ kind: 'createFolder', name: `f${i}`, specialUse: null });
   box.deliver({ fingerprint: 'first' });
   box.deliver({ fingerprint: 'second' });
-  assert.equal(box.rowsWritten, 5);
-  assert.ok(box.rowsRead <= 4);
+  assert.equal(box.rowsWritten, 6);
+  assert.ok(box.rowsRead <= 6);
   box.deliver({ fingerprint: 'third', folder: 'F99' });
-  assert.equal(box.rowsWritten, 5);
-  assert.ok(box.rowsRead <= 5);
+  assert.equal(box.rowsWritten, 6);
+  assert.ok(box.rowsRead <= 7);
 });
 
 void test('a delivery tells its story: accepted and delivered, and only delivered when the spool took it', () => {
