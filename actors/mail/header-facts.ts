@@ -5,8 +5,8 @@
  * no MIME is parsed.
  * Leaves to others: everything behind the header, and whether the header is legal.
  */
-import { isAscii, isUtf8 } from 'node:buffer';
-import { decodeEncodedWords } from './encoded-words.ts';
+import { isAscii } from 'node:buffer';
+import { decodeEncodedWords, decodeFieldBytes } from './encoded-words.ts';
 import { endOfField, endOfLine, headerBytesMax, isEmptyLine } from './header-fields.ts';
 import { referenceKeysOf } from './message-ids.ts';
 import type { HeaderFacts } from './message.ts';
@@ -108,10 +108,7 @@ function fieldText(header: Buffer, from: number, to: number): string {
   if (plainField.test(text) && !text.includes('=?')) return text.slice(1).trim();
   const field = header.subarray(from, to);
   const value = whole(field.subarray(field.indexOf(colon) + 1).subarray(0, fieldBytesMax));
-  // RFC 6532 has UTF-8 in headers; what is neither is most often Windows-1252, of which Latin-1 is the better half.
-  const raw = isAscii(value) || !isUtf8(value) ? value.toString('latin1') : value.toString('utf8');
-  const unfolded = raw.replace(/\r?\n/g, '').trim();
-  const printable = decodeEncodedWords(unfolded)
+  const printable = decodeFieldBytes(value.toString('latin1').replace(/\r?\n/g, ''))
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
   return printable.slice(0, factCharactersMax).toWellFormed();

@@ -13,8 +13,10 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   '@peculiar/x509': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
   comlink: 'runtime/threads/',
   commander: 'runtime/cli/',
+  entities: 'actors/mail/mime/html-text.ts',
   hashring: 'cluster/placement/ring.ts',
   hono: 'actors/edge/http/',
+  'iconv-lite': 'actors/mail/charsets.ts',
   koffi: 'runtime/threads/malloc-trim.ts',
   // The launcher only checks whether it loads.
   lmdb: ['runtime/store/lmdb-store.ts', 'bin/c-library.mjs'],
@@ -24,7 +26,6 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   nodemailer: ['actors/courier/', 'actors/mail/compose.ts'],
   'ordered-binary': 'runtime/store/keys.ts',
   pino: 'runtime/observe/',
-  'postal-mime': 'actors/mail/',
   'prom-client': 'runtime/observe/',
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
   'smol-toml': 'runtime/config/',
@@ -38,6 +39,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'fast-check': 'test/',
   imapflow: 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
+  'postal-mime': 'test/',
   watr: 'test/',
 };
 

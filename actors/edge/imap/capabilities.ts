@@ -8,6 +8,7 @@ const afterLogin = [
   ...['LIST-EXTENDED', 'LIST-STATUS', 'STATUS=SIZE', 'ESEARCH', 'SEARCHRES', 'CONDSTORE', 'QRESYNC', 'BINARY'],
   ...['OBJECTID', 'UTF8=ACCEPT', 'QUOTA', 'QUOTA=RES-STORAGE'],
   ...['SORT', 'SORT=DISPLAY', 'ESORT', 'THREAD=REFERENCES', 'THREAD=REFS', 'THREAD=ORDEREDSUBJECT', 'WITHIN'],
+  'PREVIEW',
 ];
 
 export function capabilitiesOf(dialogue: Dialogue): string {

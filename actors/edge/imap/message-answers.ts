@@ -5,12 +5,14 @@
  * be read keeps no other from being told, unless that is found out in the middle of it: then the connection is cut.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { bodyStructureText, envelopeText, type PackedStructure } from '../../mail/mime/packed.ts';
+import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';
 import { type Dialogue, Refusal, type Selection } from './dialogue.ts';
 import { type ContentItem, isContent, needsStructure, type Piece, PieceReader, withoutNul } from './message-pieces.ts';
 import type { MessageFacts, NumberRange } from './mirror/selected-folder.ts';
+import { readPreview } from './search/message-preview.ts';
 import { formatDateTime } from './syntax/date-time.ts';
 import type { FetchItem } from './syntax/fetch-items.ts';
+import { formatString } from './syntax/response.ts';
 
 /** Messages whose pieces are read while those before them are sent. */
 const aheadMax = 32;
@@ -25,7 +27,7 @@ export async function tellMessages(
 ): Promise<void> {
   const { folder } = selection;
   const writer = new MessageWriter(dialogue, selection, items);
-  const hasContent = items.some(isContent);
+  const hasContent = items.some((item) => isContent(item) || item.kind === 'preview');
   const line = new WaitingAnswers(writer);
   for await (const page of folder.read(chosen)) {
     for (const message of page) {
@@ -100,7 +102,7 @@ class MessageWriter {
     this.#items = items;
     this.#reader = new PieceReader(dialogue.edge.core);
     this.#needsStructure = items.some((item) =>
-      isContent(item) ? needsStructure(item) : ['envelope', 'body', 'bodyStructure'].includes(item.kind),
+      isContent(item) ? needsStructure(item) : ['envelope', 'body', 'bodyStructure', 'preview'].includes(item.kind),
     );
   }
 
@@ -121,6 +123,7 @@ class MessageWriter {
     const packed = this.#needsStructure ? (structures.known(message) ?? (await structures.read(message))) : null;
     const pieces = await Promise.all(
       this.#items.map(async (item): Promise<readonly Piece[]> => {
+        if (item.kind === 'preview') return [`PREVIEW ${await this.#preview(message, packed)}`];
         if (!isContent(item)) return [this.#fact(item, number, message, packed)];
         return [`${item.label} `, ...(await this.#reader.read(message, item, structureFor(item, packed)))];
       }),
@@ -144,6 +147,12 @@ class MessageWriter {
       dialogue.send(')\r\n');
     });
     await dialogue.rest();
+  }
+
+  async #preview(message: MessageFacts, packed: PackedStructure | null): Promise<string> {
+    const { edge, hasUtf8 } = this.#dialogue;
+    const structure = packed === null ? null : unpackStructure(packed);
+    return formatString(structure === null ? '' : await readPreview(edge.core, message, structure), hasUtf8);
   }
 
   #fact(item: FetchItem, number: number, message: MessageFacts, packed: PackedStructure | null): string {

@@ -1,10 +1,10 @@
 /**
- * Structures of mails that came before edges wrote them into their rows: read once, kept for a while.
+ * Structures of messages whose rows have none, or one that is not usable: read once, kept for a while.
  *
  * Promises: bounded memory; the same answer as from a row.
  */
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { envelopeText, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';
+import { isUsable, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
 import type { MessageFacts } from './mirror/selected-folder.ts';
 
@@ -22,7 +22,7 @@ export class StructureMemory {
 
   /** Null: it has to be `read`. */
   known({ structure, body }: MessageFacts): PackedStructure | null {
-    if (structure !== null && envelopeText(structure) !== null) return structure;
+    if (structure !== null && isUsable(structure)) return structure;
     return this.#kept.get(body.hash) ?? null;
   }
 

@@ -4,12 +4,13 @@
  * Promises: every text gives a list, in time linear in its length; names and mailboxes come without their quoting.
  * Leaves to others: whether an address is one that may send (`../address-list.ts` reads strictly).
  */
+import { trimmed } from './entity-header.ts';
 import type { AddressEntry } from './structure.ts';
 
 /** Of a field; more is shown to nobody. */
 const entriesMax = 5_000;
-// Behind a word: what ends it. Comments, quotes and marks have a meaning of their own.
-const special = /[\s"(),:;<]/g;
+/** An encoded word, a domain literal, or an atom. Clients leave commas and parentheses unquoted in encoded words. */
+const word = /=\?[^?\s]{1,60}\?[bq]\?[^?<>]{0,200}\?=|\[(?:ipv6:)?[\da-f:.]{2,45}\]|[^][^ \t\r\n"(),:;<>@[]*/iy;
 const groupEnd: AddressEntry = { name: null, mailbox: null, host: null };
 
 export function addressesOf(value: string | undefined): readonly AddressEntry[] {
@@ -19,17 +20,28 @@ export function addressesOf(value: string | undefined): readonly AddressEntry[] 
   return reading.entries;
 }
 
+interface Word {
+  readonly text: string;
+  readonly isQuoted: boolean;
+  /** White space or a comment comes before it. */
+  readonly hasGap: boolean;
+}
+
 class Reading {
   readonly entries: AddressEntry[] = [];
   readonly #text: string;
   #at = 0;
   /** Words of a name, or of an address without brackets. */
-  #phrase = '';
+  #phrase: Word[] = [];
   #hasGap = false;
   /** A name in a comment behind the address is an old habit: `ann@example.org (Ann)`. */
   #comment: string | null = null;
-  #address: string | null = null;
+  /** Words between angle brackets; null before the opening one. */
+  #address: Word[] | null = null;
+  #route: string | null = null;
+  #isInBrackets = false;
   #isInGroup = false;
+  #hasOpenQuote = false;
 
   constructor(text: string) {
     this.#text = text;
@@ -38,73 +50,87 @@ class Reading {
   /** Takes one token. False at the end. */
   step(): boolean {
     if (this.#at >= this.#text.length || this.entries.length >= entriesMax) {
-      this.#closeEntry();
-      if (this.#isInGroup) this.#closeGroup();
+      this.#closeGroup();
       return false;
     }
     const char = this.#text.charAt(this.#at);
-    switch (char) {
-      case ' ':
-      case '\t':
-      case '\r':
-      case '\n':
-        this.#at++;
-        this.#hasGap = true;
-        break;
-      case '"':
-        this.#add(this.#quoted());
-        break;
-      case '(':
-        this.#comment = this.#skipComment();
-        this.#hasGap = true;
-        break;
-      case '<':
-        this.#bracketed();
-        break;
-      case ',':
-        this.#at++;
-        this.#closeEntry();
-        break;
-      case ':':
-        this.#at++;
-        this.#openGroup();
-        break;
-      case ';':
-        this.#at++;
-        this.#closeEntry();
-        if (this.#isInGroup) this.#closeGroup();
-        break;
-      default:
-        this.#add(this.#word());
-    }
+    if (char === '"') this.#takeQuoted();
+    else if (char === '(') this.#takeComment();
+    else if (this.#takeMark(char)) this.#at++;
+    else this.#add(this.#word(), false);
     return true;
   }
 
-  #add(word: string): void {
-    this.#phrase += this.#hasGap && this.#phrase !== '' ? ` ${word}` : word;
+  /** False if the character has no meaning here, and so begins a word. */
+  #takeMark(char: string): boolean {
+    if (' \t\r\n'.includes(char)) this.#hasGap = true;
+    else if (this.#isInBrackets) return this.#takeMarkInBrackets(char);
+    else if (char === '<') this.#openBrackets();
+    else if (char === ',') this.#closeEntry();
+    else if (char === ';') this.#closeGroup();
+    else if (char === ':' && !this.#isInGroup && this.#address === null) this.#openGroup();
+    else return char === '>';
+    return true;
+  }
+
+  /** `<ann@example.org>`, or with a route: `<@relay,@other:ann@example.org>` (RFC 5322 §4.4). */
+  #takeMarkInBrackets(char: string): boolean {
+    const isRoute = this.#address?.[0]?.text.startsWith('@') === true;
+    if (char === '>') this.#isInBrackets = false;
+    else if (char === ':' && isRoute) {
+      this.#route = this.#address!.map(({ text }) => text).join('');
+      this.#address = [];
+    } else if (char === ',' && !isRoute && this.#address!.at(-1)?.text.startsWith('@') === true) {
+      // The closing bracket is missing.
+      this.#closeEntry();
+    } else return char === '<';
+    return true;
+  }
+
+  #openBrackets(): void {
+    if (this.#address !== null) this.#closeEntry();
+    this.#address = [];
+    this.#isInBrackets = true;
+  }
+
+  #takeComment(): void {
+    const comment = this.#skipComment();
+    if (!this.#isInBrackets) this.#comment = comment;
+    this.#hasGap = true;
+  }
+
+  #add(text: string, isQuoted: boolean): void {
+    // A comment between the words of an address is not a name.
+    if (!this.#isInBrackets && this.#phrase.length > 0) this.#comment = null;
+    (this.#isInBrackets ? this.#address! : this.#phrase).push({ text, isQuoted, hasGap: this.#hasGap });
     this.#hasGap = false;
   }
 
   #word(): string {
-    special.lastIndex = this.#at + 1;
-    const end = special.exec(this.#text)?.index ?? this.#text.length;
-    const word = this.#text.slice(this.#at, end);
-    this.#at = end;
-    return word;
+    word.lastIndex = this.#at;
+    const [text] = word.exec(this.#text)!;
+    this.#at += text.length;
+    return text;
   }
 
-  #quoted(): string {
+  /** A quote that is never closed is ignored, so that it does not swallow the address. */
+  #takeQuoted(): void {
     const text = this.#text;
-    let end = this.#at + 1;
+    let end = this.#hasOpenQuote ? text.length : this.#at + 1;
     let hasEscapes = false;
     for (; end < text.length && text.charAt(end) !== '"'; end++) {
       if (text.charAt(end) !== '\\') continue;
       hasEscapes = true;
       end++;
     }
+    this.#hasOpenQuote = end >= text.length;
+    if (this.#hasOpenQuote) {
+      this.#at++;
+      return;
+    }
     const inner = text.slice(this.#at + 1, end);
     this.#at = end + 1;
-    return hasEscapes ? inner.replace(/\\(.)/gs, '$1') : inner;
+    this.#add(hasEscapes ? inner.replace(/\\(.)/gs, '$1') : inner, true);
   }
 
   #skipComment(): string {
@@ -117,50 +143,77 @@ class Reading {
       else if (char === '(') depth++;
       else if (char === ')' && --depth === 0) break;
     }
-    const inner = text.slice(from, this.#at).trim();
+    const inner = trimmed(text.slice(from, this.#at));
     this.#at++;
-    return inner;
-  }
-
-  /** `<ann@example.org>`, of old with a route in front: `<@relay,@other:ann@example.org>` (RFC 5322 §4.4). */
-  #bracketed(): void {
-    const end = this.#text.indexOf('>', this.#at);
-    const inner = this.#text.slice(this.#at + 1, end < 0 ? this.#text.length : end).trim();
-    this.#at = end < 0 ? this.#text.length : end + 1;
-    const route = inner.startsWith('@') ? inner.indexOf(':') : -1;
-    this.#address = inner.slice(route + 1);
+    return inner.replace(/\\(.)/gs, '$1');
   }
 
   #closeEntry(): void {
-    const name = this.#address === null ? this.#comment : this.#phrase || this.#comment;
-    const address = this.#address ?? this.#phrase;
-    this.#phrase = '';
-    this.#hasGap = false;
+    if (this.#address === null) this.#addBare();
+    else this.#addEntry(phraseText(this.#phrase) || this.#comment, this.#address);
+    this.#phrase = [];
     this.#comment = null;
     this.#address = null;
-    if (address === '' && (name === null || name === '')) return;
-    const at = address.lastIndexOf('@');
-    const mailbox = unquoted(at < 0 ? address : address.slice(0, at));
+    this.#route = null;
+    this.#isInBrackets = false;
+  }
+
+  /** Addresses without brackets. Senders omit the comma between two, or the brackets after a name. */
+  #addBare(): void {
+    let pending: Word[] = [];
+    const runs = runsOf(this.#phrase);
+    for (const run of runs) {
+      if (run.some(isAtSign) && this.entries.length < entriesMax) {
+        this.#addEntry(phraseText(pending) || (run === runs.at(-1) ? this.#comment : null), run);
+        pending = [];
+      } else for (const each of run) pending.push(each);
+    }
+    if (pending.length > 0) this.#addEntry(this.#comment, pending);
+  }
+
+  #addEntry(name: string | null, address: readonly Word[]): void {
+    if (address.length === 0 && !name) return;
+    const at = address.findLastIndex(isAtSign);
+    const mailbox = addressText(at < 0 ? address : address.slice(0, at));
     // A host of NIL would make it the name of a group.
-    const host = at < 0 ? '' : address.slice(at + 1);
-    this.entries.push({ name: name === '' ? null : name, mailbox, host });
+    const host = at < 0 ? '' : addressText(address.slice(at)).slice(1);
+    const entry = { name: name || null, mailbox, host };
+    this.entries.push(this.#route === null ? entry : { ...entry, route: this.#route });
   }
 
   #openGroup(): void {
-    this.entries.push({ name: null, mailbox: this.#phrase, host: null });
-    this.#phrase = '';
+    this.entries.push({ name: null, mailbox: phraseText(this.#phrase), host: null });
+    this.#phrase = [];
     this.#comment = null;
     this.#isInGroup = true;
   }
 
   #closeGroup(): void {
-    this.entries.push(groupEnd);
+    this.#closeEntry();
+    if (this.#isInGroup) this.entries.push(groupEnd);
     this.#isInGroup = false;
   }
 }
 
-function unquoted(mailbox: string): string {
-  return mailbox.startsWith('"') && mailbox.endsWith('"') && mailbox.length > 1
-    ? mailbox.slice(1, -1).replace(/\\(.)/gs, '$1')
-    : mailbox;
+const isAtSign = ({ text, isQuoted }: Word): boolean => !isQuoted && text.startsWith('@');
+
+const phraseText = (words: readonly Word[]): string =>
+  words.map(({ text, hasGap }, i) => (hasGap && i > 0 ? ` ${text}` : text)).join('');
+
+const addressText = (words: readonly Word[]): string =>
+  runsOf(words)
+    .map((run) => run.map(({ text }) => text).join(''))
+    .join(' ');
+
+/** Splits words at white space and comments, except around dots and the at sign, where RFC 5322 §4.4 ignores them. */
+function runsOf(words: readonly Word[]): readonly (readonly Word[])[] {
+  const runs: Word[][] = [];
+  let isOpen = false;
+  for (const each of words) {
+    const continues = !each.hasGap || isOpen || (!each.isQuoted && /^[.@]/.test(each.text));
+    if (continues && runs.length > 0) runs.at(-1)!.push(each);
+    else runs.push([each]);
+    isOpen = !each.isQuoted && /[.@]$/.test(each.text);
+  }
+  return runs;
 }

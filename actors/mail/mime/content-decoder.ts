@@ -1,7 +1,7 @@
 /**
  * Content-Transfer-Encoding undone piece by piece, for BINARY[…] (RFC 3516) and for searches.
  *
- * Promises: the same bytes however the content is cut; never throws; holds back a few bytes at most.
+ * Promises: the same bytes however the content is cut; never throws; holds back about a kilobyte at most.
  */
 
 export interface ContentDecoder {
@@ -12,7 +12,7 @@ export interface ContentDecoder {
 
 /** Null for an encoding that nobody knows: BINARY answers NO [UNKNOWN-CTE]. @param encoding of a part, lower-case */
 export function contentDecoder(encoding: string): ContentDecoder | null {
-  switch (encoding) {
+  switch (encodingName(encoding)) {
     case '7bit':
     case '8bit':
     case 'binary':
@@ -26,73 +26,119 @@ export function contentDecoder(encoding: string): ContentDecoder | null {
   }
 }
 
+/** The name in a Content-Transfer-Encoding field, without comments, quotes and common misspellings. */
+export function encodingName(field: string): string {
+  const name = /[^\s"';,]+(?: bits?\b)?/.exec(field.replace(/\([^()]*\)/g, ' ').toLowerCase())?.[0] ?? '7bit';
+  return name.replace(/^([78])[- ]?bits?$/, '$1bit');
+}
+
 const nothing = new Uint8Array(0);
 
+/**
+ * RFC 2045 §6.8: characters outside the alphabet are skipped. Some senders pad every line or chunk, so decoding continues
+ * after padding, up to the first line that is not base64, such as a mailing list's footer.
+ */
 class Base64Decoder implements ContentDecoder {
-  #held = '';
+  /** Fewer than four digits. */
+  #digits = '';
+  /** After the first padding: the incomplete line. */
+  #line: string | null = null;
   #isOver = false;
 
   write(bytes: Uint8Array): Uint8Array {
     if (this.#isOver) return nothing;
     const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
-    // RFC 2045 §6.8: padding ends the data, and what is not of the alphabet is passed over.
+    if (this.#line !== null) return this.#decode(this.#checkedLines(this.#line + text));
     const padding = text.indexOf('=');
-    this.#isOver = padding >= 0;
-    const digits = this.#held + (padding < 0 ? text : text.slice(0, padding)).replace(/[^A-Za-z0-9+/]+/g, '');
-    const whole = this.#isOver ? digits.length : digits.length - (digits.length % 4);
-    this.#held = digits.slice(whole);
-    return Buffer.from(digits.slice(0, whole), 'base64');
+    return this.#decode(padding < 0 ? text : text.slice(0, padding) + this.#checkedLines(text.slice(padding)));
   }
 
   end(): Uint8Array {
-    const rest = Buffer.from(this.#held, 'base64');
-    this.#held = '';
-    return rest;
+    return this.#decode(`${this.#isOver ? '' : this.#checkedLines(`${this.#line ?? ''}\n`)}=`);
+  }
+
+  /** The complete lines up to the first that is not base64. A very long line is checked in pieces. */
+  #checkedLines(text: string): string {
+    const line = /[^\n]{0,1023}\n|[^\n]{1024}/y;
+    let to = 0;
+    for (let found = line.exec(text); found !== null; found = line.exec(text)) {
+      this.#isOver = /[^A-Za-z0-9+/=]/.test(found[0].trim());
+      if (this.#isOver) break;
+      to = line.lastIndex;
+    }
+    this.#line = text.slice(to);
+    return text.slice(0, to);
+  }
+
+  #decode(text: string): Uint8Array {
+    const digits = this.#digits + text.replace(/[^A-Za-z0-9+/=]+/g, '');
+    const to = digits.length - ((digits.length - digits.lastIndexOf('=') - 1) % 4);
+    this.#digits = digits.slice(to);
+    const decoded = Buffer.allocUnsafe(to);
+    let length = 0;
+    for (const chunk of digits.slice(0, to).split(/=+/)) length += decoded.write(chunk, length, 'base64');
+    return decoded.subarray(0, length);
   }
 }
 
 const equals = 0x3d;
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
+/** Blanks that are dropped at the end of one line. */
+const paddingMax = 1_000;
 
+const isBlank = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x09;
+
+/**
+ * RFC 2045 §6.7. Blanks at the end of a line are dropped, also after the `=` of a soft line break. An invalid escape stays
+ * as it is.
+ */
 class QuotedPrintableDecoder implements ContentDecoder {
   #held: Uint8Array = nothing;
 
   write(bytes: Uint8Array): Uint8Array {
     const given = this.#held.length === 0 ? bytes : Buffer.concat([this.#held, bytes]);
-    // An escape is three bytes, a soft line end two or three: wait for the rest of one that was cut.
-    const last = given.lastIndexOf(equals);
-    const isCut = last >= 0 && last > given.length - 3 && given[last + 1] !== lineFeed;
-    const to = isCut ? last : given.length;
-    this.#held = given.slice(to);
+    const to = undecidedFrom(given);
+    this.#held = Uint8Array.from(given.subarray(to));
     return unescape(given, to);
   }
 
   end(): Uint8Array {
+    // The content's last line has no line end when a boundary follows.
     const rest = unescape(this.#held, this.#held.length);
     this.#held = nothing;
     return rest;
   }
 }
 
-/** RFC 2045 §6.7; an escape that is none stays as it is. */
+/** Where the bytes begin whose meaning depends on what follows: part of an escape, or blanks that may end a line. */
+function undecidedFrom(bytes: Uint8Array): number {
+  if (bytes.at(-2) === equals && digit(bytes.at(-1)) >= 0) return bytes.length - 2;
+  const end = bytes.at(-1) === carriageReturn ? bytes.length - 1 : bytes.length;
+  let from = end;
+  while (end - from < paddingMax && isBlank(bytes[from - 1])) from--;
+  return bytes[from - 1] === equals ? from - 1 : from;
+}
+
+/** Decodes the bytes before `to`. A line ends at a line feed or at the end of `bytes`. */
 function unescape(bytes: Uint8Array, to: number): Uint8Array {
   const decoded = Buffer.allocUnsafe(to);
   let length = 0;
-  for (let at = 0; at < to; at++) {
-    const byte = bytes[at] as number;
-    if (byte !== equals) {
-      decoded[length++] = byte;
-      continue;
-    }
-    const next = bytes[at + 1];
-    if (next === lineFeed) at += 1;
-    else if (next === carriageReturn && bytes[at + 2] === lineFeed) at += 2;
-    else {
-      const value = (digit(next) << 4) | digit(bytes[at + 2]);
-      decoded[length++] = value < 0 ? byte : value;
+  for (let from = 0; from < to; ) {
+    const feed = bytes.indexOf(lineFeed, from);
+    const next = feed < 0 ? bytes.length : feed + 1;
+    const lineEnd = feed < 0 ? next : feed - Number(bytes[feed - 1] === carriageReturn);
+    let end = lineEnd;
+    while (end > from && lineEnd - end < paddingMax && isBlank(bytes[end - 1])) end--;
+    const isSoft = end > from && bytes[end - 1] === equals;
+    end = next > to ? to : end - Number(isSoft);
+    for (let at = from; at < end; at++) {
+      const value = bytes[at] === equals ? (digit(bytes[at + 1]) << 4) | digit(bytes[at + 2]) : -1;
+      decoded[length++] = value < 0 ? (bytes[at] as number) : value;
       if (value >= 0) at += 2;
     }
+    for (let at = isSoft ? next : lineEnd; at < next; at++) decoded[length++] = bytes[at] as number;
+    from = next;
   }
   return decoded.subarray(0, length);
 }

@@ -6,7 +6,7 @@
 import { headerBytesMax } from '../header-fields.ts';
 
 export interface EntityHeader {
-  /** Lower-case name -> value, unfolded, one character a byte. Of several fields of a name the first. */
+  /** Lower-case name -> value, unfolded, one character a byte. Of repeated fields the first, except for recipients. */
   readonly values: ReadonlyMap<string, string>;
   /** Behind the empty line; where the header has no end, behind its last line. */
   readonly contentFrom: number;
@@ -17,6 +17,8 @@ const wanted: ReadonlySet<string> = new Set([
   ...['content-type', 'content-transfer-encoding', 'content-id', 'content-description', 'content-disposition'],
   ...['content-language', 'content-location', 'content-md5'],
 ]);
+/** RFC 5322 §4.5.3: repeated recipient fields form one list. */
+const repeatable: ReadonlySet<string> = new Set(['to', 'cc', 'bcc']);
 const nameLengthMax = 'content-transfer-encoding'.length;
 
 /**
@@ -63,7 +65,11 @@ function scan(
     if (code === hyphen && isEnd?.(from + at) === true) return { values, contentFrom: from + at, hasEnd: true };
     const end = endOfField(text, at);
     const name = fieldName(text, at, end);
-    if (name !== null && !values.has(name)) values.set(name, unfolded(text, text.indexOf(':', at) + 1, end));
+    const earlier = name === null ? undefined : values.get(name);
+    if (name !== null && (earlier === undefined || (repeatable.has(name) && earlier.length < valueLengthMax))) {
+      const value = unfolded(text, text.indexOf(':', at) + 1, end);
+      values.set(name, earlier === undefined ? value : `${earlier}, ${value}`);
+    }
     at = end;
   }
   return { values, contentFrom: from + at, hasEnd: false };
@@ -93,9 +99,18 @@ function fieldName(text: string, from: number, end: number): string | null {
 
 const isOfName = (code: number): boolean => code > space && code < 0x7f && code !== 0x3a;
 const isBlank = (code: number): boolean => code === space || code === tab;
+const isWhiteSpace = (code: number): boolean => isBlank(code) || code === carriageReturn || code === lineFeed;
+
+/** Unlike `trim`, keeps the byte 0xA0, which ends UTF-8 characters such as "à". */
+export function trimmed(bytes: string): string {
+  let [from, to] = [0, bytes.length];
+  while (from < to && isWhiteSpace(bytes.charCodeAt(from))) from++;
+  while (to > from && isWhiteSpace(bytes.charCodeAt(to - 1))) to--;
+  return bytes.slice(from, to);
+}
 
 function unfolded(text: string, from: number, end: number): string {
-  const value = text.slice(from, Math.min(end, from + valueLengthMax)).trim();
+  const value = trimmed(text.slice(from, Math.min(end, from + valueLengthMax)));
   // RFC 9051 §9 CHAR8: no client can be told a NUL.
   return value.includes('\n') || value.includes('\0') ? value.replace(/\r?\n|\0/g, '') : value;
 }

@@ -1,7 +1,7 @@
 /**
  * A structure as it lies in a message's row: text that answers FETCH as it is.
  *
- *     1 <copies> <from> <behind from> <envelope's end> <parts' end>\n<ENVELOPE><BODYSTRUCTURE><places of the parts>
+ *     1 <copies> <from> <behind from> <envelope's end> <parts' end> <revision>\n<ENVELOPE><BODYSTRUCTURE><places of the parts>
  *
  * It is a string, since that costs a quarter of what bytes do on the way to the core; one character is one byte. The core
  * never looks into it. Most mails have neither Sender nor Reply-To, for which IMAP repeats From: that list stands there once.
@@ -15,6 +15,8 @@ import { readEnvelope, readPart, StructureTextReader } from './structure-text-re
 export type PackedStructure = string;
 
 const version = '1';
+/** Of the parser that made the text. Earlier releases write none, and ignore it. */
+const revision = 1;
 const radix = 36;
 /**
  * A row is written anew whenever a flag changes. What is longer (a mail to hundreds, hundreds of parts) is not kept: it is
@@ -35,7 +37,7 @@ export function packStructure({ envelope, root }: Structure): PackedStructure {
   const parts = formatPart(root, true);
   const fromEnd = before.length + from.length;
   const envelopeEnd = fromEnd + others.length + after.length;
-  const numbers = [copies, before.length, fromEnd, envelopeEnd, envelopeEnd + parts.length];
+  const numbers = [copies, before.length, fromEnd, envelopeEnd, envelopeEnd + parts.length, revision];
   const head = `${version} ${numbers.map((each) => each.toString(radix)).join(' ')}\n`;
   return `${head}${before}${from}${others}${after}${parts}${placesOf(root, 0)}`;
 }
@@ -49,6 +51,24 @@ export function unpackStructure(packed: PackedStructure): Structure | null {
   const root = readPart(new StructureTextReader(packed.slice(layout.envelopeEnd, layout.partsEnd)), places.values());
   return { envelope, root };
 }
+
+/**
+ * False if the structure must be computed from the body again: a later release wrote it, or an earlier one that may have
+ * misread its envelope. That parser left comments in addresses, and cut UTF-8 characters that end in the byte 0xA0.
+ */
+export function isUsable(packed: PackedStructure): boolean {
+  const [written, ...numbers] = packed.slice(0, packed.indexOf('\n')).split(' ');
+  if (written !== version) return false;
+  if (numbers.length > numbersWithoutRevision) return true;
+  const addresses = packed.matchAll(/ NIL "([^"]*)" "([^"]*)"\)/g);
+  const isMisread = ([, mailbox = '', host = '']: RegExpExecArray): boolean =>
+    mailbox === '' || /[\s(]|=\?/.test(mailbox + host);
+  return ![...addresses].some(isMisread) && !cutCharacter.test(packed);
+}
+
+const numbersWithoutRevision = 5;
+/** The first bytes of a UTF-8 character, then a space or the end of a literal. */
+const cutCharacter = /(?:[\xc2-\xdf]|[\xe0-\xef][\x80-\xbf]?|[\xf0-\xf4][\x80-\xbf]{0,2})[ )]/;
 
 /** The envelope alone. Null as for `unpackStructure`. */
 export function unpackEnvelope(packed: PackedStructure): EnvelopeFields | null {

@@ -1,9 +1,11 @@
 /**
  * Values of the form `word; name=value; name="value"` (RFC 2045 §5.1, RFC 2183): Content-Type, Content-Disposition.
  *
- * Promises: every text gives an answer, in time linear in its length. Continued and encoded parameters (RFC 2231) stay as
- * they stand: `filename*0*`; `parameterText` puts them together.
+ * Promises: every text gives an answer, in time linear in its length. The pieces of a continued parameter (RFC 2231 §3) are
+ * joined, as RFC 9051 §7.5.2 asks. Encoded values stay encoded, under a name that ends in `*`.
  */
+import { decodeText } from '../charsets.ts';
+import { trimmed } from './entity-header.ts';
 import type { Parameters } from './structure.ts';
 
 export interface ParameterizedValue {
@@ -15,19 +17,23 @@ export interface ParameterizedValue {
 const parametersMax = 50;
 const none: Parameters = [];
 // Quoted, or up to the next semicolon; a quote without end reaches to the end.
-const parameter = /;\s*([^\s=;"]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)(?:"|\\?$)|([^;"]*))/gsy;
+const parameter = /;\s*(?:\([^();]*\)\s*)?([^\s=;"]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)(?:"|\\?$)|([^;"]*))/gsy;
 const toNext = /[^;]*/gy;
 
 export function parameterized(text: string): ParameterizedValue {
   const semicolon = text.indexOf(';');
   const value = bare(semicolon < 0 ? text : text.slice(0, semicolon));
-  return { value, parameters: semicolon < 0 ? none : parametersFrom(text, semicolon) };
+  return { value, parameters: semicolon < 0 ? none : joinContinued(parametersFrom(text, semicolon)) };
 }
 
 /** Without comments, which hardly anybody writes there. */
 function bare(text: string): string {
   const value = text.includes('(') ? text.replace(/\([^()]*\)/g, '') : text;
-  return value.trim().toLowerCase();
+  return value
+    .split('/')
+    .map((word) => word.trim())
+    .join('/')
+    .toLowerCase();
 }
 
 function parametersFrom(text: string, from: number): Parameters {
@@ -38,7 +44,7 @@ function parametersFrom(text: string, from: number): Parameters {
     const match = parameter.exec(text);
     if (match !== null) {
       const [, name = '', quoted, word = ''] = match;
-      found.push([name.toLowerCase(), quoted === undefined ? word.trim() : quoted.replace(/\\(.)/gs, '$1')]);
+      found.push([name.toLowerCase(), quoted === undefined ? unquotedValue(word) : quoted.replace(/\\(.)/gs, '$1')]);
       at = parameter.lastIndex;
     } else at++;
     // What stands between a value and the next semicolon is nobody's.
@@ -47,6 +53,40 @@ function parametersFrom(text: string, from: number): Parameters {
     at = toNext.lastIndex;
   }
   return found;
+}
+
+/** Drops a comment after the value. Parentheses within it stay: `name=scan (1).pdf` is common. */
+const unquotedValue = (word: string): string => trimmed(trimmed(word).replace(/[ \t]\([^()]*\)$/, ''));
+
+function joinContinued(parameters: Parameters): Parameters {
+  if (!parameters.some(([name]) => name.includes('*0'))) return parameters;
+  const byName = new Map(parameters);
+  const joined = new Set<string>();
+  const whole = parameters.map(([name, value]): Parameters[number] => {
+    const base = /^(.+)\*0\*?$/.exec(name)?.[1];
+    if (base === undefined) return [name, value];
+    const names = [name];
+    for (;;) {
+      const next = [`${base}*${names.length}`, `${base}*${names.length}*`].find((each) => byName.has(each));
+      if (next === undefined) break;
+      names.push(next);
+      joined.add(next);
+    }
+    if (!names.some((each) => each.endsWith('*'))) return [base, names.map((each) => byName.get(each)).join('')];
+    const pieces = names.map((each) => (each.endsWith('*') ? byName.get(each)! : percentEncoded(byName.get(each)!)));
+    return [`${base}*`, `${name.endsWith('*') ? '' : "''"}${pieces.join('')}`];
+  });
+  return whole.filter(([name]) => !joined.has(name));
+}
+
+const percentEncoded = (bytes: string): string =>
+  bytes.replace(/[^\w.-]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`);
+
+/** Decodes `charset'language'text` (RFC 2231 §4). */
+export function extendedValueText(value: string): string {
+  const [, charset = null, text = value] = /^([^']*)'[^']*'(.*)$/s.exec(value) ?? [];
+  const bytes = text.replace(/%([\da-f]{2})/gi, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)));
+  return decodeText(Buffer.from(bytes, 'latin1'), charset);
 }
 
 export function parameterOf(parameters: Parameters, name: string): string | null {

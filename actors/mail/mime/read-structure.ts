@@ -6,6 +6,7 @@
  */
 import { countLines } from '../line-ends.ts';
 import { addressesOf } from './addresses.ts';
+import { encodingName } from './content-decoder.ts';
 import { type EntityHeader, entityHeader } from './entity-header.ts';
 import { parameterized, parameterOf, type ParameterizedValue } from './parameters.ts';
 import type { EnvelopeFields, Part, Structure } from './structure.ts';
@@ -61,7 +62,7 @@ class StructureReader {
   #part({ values, contentFrom }: EntityHeader, headerFrom: number, level: number, usualType: string): Part {
     this.#parts++;
     const { value: said, parameters } = typeOf(values.get('content-type'), usualType);
-    const encoding = values.get('content-transfer-encoding')?.toLowerCase() || '7bit';
+    const encoding = encodingName(values.get('content-transfer-encoding') ?? '');
     const mayNest = level < levelsMax && this.#parts < partsMax;
     const boundary = mayNest && said.startsWith('multipart/') ? parameterOf(parameters, 'boundary') : null;
     const parts = boundary ? this.#partsOf(contentFrom, boundary, level, said) : none;
@@ -148,9 +149,11 @@ class StructureReader {
     if (lineEnd - lineFrom > boundaryLengthMax + 10) return null;
     const line = raw.toString('latin1', lineFrom + 2, lineEnd).trimEnd();
     if (this.#open.has(line)) return { lineFrom, lineEnd, boundary: line, isLast: false };
-    const boundary = line.endsWith('--') ? line.slice(0, -2) : null;
-    if (boundary === null || !this.#open.has(boundary)) return null;
-    return { lineFrom, lineEnd, boundary, isLast: true };
+    // RFC 2046 §5.1.1: the beginning of the line decides. Some gateways append a footer without a line break.
+    const boundary = [...this.#open.keys()].findLast(
+      (each) => line.startsWith(each) && line.startsWith('--', each.length),
+    );
+    return boundary === undefined ? null : { lineFrom, lineEnd, boundary, isLast: true };
   }
 }
 
@@ -169,7 +172,8 @@ function typeOfLeaf(type: string): string {
 /** RFC 2045 §5.2: what cannot be read is plain text. */
 function typeOf(text: string | undefined, usualType: string): ParameterizedValue {
   if (text === undefined) return { value: usualType, parameters: [] };
-  const type = parameterized(text);
+  // Some senders omit the semicolon before the first parameter.
+  const type = parameterized(text.replace(/^([\w.+-]+\/[\w.+-]+)[ \t]+(?=[\w-]+=)/, '$1; '));
   return /^[^\s/]+\/[^\s/]+$/.test(type.value) ? type : { value: 'text/plain', parameters: type.parameters };
 }
 
@@ -182,6 +186,7 @@ function dispositionOf(text: string): Part['disposition'] {
 function languagesOf(text: string | undefined): readonly string[] {
   if (text === undefined) return [];
   return text
+    .replace(/\([^()]*\)/g, '')
     .split(',', 20)
     .map((each) => each.trim())
     .filter((each) => each !== '');

@@ -94,8 +94,9 @@ function envelopeOf(value: Value): EnvelopeFields {
 
 function addressesOf(value: Value | undefined): readonly AddressEntry[] {
   return listOf(value).map((each) => {
-    const [name, , mailbox, host] = listOf(each);
-    return { name: textOf(name), mailbox: textOf(mailbox), host: textOf(host) };
+    const [name, route, mailbox, host] = listOf(each);
+    const entry = { name: textOf(name), mailbox: textOf(mailbox), host: textOf(host) };
+    return typeof route === 'string' ? { ...entry, route } : entry;
   });
 }
 

@@ -45,7 +45,8 @@ function formatEnvelope(envelope: EnvelopeFields): string {
 function addresses(list: readonly AddressEntry[]): string {
   if (list.length === 0) return 'NIL';
   let text = '(';
-  for (const { name, mailbox, host } of list) text += `(${nstring(name)} NIL ${nstring(mailbox)} ${nstring(host)})`;
+  for (const { name, route = null, mailbox, host } of list)
+    text += `(${nstring(name)} ${nstring(route)} ${nstring(mailbox)} ${nstring(host)})`;
   return `${text})`;
 }
 

@@ -2,13 +2,15 @@
  * What IMAP tells of a mail without showing it: ENVELOPE and the tree of its parts (RFC 9051 §7.5.2), with the place of each.
  *
  * All texts are bytes as they stand in the mail, one character a byte (latin1), unfolded: a client decodes encoded words
- * itself, and what has to be shown here goes through `header-text.ts`.
+ * itself, and what has to be shown here goes through `text.ts`.
  * Places are offsets in the body, which all recipients share; the lines in front of it are each recipient's own.
  */
 
 /** An address, or a mark: `host` null begins the group `mailbox`, and with `mailbox` null too ends it. */
 export interface AddressEntry {
   readonly name: string | null;
+  /** The obsolete source route, e.g. `@a,@b` (RFC 5322 §4.4). */
+  readonly route?: string;
   readonly mailbox: string | null;
   readonly host: string | null;
 }

@@ -1,59 +1,47 @@
 /**
- * The text of a mail as people read it: what is encoded is decoded, whatever its charset.
+ * The text of a message as people read it: transfer encodings, encoded words and charsets are decoded.
  *
- * Promises: never throws; what cannot be decoded is read as Windows-1252, as browsers do.
- * Leaves to others: bounds on the bytes that are given; HTML stays as it stands.
+ * Nothing here throws. Callers bound the bytes that they pass. HTML is left as it is.
  */
-import { isUtf8 } from 'node:buffer';
-import { TextDecoder } from 'node:util';
-import { decodeEncodedWords } from '../encoded-words.ts';
+import { decodeText } from '../charsets.ts';
+import { decodeFieldBytes } from '../encoded-words.ts';
 import { contentDecoder } from './content-decoder.ts';
-import { parameterOf } from './parameters.ts';
+import { extendedValueText, parameterOf } from './parameters.ts';
 import type { Part } from './structure.ts';
 
-const decoders = new Map<string, TextDecoder | null>();
-/** There are some forty encodings, under some two hundred names; strangers may make up more. */
-const decodersMax = 500;
+/** Decodes a header field. @param bytes one character per byte, as in a `Structure` */
+export const fieldText = (bytes: string): string => decodeFieldBytes(bytes);
 
-/** Of a header field: a byte string, as in a `Structure`, with its encoded words. */
-export function fieldText(bytes: string): string {
-  const isPlain = /^[\0-\x7f]*$/.test(bytes);
-  return decodeEncodedWords(isPlain ? bytes : eightBitText(Buffer.from(bytes, 'latin1')));
-}
-
-/** Of a header or of some of its fields, unfolded, a line a field. */
+/** Decodes a header or some of its fields: unfolded, one line per field. */
 export function headerText(bytes: Uint8Array): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
   return fieldText(text.replace(/\r?\n(?=[ \t])/g, ''));
 }
 
-/** Of a part whose content is text. @param content as it stands in the mail */
-export function partText(content: Uint8Array, { encoding, parameters }: Part): string {
+/** Text parts, and reports such as message/delivery-status (RFC 3464) and message/disposition-notification (RFC 8098). */
+export const hasText = ({ type, message }: Part): boolean =>
+  type === 'text' || (type === 'message' && message === null);
+
+/** Decodes a part that `hasText`. @param content as it stands in the message */
+export function partText(content: Uint8Array, { type, subtype, encoding, parameters }: Part): string {
   const decoder = contentDecoder(encoding);
   const bytes = decoder === null ? content : joined(decoder.write(content), decoder.end());
-  const charset = parameterOf(parameters, 'charset');
-  return (charset === null ? null : decoderFor(charset))?.decode(bytes) ?? eightBitText(bytes);
+  // Reports and the header that a bounce returns consist of fields, which may be folded and have encoded words.
+  if ((type === 'message' || subtype === 'rfc822-headers') && bytes.length <= fieldsBytesMax) return headerText(bytes);
+  return decodeText(bytes, parameterOf(parameters, 'charset'));
 }
 
-/** RFC 6532 has UTF-8 in mail; what is neither that nor says what it is, is most often Windows-1252. */
-function eightBitText(bytes: Uint8Array): string {
-  return (decoderFor(isUtf8(bytes) ? 'utf-8' : 'windows-1252') as TextDecoder).decode(bytes);
+/** Decoding this many bytes of encoded words takes some tens of milliseconds. */
+const fieldsBytesMax = 64 * 1024;
+
+/** File names and other parameter values that RFC 2231 encodes or splits, which the raw header does not show. */
+export function parameterTexts({ parameters, disposition }: Part): readonly string[] {
+  return [...parameters, ...(disposition?.parameters ?? [])].flatMap(([name, value]) => {
+    if (name.endsWith('*')) return [extendedValueText(value)];
+    return name === 'name' || name === 'filename' ? [fieldText(value)] : [];
+  });
 }
 
 function joined(first: Uint8Array, last: Uint8Array): Uint8Array {
   return last.length === 0 ? first : Buffer.concat([first, last]);
-}
-
-function decoderFor(charset: string): TextDecoder | null {
-  const name = charset.toLowerCase();
-  const known = decoders.get(name);
-  if (known !== undefined) return known;
-  let decoder: TextDecoder | null = null;
-  try {
-    decoder = new TextDecoder(name);
-  } catch {
-    // A name that nobody knows is none.
-  }
-  if (decoders.size < decodersMax) decoders.set(name, decoder);
-  return decoder;
 }

@@ -2,14 +2,14 @@
 import type { Uid } from '../../../mailbox/protocol.ts';
 import { command } from '../dialogue.ts';
 import { threadMessages } from '../search/order/thread.ts';
-import { searchContextOf } from '../search/search-answer.ts';
+import { reportUpdates, searchContextOf } from '../search/search-answer.ts';
 import { search } from '../search/search.ts';
 import { parseThread } from '../syntax/sort-arguments.ts';
 
 export const thread = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'noExpunge',
+  news: 'none',
   parse: parseThread,
   async run(dialogue, { key, algorithm, hasModSeq }, isUid) {
     if (hasModSeq) dialogue.enable('CONDSTORE');
@@ -20,5 +20,6 @@ export const thread = command({
       threadMessages(all, algorithm, numberOf),
     );
     dialogue.untagged(threads === '' ? 'THREAD' : `THREAD ${threads}`);
+    await reportUpdates(dialogue, key, isUid);
   },
 });

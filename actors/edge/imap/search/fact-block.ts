@@ -60,7 +60,7 @@ export class FactBlock {
   }
 
   /** In the order of their UIDs; one that is known is passed over. */
-  add({ uid, internalDateMs, sizeBytes }: MessageFacts, envelope: EnvelopeFields): void {
+  add({ uid, internalDateMs, sizeBytes, header }: MessageFacts, envelope: EnvelopeFields): void {
     if (uid <= this.lastUid) return;
     this.uids.push(uid);
     this.internalSeconds.push(Math.floor(internalDateMs / 1_000));
@@ -70,7 +70,9 @@ export class FactBlock {
     this.bytes += bytesEach;
     for (const [name, column] of this.#columns) {
       const value = valuesOf[name]!(envelope);
-      const text = value === null ? end : `${there}${folded(fieldText(value))}${end}`;
+      // The envelope drops comments, and in From they often name the sender.
+      const raw = name === 'from' && header.from.includes('(') ? `${there}${folded(header.from)}` : '';
+      const text = value === null ? end : `${there}${folded(fieldText(value))}${raw}${end}`;
       column.text += text;
       column.ends.push(column.text.length);
       this.bytes += 2 * text.length;
@@ -107,9 +109,12 @@ function listText(list: readonly AddressEntry[]): string | null {
   return list.map(entryText).join(', ');
 }
 
+/** An address in the form that clients show, so that a user can paste it into a search. */
 function entryText({ name, mailbox, host }: AddressEntry): string {
   // A group begins with its name, and has an end without one.
   if (host === null) return mailbox === null ? ';' : `${mailbox}:`;
-  const address = host === '' ? (mailbox ?? '') : `${mailbox}@${host}`;
-  return name === null ? address : `${name} <${address}>`;
+  const local = /[ "(),:;<>]/.test(mailbox ?? '') ? `"${mailbox}"` : mailbox;
+  const address = host === '' ? `<${local}>` : `<${local}@${host}>`;
+  if (name === null) return address;
+  return /[(),:;<>@]/.test(name) ? `"${name}" ${address}` : `${name} ${address}`;
 }

@@ -1,6 +1,6 @@
 /**
- * How texts are made alike before one is looked for in another: in any case of letters, whatever the blanks and however a
- * letter with its accent is written (RFC 9051 §6.4.4; RFC 5051 goes further).
+ * Normalises texts before one is searched for in another, so that letter case, accents, compatibility forms and runs of
+ * white space make no difference (RFC 9051 §6.4.4).
  */
 
 /** Folded at a time: normalising makes up to 18 characters of one. */
@@ -44,7 +44,24 @@ const mark = '\0';
 
 /** Both the text that is searched for and the one that is searched in. */
 export function folded(text: string): string {
-  // Of ASCII there is one form only.
-  const composed = /[^\0-\x7f]/.test(text) ? text.normalize('NFKC') : text;
-  return composed.toLowerCase().replace(/[\0-\x1f\x7f]+ *| {2,}/g, ' ');
+  const plain = /[^\0-\x7f]/.test(text) ? withoutAccents(text) : text.toLowerCase();
+  return plain.replace(/[\0-\x20\x7f]{2,}|[\0-\x1f\x7f]/g, ' ');
+}
+
+/**
+ * Accents of Latin, Greek and Cyrillic letters, the optional vowel marks of Hebrew and Arabic, and invisible characters.
+ * Marks that make a different letter in other scripts, such as Japanese voicing marks and Indic vowel signs, stay.
+ */
+const ignored = /[\u0300-\u036f\u0591-\u05bd\u05c1\u05c2\u064b-\u0652]|[\u00ad\u200b\u2060\ufeff]/g;
+/** Letters that Unicode does not decompose, and typographic apostrophes. */
+const replacements: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ł: 'l', đ: 'd', ħ: 'h', ı: 'i', ς: 'σ', '’': "'", '‘': "'" }),
+);
+const replaced = new RegExp(`[${[...replacements.keys()].join('')}]`, 'g');
+
+function withoutAccents(text: string): string {
+  // Normalising takes quadratic time in a run of combining marks, and no language has runs this long.
+  const bounded = text.replace(/(\p{M}{30})\p{M}+/gu, '$1');
+  const bare = bounded.normalize('NFKD').toLowerCase().replace(ignored, '');
+  return bare.replace(replaced, (letter) => replacements.get(letter)!).normalize('NFC');
 }

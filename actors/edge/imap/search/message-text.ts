@@ -9,7 +9,7 @@ import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';
 import { unpackStructure } from '../../../mail/mime/packed.ts';
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { Part, Structure } from '../../../mail/mime/structure.ts';
-import { headerText, partText } from '../../../mail/mime/text.ts';
+import { hasText, headerText, parameterTexts, partText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';
 import { folded, FoldedTexts } from './fold.ts';
 
@@ -35,13 +35,19 @@ export async function readText(core: Pick<CoreApi, 'readBody'>, message: Message
   headers.add(headerText(message.prefix));
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
-  const read = async (part: Part): Promise<void> => {
+  const read = async (part: Part, isAttachedMessage = false): Promise<void> => {
     const headerTo = Math.min(part.contentFrom, part.headerFrom + headersBytesLeft);
     headersBytesLeft -= headerTo - part.headerFrom;
-    if (headerTo > part.headerFrom) headers.add(headerText(await bytes(part.headerFrom, headerTo)));
+    if (headerTo > part.headerFrom) {
+      const header = headerText(await bytes(part.headerFrom, headerTo));
+      headers.add(header);
+      for (const text of parameterTexts(part)) headers.add(text);
+      // The header of an attached message, such as the original in a bounce, belongs to the outer message's body.
+      if (isAttachedMessage) contents.add(header);
+    }
     for (const inner of part.parts) await read(inner);
-    if (part.message !== null) await read(part.message.root);
-    else if (part.type === 'text' && part.parts.length === 0 && !contents.isFull) {
+    if (part.message !== null) await read(part.message.root, true);
+    else if (hasText(part) && !contents.isFull) {
       const to = Math.min(part.contentTo, part.contentFrom + partBytesMax);
       contents.add(partText(await bytes(part.contentFrom, to), part));
     }

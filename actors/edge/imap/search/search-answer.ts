@@ -1,7 +1,7 @@
 /** The responses to SEARCH and SORT: plain, ESEARCH (RFC 4731, RFC 5267 §3), and the saved result `$` (RFC 5182). */
 import type { Uid } from '../../../mailbox/protocol.ts';
 import { type Dialogue, requireAccount, requireSelection } from '../dialogue.ts';
-import type { SearchRequest, SearchReturn } from '../syntax/search-keys.ts';
+import { hasSequenceNumbers, type SearchKey, type SearchRequest, type SearchReturn } from '../syntax/search-keys.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 import type { SearchContext } from './search.ts';
 
@@ -37,6 +37,13 @@ export async function answerSearch(
   }
   if (isSaving) selection.saved = rangesOf(Uint32Array.from(returnedOf(uids, form.returns ?? [])).sort());
   respond(dialogue, form, uids);
+  await reportUpdates(dialogue, form.key, form.isUid);
+}
+
+/** RFC 7162 §3.2.10.2: expunges are not reported during a UID command whose criteria contain sequence numbers either. */
+export async function reportUpdates(dialogue: Dialogue, key: SearchKey, isUid: boolean): Promise<void> {
+  await dialogue.rest();
+  await dialogue.tellNews({ mayExpunge: isUid && !hasSequenceNumbers(key), withUid: isUid });
 }
 
 /** With MIN or MAX alone, only those messages are saved (RFC 5182 §2.4) and count for MODSEQ (RFC 4731 §3.2). */

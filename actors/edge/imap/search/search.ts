@@ -61,8 +61,8 @@ class Search {
     switch (key.kind) {
       case 'all':
         return among;
-      case 'none':
-        return [];
+      case 'recent':
+        return among.filter((number) => folder.isRecent(number));
       case 'and':
         return await this.#all(key.keys, among);
       case 'or':

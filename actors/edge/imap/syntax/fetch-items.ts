@@ -1,4 +1,4 @@
-/** What FETCH may be asked for (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3). */
+/** What FETCH may be asked for (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3, RFC 8970). */
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadSyntax, shown } from './bad-syntax.ts';
 import { type PartNumbers, readSection, type Section, wholeMessage } from './section.ts';
@@ -19,7 +19,8 @@ type FactKind =
   | 'bodyStructure'
   | 'modSeq'
   | 'emailId'
-  | 'threadId';
+  | 'threadId'
+  | 'preview';
 
 /** `label` is the name in the response, e.g. `BODY[1.MIME]<0>`, as a byte string (`response.ts`). */
 export type FetchItem =
@@ -65,6 +66,7 @@ const facts: ReadonlyMap<string, FactKind> = new Map([
   ['MODSEQ', 'modSeq'],
   ['EMAILID', 'emailId'],
   ['THREADID', 'threadId'],
+  ['PREVIEW', 'preview'],
 ]);
 
 const macros: ReadonlyMap<string, readonly string[]> = new Map([
@@ -77,14 +79,14 @@ const macros: ReadonlyMap<string, readonly string[]> = new Map([
 export function parseFetch(reader: ArgumentReader): FetchRequest {
   const items = new Map<string, FetchItem>();
   const add = (item: FetchItem): void => void items.set(item.label, item);
-  if (reader.isNext('(')) for (const item of reader.listOf(() => readItem(reader, reader.keyword()))) add(item);
+  if (reader.isNext('(')) for (const item of readItems(reader)) add(item);
   else {
     const name = reader.keyword();
     const macro = macros.get(name);
     if (macro === undefined) add(readItem(reader, name));
     else for (const fact of macro) add(factItem(fact));
   }
-  const modifiers = reader.take(' ') ? readModifiers(reader) : { changedSince: null, isVanishedWanted: false };
+  const modifiers = reader.take(' ') ? readModifiers(reader, items.has('PREVIEW')) : noModifiers;
   reader.end();
   if (modifiers.changedSince !== null) add(factItem('MODSEQ'));
   if (items.size > itemsMax) throw new BadSyntax(`FETCH takes at most ${itemsMax} items at once`);
@@ -92,6 +94,20 @@ export function parseFetch(reader: ArgumentReader): FetchRequest {
 }
 
 const factItem = (name: string): FetchItem => ({ kind: facts.get(name)!, label: name });
+
+function readItems(reader: ArgumentReader): readonly FetchItem[] {
+  let last: FetchItem | undefined;
+  return reader.listOf(() => {
+    if (last?.kind === 'preview' && reader.isNext('(')) reader.listOf(() => checkPreviewModifier(reader.keyword()));
+    else last = readItem(reader, reader.keyword());
+    return last;
+  });
+}
+
+/** RFC 8970 §4.1: LAZY allows NIL for a preview that is slow to make. Here a preview is always made. */
+function checkPreviewModifier(name: string): void {
+  if (name !== 'LAZY') throw new BadSyntax(`PREVIEW takes the modifier LAZY, not ${shown(name)}`);
+}
 
 function readItem(reader: ArgumentReader, name: string): FetchItem {
   if (reader.isNext('[')) return readBracketed(reader, name);
@@ -134,7 +150,10 @@ function readPartial(reader: ArgumentReader): Partial {
   return { offset, length };
 }
 
-function readModifiers(reader: ArgumentReader): Omit<FetchRequest, 'items'> {
+const noModifiers = { changedSince: null, isVanishedWanted: false };
+
+/** @param hasPreview the list may be that of a PREVIEW without parentheses around it; then another may follow */
+function readModifiers(reader: ArgumentReader, hasPreview: boolean): Omit<FetchRequest, 'items'> {
   let changedSince: number | null = null;
   let isVanishedWanted = false;
   reader.listOf(() => {
@@ -143,8 +162,10 @@ function readModifiers(reader: ArgumentReader): Omit<FetchRequest, 'items'> {
     else if (name === 'CHANGEDSINCE') {
       reader.space();
       changedSince = reader.modSeq();
-    } else throw new BadSyntax(`FETCH knows CHANGEDSINCE and VANISHED, not ${shown(name)}`);
+    } else if (!hasPreview || name !== 'LAZY')
+      throw new BadSyntax(`FETCH knows CHANGEDSINCE and VANISHED, not ${shown(name)}`);
   });
+  if (hasPreview && changedSince === null && !isVanishedWanted && reader.take(' ')) return readModifiers(reader, false);
   // RFC 7162 §3.2.6.
   if (isVanishedWanted && changedSince === null) throw new BadSyntax('VANISHED needs CHANGEDSINCE beside it');
   return { changedSince, isVanishedWanted };

@@ -1,12 +1,13 @@
 /** What SEARCH may be asked (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4, RFC 5032), as a tree. */
+import { decoderFor } from '../../../mail/charsets.ts';
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadCharset, BadSyntax, shown } from './bad-syntax.ts';
 import type { SequenceSet } from './sequence-set.ts';
 
 export type SearchKey =
   | { readonly kind: 'all' }
-  /** Never true: RECENT and NEW, since no message is recent here. */
-  | { readonly kind: 'none' }
+  /** \Recent in this session (RFC 3501 §2.3.2). */
+  | { readonly kind: 'recent' }
   | { readonly kind: 'and' | 'or'; readonly keys: readonly SearchKey[] }
   | { readonly kind: 'not'; readonly key: SearchKey }
   | { readonly kind: 'sequence' | 'uid'; readonly set: SequenceSet }
@@ -61,12 +62,13 @@ export function parseSearch(reader: ArgumentReader): SearchRequest {
   return { returns, ...readSearchKeys(reader, first) };
 }
 
-/** Reads the name of a charset with the spaces around it. @throws {BadCharset} */
+/** Reads the name of a charset with the spaces around it. The strings after it are in that charset. @throws {BadCharset} */
 export function readCharset(reader: ArgumentReader): void {
   reader.space();
-  const charset = reader.astring().toUpperCase();
-  if (charset !== 'UTF-8' && charset !== 'US-ASCII')
-    throw new BadCharset(`text to search for is taken in UTF-8, not in ${shown(charset)}`);
+  const charset = reader.astring();
+  const decode = decoderFor(charset);
+  if (decode === null) throw new BadCharset(`Unknown charset ${shown(charset)}. Fix: search in UTF-8`);
+  reader.useCharset((bytes) => decode(Buffer.from(bytes, 'latin1')));
   reader.space();
 }
 
@@ -77,6 +79,12 @@ export function readSearchKeys(reader: ArgumentReader, first: string | null = nu
   while (reader.take(' ')) keys.push(readKey(state));
   reader.end();
   return { key: all(keys), hasModSeq: state.hasModSeq };
+}
+
+/** Whether a key names messages by sequence number. */
+export function hasSequenceNumbers(key: SearchKey): boolean {
+  if (key.kind === 'and' || key.kind === 'or') return key.keys.some(hasSequenceNumbers);
+  return key.kind === 'not' ? hasSequenceNumbers(key.key) : key.kind === 'sequence' && !key.set.isSaved;
 }
 
 interface ReadState {
@@ -128,10 +136,9 @@ const not = (key: SearchKey): SearchKey => ({ kind: 'not', key });
 
 const simpleKeys: ReadonlyMap<string, SearchKey> = new Map([
   ['ALL', { kind: 'all' }],
-  // RFC 9051 appendix E: \Recent is no more. Who still asks is told that nothing is new and everything old.
-  ['RECENT', { kind: 'none' }],
-  ['NEW', { kind: 'none' }],
-  ['OLD', { kind: 'all' }],
+  ['RECENT', { kind: 'recent' }],
+  ['NEW', all([{ kind: 'recent' }, not(flag('\\Seen'))])],
+  ['OLD', not({ kind: 'recent' })],
   ...['Answered', 'Deleted', 'Draft', 'Flagged', 'Seen'].flatMap((name): [string, SearchKey][] => [
     [name.toUpperCase(), flag(`\\${name}`)],
     [`UN${name.toUpperCase()}`, not(flag(`\\${name}`))],

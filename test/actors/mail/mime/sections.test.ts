@@ -78,3 +78,40 @@ void test('encodings are undone, however the content is cut', () => {
   assert.equal(decoded('quoted-printable', [bytesOf('a=b =zz =\n c=3')]).toString('latin1'), 'a=b =zz  c=3');
   assert.equal(contentDecoder('x-uuencode'), null);
 });
+
+void test('padded quoted-printable and base64 in several chunks are decoded', () => {
+  for (const [encoding, content, expected] of [
+    ['quoted-printable', 'light= \t\r\nhouse  \r\nopen =20\r\nend= ', 'lighthouse\r\nopen  \r\nend'],
+    ['quoted-printable', 'a =\r\nb=e4 \nc  ', 'a b\xe4\nc'],
+    ['base64', 'YQ==\r\nYmM=\r\nZA==ZQ', 'abcde'],
+    ['base64', ' YW Jj!\r\nZA=\r\n=\r\n', 'abcd'],
+    ['base64', 'YQ==\r\n\r\n-- \r\nFooter\r\n', 'a'],
+    ['8-bit (text)', 'a=', 'a='],
+  ] as const) {
+    assert.equal(decoded(encoding, [bytesOf(content)]).toString('latin1'), expected, content);
+  }
+});
+
+void test('malformed content gives the same bytes however it is cut', () => {
+  const unit = fc.constantFrom(
+    '=',
+    ' ',
+    '\t',
+    '\r',
+    '\n',
+    '\r\n',
+    '4',
+    'A',
+    'z',
+    '-',
+    ' '.repeat(999),
+    'Q'.repeat(1_021),
+  );
+  const encodings = fc.constantFrom('base64', 'quoted-printable');
+  fc.assert(
+    fc.property(encodings, fc.array(unit, { maxLength: 12 }), (encoding, units) => {
+      assert.deepEqual(decoded(encoding, units.map(bytesOf)), decoded(encoding, [bytesOf(units.join(''))]));
+    }),
+    { numRuns: 3_000 },
+  );
+});

@@ -90,6 +90,64 @@ void test('addresses are read with names, comments, groups, routes and quotes', 
   assert.equal(addressesIn('postmaster, ,,'), '-|postmaster|');
 });
 
+void test('comments and white space are no part of an address, and no address by themselves', () => {
+  for (const [field, expected] of [
+    ['Bob <bob(at home)@example.net>', 'Bob|bob|example.net'],
+    ['< bob (a (nested) one) . b @ (c>d) example . net >', '-|bob.b|example.net'],
+    ['bob(at home) @example.net', '-|bob|example.net'],
+    ['Friends: (nobody yet);', '-|Friends|- -|-|-'],
+    ['(none), a@x (Ann \\(A\\))', 'Ann (A)|a|x'],
+    ['Ann (the first) Lee <a@x> (Sales)', 'Ann Lee|a|x'],
+  ] as const) {
+    assert.equal(addressesIn(field), expected, field);
+  }
+});
+
+void test('malformed address fields give the addresses that were meant', () => {
+  for (const [field, expected] of [
+    ['a@x b@y', '-|a|x -|b|y'],
+    ['A <a@x> <b@y>', 'A|a|x -|b|y'],
+    ['Ann Lee a@x', 'Ann Lee|a|x'],
+    ['a@x <a@x>', 'a@x|a|x'],
+    ['A <a@x, B <b@y>', 'A|a|x B|b|y'],
+    ['"A <a@x>', 'A|a|x'],
+    ['<<a@x>>', '-|a|x'],
+    ['<"a>b@c"@x>, a@[IPv6:::1]', '-|a>b@c|x -|a|[IPv6:::1]'],
+    ['=?utf-8?Q?Lee,_Ann_(A)?= <a@x>', '=?utf-8?Q?Lee,_Ann_(A)?=|a|x'],
+    ['Nicol\xc3\xa0 <a@x>', 'Nicol\xc3\xa0|a|x'],
+    ['a@x\r\nTo: b@y', '-|a|x -|b|y'],
+  ] as const) {
+    assert.equal(addressesIn(field), expected, field);
+  }
+  assert.match(toldOf(lines('To: <@a,@b:c@x>', '')).envelope ?? '', /\(NIL "@a,@b" "c" "x"\)/);
+});
+
+void test('MIME fields are read without their comments, and continued parameters are joined', () => {
+  const { root } = structureOf(
+    bytesOf(
+      lines(
+        'Content-Type: text / plain; (a) charset=us-ascii (Plain text); name*1=" (1).txt"; name*0=scan',
+        'Content-Transfer-Encoding: "Base64" (usual)',
+        'Content-Disposition: inline; filename*0*=utf-8\'\'%C3%A4; filename*1=" b"',
+        '',
+      ),
+    ),
+  );
+  assert.deepEqual([root.type, root.subtype, root.encoding], ['text', 'plain', 'base64']);
+  assert.deepEqual(Object.fromEntries(root.parameters), { charset: 'us-ascii', name: 'scan (1).txt' });
+  assert.deepEqual(root.disposition?.parameters, [['filename*', "utf-8''%C3%A4%20b"]]);
+});
+
+void test('a missing semicolon and text after the last boundary do not hide the parts', () => {
+  const { root } = structureOf(
+    bytesOf(lines('Content-Type: multipart/mixed boundary=a', '', '--a', '', 'x', '--a--Footer')),
+  );
+  assert.deepEqual(
+    root.parts.map((part) => part.contentTo - part.contentFrom),
+    [1],
+  );
+});
+
 void test('what is not plain is a literal, and no client gets a NUL', () => {
   const { envelope } = toldOf(lines('Subject: gr\xfc\xdf\0e', ''));
   assert.equal(envelope, '(NIL {5}\r\ngr\xfc\xdfe NIL NIL NIL NIL NIL NIL NIL NIL)');

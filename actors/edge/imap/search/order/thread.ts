@@ -1,6 +1,6 @@
 /**
- * The THREAD algorithms: ORDEREDSUBJECT and REFERENCES of RFC 5256 §3, and REFS. REFS uses references only, orders replies
- * by arrival, and orders threads by their latest arrival.
+ * The THREAD algorithms: ORDEREDSUBJECT and REFERENCES of RFC 5256 §3, and REFS. REFS uses references only, and
+ * orders threads by their latest message.
  *
  * Nothing recurses: a thread may be as deep as the folder is large.
  */
@@ -43,25 +43,28 @@ const algorithms: Readonly<Record<ThreadAlgorithm, (messages: readonly OrderFact
   },
 
   *REFERENCES(messages) {
-    const nodes = yield* sorted(yield* linkByReferences(messages), (a, b) => a.message!.date - b.message!.date);
+    const nodes = yield* linkedByDate(messages);
     yield* mergeBySubject(yield* forestOf(nodes));
     return yield* forestOf(nodes);
   },
 
   *REFS(messages) {
-    const nodes = yield* sorted(yield* linkByReferences(messages), (a, b) => a.message!.arrival - b.message!.arrival);
+    const nodes = yield* linkedByDate(messages);
     const { roots, children } = yield* forestOf(nodes);
-    const latest = new Map<ThreadNode, number>();
-    const pending = roots.map((root) => ({ root, node: root }));
-    // The array grows while it is visited.
-    yield* visitAll(pending, ({ root, node }) => {
-      latest.set(root, Math.max(latest.get(root) ?? -Infinity, node.message?.arrival ?? -Infinity));
-      for (const child of children.get(node) ?? []) pending.push({ root, node: child });
+    const rootOf = new Map(roots.map((root) => [root, root]));
+    // The map grows while it is visited.
+    yield* visitAll(rootOf, ([node, root]) => {
+      for (const child of children.get(node) ?? []) rootOf.set(child, root);
     });
-    const uidOf = (root: ThreadNode): Uid => firstMessage(root, children).uid;
-    return { roots: yield* sorted(roots, (a, b) => latest.get(a)! - latest.get(b)! || uidOf(a) - uidOf(b)), children };
+    const latestFirst = new Set<ThreadNode>();
+    yield* visitAll(nodes.toReversed(), (node) => latestFirst.add(rootOf.get(node)!));
+    return { roots: [...latestFirst].reverse(), children };
   },
 };
+
+function* linkedByDate(messages: readonly OrderFacts[]): Steps<readonly ThreadNode[]> {
+  return yield* sorted(yield* linkByReferences(messages), (a, b) => a.message!.date - b.message!.date);
+}
 
 /** Siblings keep the order of `nodes`. A placeholder takes the position of its first child; an only child replaces it. */
 function* forestOf(nodes: readonly ThreadNode[]): Steps<Forest> {

@@ -13,7 +13,13 @@ const raw = Buffer.from('Subject: a\r\n\r\nsome words\r\n');
 const structure = packStructure(structureOf(raw));
 const body = { hash: 'a', sizeBytes: raw.length };
 const messageAt = (uid: number): unknown => ({
-  ...{ uid, internalDateMs: 0, sizeBytes: raw.length, body, structure, prefix: new Uint8Array(0) },
+  uid,
+  internalDateMs: 0,
+  sizeBytes: raw.length,
+  body,
+  structure,
+  prefix: new Uint8Array(0),
+  header: { from: '' },
 });
 
 async function* pages(ranges: readonly NumberRange[]): AsyncIterable<readonly unknown[]> {

@@ -87,8 +87,8 @@ void describe('what SEARCH is asked', () => {
     });
   });
 
-  void test('is refused in other charsets, without end, and when there is no such key', () => {
-    assert.throws(() => parseSearch(read('CHARSET KOI8-R TEXT x')), { name: 'BadCharset' });
+  void test('is refused in unknown charsets, without end, and when there is no such key', () => {
+    assert.throws(() => parseSearch(read('CHARSET X-UNKNOWN TEXT x')), { name: 'BadCharset' });
     assert.throws(() => parseSearch(read(`${'NOT '.repeat(101)}ALL`)), { name: 'BadSyntax' });
     assert.throws(() => parseSearch(read(`${'('.repeat(101)}ALL${')'.repeat(101)}`)), { name: 'BadSyntax' });
     for (const text of ['', 'FOO', 'OR ALL', 'FROM', 'RETURN (ALL)', 'constructor'])

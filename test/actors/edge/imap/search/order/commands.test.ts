@@ -51,7 +51,7 @@ void test('THREAD groups by references, by subject, or by both', async (t) => {
   const { ask } = await folderWith(t, conversation);
   assert.equal(await ask('THREAD REFERENCES UTF-8 ALL'), '* THREAD (2 4)(1 3)');
   assert.equal(await ask('THREAD ORDEREDSUBJECT UTF-8 ALL'), '* THREAD (2 4)(1 3)');
-  assert.match(await ask('THREAD REFS UTF-8 ALL'), /^\* THREAD (?:\(1 3\)\(2\)|\(2\)\(1 3\))\(4\)$/);
+  assert.equal(await ask('THREAD REFS UTF-8 ALL'), '* THREAD (2)(1 3)(4)');
   assert.equal(await ask('THREAD REFS UTF-8 DELETED'), '* THREAD');
 });
 

@@ -1,0 +1,104 @@
+/**
+ * Decodes text in the charsets that mail uses, under the names that mail clients give them.
+ *
+ * Nothing here throws. Bytes that are not what their label says are read as UTF-8 where they are valid, and otherwise as
+ * Windows-1252.
+ */
+import { isAscii, isUtf8 } from 'node:buffer';
+import { createRequire } from 'node:module';
+import { TextDecoder } from 'node:util';
+import type iconvLite from 'iconv-lite';
+
+export type Decode = (bytes: Uint8Array) => string;
+
+const known = new Map<string, Decode | null>();
+/** There are a few hundred real labels; senders can make up more. */
+const knownMax = 1_000;
+
+/** By label without punctuation: names that the libraries lack, or map to a smaller repertoire than clients use. */
+const aliases: readonly (readonly [RegExp, string])[] = [
+  [/^(?:utf8|usascii|ascii|ansix341968|cp65001)$/, 'utf-8'],
+  [/^(?:unicode\d*)?utf7$/, 'utf-7'],
+  [/^(?:iso2022jp\w*|(?:cp|windows)5022[012])$/, 'iso-2022-jp'],
+  [/^(?:cs)?iso2022kr$/, 'iso-2022-kr'],
+  [/^(?:gb2312|gbk|euccn|(?:cp|ms|windows)936)$/, 'gb18030'],
+  [/^(?:uhc|ms949)$/, 'euc-kr'],
+  [/^iso88598[ie]$/, 'iso-8859-8'],
+  [/^cp51932$/, 'euc-jp'],
+  [/^macce$/, 'maccenteuro'],
+];
+/** Node's decoders lack the Windows and Hong Kong extensions of the first two, and ignore the byte order mark of the third. */
+const betterInIconv: ReadonlySet<string> = new Set(['euc-kr', 'big5', 'utf-16']);
+/** iconv-lite knows these too, but they are not charsets. */
+const notCharsets = /^(?:base64|hex|binary|internal)$/;
+
+/** @param label as in a charset parameter or an encoded word. @returns null for an unknown one */
+export function decoderFor(label: string): Decode | null {
+  // Ignores quotes, a comment and an RFC 2231 language.
+  const name = /[a-z\d][\w.:-]{0,39}/.exec(label.toLowerCase())?.[0] ?? '';
+  let decode = known.get(name);
+  if (decode === undefined) {
+    decode = newDecoder(name);
+    if (known.size < knownMax) known.set(name, decode);
+  }
+  return decode;
+}
+
+export const decodeText = (bytes: Uint8Array, label: string | null): string =>
+  ((label === null ? null : decoderFor(label)) ?? unlabelledText)(bytes);
+
+function newDecoder(given: string): Decode | null {
+  const plain = given.replace(/^x-|[^a-z\d]/g, '');
+  const name = aliases.find(([pattern]) => pattern.test(plain))?.[1] ?? given;
+  if (name === 'utf-8') return unlabelledText;
+  if (name === 'iso-2022-jp') return iso2022JpText;
+  if (name === 'iso-2022-kr') return iso2022KrText;
+  if (betterInIconv.has(name)) return iconvDecoder(name);
+  try {
+    const decoder = new TextDecoder(name);
+    return betterInIconv.has(decoder.encoding) ? iconvDecoder(decoder.encoding) : (bytes) => decoder.decode(bytes);
+  } catch {
+    return notCharsets.test(plain) ? null : iconvDecoder(name.replace(/^x-/, ''));
+  }
+}
+
+let iconv: typeof iconvLite | undefined;
+
+function iconvDecoder(name: string): Decode | null {
+  // Loaded on first use: most servers never see these charsets.
+  const library = (iconv ??= createRequire(import.meta.url)('iconv-lite') as typeof iconvLite);
+  return library.encodingExists(name) ? (bytes) => library.decode(bufferOf(bytes), name) : null;
+}
+
+const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+
+function unlabelledText(bytes: Uint8Array): string {
+  const buffer = bufferOf(bytes);
+  if (isAscii(buffer) && buffer.includes('\x1b$B')) return iso2022JpText(buffer);
+  if (isUtf8(buffer)) return buffer.toString('utf8');
+  // A Latin-1 footer under UTF-8 text, or a character that was cut, must not garble the rest.
+  const text = buffer.toString('latin1').replace(utf8Sequences, (run) => Buffer.from(run, 'latin1').toString('utf8'));
+  return text.replace(/[\x80-\x9f]/g, (control) => windows1252.charAt(control.charCodeAt(0) - 0x80));
+}
+
+const utf8Sequences = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}){1,1000}/g;
+/** The 32 characters in which it differs from Latin-1. */
+const windows1252 = new TextDecoder('windows-1252').decode(Uint8Array.from({ length: 32 }, (_, i) => 0x80 + i));
+
+/** Where encoded words were joined, two escape sequences follow each other. The standard decoder takes that for an error. */
+function iso2022JpText(bytes: Uint8Array): string {
+  const text = bufferOf(bytes).toString('latin1');
+  return new TextDecoder('iso-2022-jp').decode(Buffer.from(text.replace(/\x1b\([BJ](?=\x1b)/g, ''), 'latin1'));
+}
+
+/** RFC 1557: between shift-out and shift-in, the bytes are EUC-KR without their high bits. */
+function iso2022KrText(bytes: Uint8Array): string {
+  const euc = Buffer.from(bufferOf(bytes).toString('latin1').replaceAll('\x1b$)C', ''), 'latin1');
+  let length = 0;
+  let isShifted = false;
+  for (const byte of euc) {
+    if (byte === 0x0e || byte === 0x0f) isShifted = byte === 0x0e;
+    else euc[length++] = isShifted && byte > 0x20 ? byte | 0x80 : byte;
+  }
+  return decodeText(euc.subarray(0, length), 'euc-kr');
+}

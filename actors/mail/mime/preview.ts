@@ -1,0 +1,36 @@
+/** The short text that a client shows for a message in its list (RFC 8970). Time is linear in the input. */
+import { htmlText } from './html-text.ts';
+import type { Part } from './structure.ts';
+
+/** RFC 8970 §3.3 */
+const charactersMax = 200;
+
+/** The first plain text that is not an attachment, then the first such HTML: the parts to try, in this order. */
+export function previewParts(root: Part): readonly Part[] {
+  const texts = inlineTexts(root);
+  return ['plain', 'html'].flatMap((subtype) => texts.find((part) => part.subtype === subtype) ?? []);
+}
+
+function inlineTexts(part: Part): readonly Part[] {
+  if (part.disposition?.type === 'attachment' || part.subtype === 'encrypted') return [];
+  return part.type === 'text' ? [part] : part.parts.flatMap(inlineTexts);
+}
+
+/** One line without markup. Quoted text is used only if there is nothing else. @param text the part's decoded content */
+export function previewOf(text: string, { subtype }: Part): string {
+  const lines = (subtype === 'html' ? htmlText(text) : text).split('\n');
+  return oneLine(lines.filter((line) => !line.startsWith('>'))) || oneLine(lines);
+}
+
+function oneLine(lines: readonly string[]): string {
+  const text = lines
+    .join(' ')
+    // Newsletters pad their first line with invisible characters.
+    .replace(/\u034f|[\u00ad\u200b\ufeff]|(?<!\S)\u200c/g, '')
+    .replace(/[\s\p{Cc}]+/gu, ' ')
+    .trim();
+  return Array.from(text.slice(0, 2 * charactersMax))
+    .slice(0, charactersMax)
+    .join('')
+    .trimEnd();
+}
