@@ -379,9 +379,10 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     return false;
   }
 
-  /** Ends the session of a client that does not stop sending. */
+  /** Ends the session of a client that does not stop sending, and reads no more from it. */
   #endFlood(reply: Reply): void {
     this.#end(reply);
+    this._socket.pause();
     this.edge.clock.after(lingerMs, () => this._socket.destroy());
   }
 
