@@ -7,7 +7,8 @@ import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { accounts } from '../account/protocol.ts';
 import { type AddressTarget, addresses } from '../address/protocol.ts';
 import { type DomainAddress, type DomainPolicy, localDomains } from '../local-domain/protocol.ts';
-import { type Address, parseAddress, parseDomain } from '../mail/address.ts';
+import { type Address, hasRoute, parseAddress, parseDomain, parseSender } from '../mail/address.ts';
+import { addressRoute } from '../mail/refusals.ts';
 import { remoteAddress } from '../routing/router.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { noSuchAccount, noSuchAddress, noSuchDomain, notAMailbox } from './codes.ts';
@@ -79,9 +80,11 @@ export interface NamedTarget {
 }
 
 export async function namedTarget(context: AdminContext, text: string): Promise<NamedTarget> {
-  const address = parseAddress(text);
+  const address = parseSender(text);
+  if (hasRoute(address)) throw addressRoute();
   const isHere = (await domainPolicy(context, address.domain)) !== null;
-  return { address, isHere, text: isHere ? address.normalised : remoteAddress(text, address).address };
+  // Only a target elsewhere may be long or malformed: one here is used as an actor key.
+  return { address, isHere, text: isHere ? parseAddress(text).normalised : remoteAddress(text, address).address };
 }
 
 export interface Holder {

@@ -137,6 +137,16 @@ void describe('domains, accounts and addresses', () => {
     await world.json(['address', 'remove', 'gone@two.example']);
   });
 
+  void test('a forward may go to a long or oddly dotted address elsewhere, but not here', async () => {
+    const long = `reply+${'c0ffee12'.repeat(50)}`;
+    const forward = ['address', 'add', 'far@two.example', '--forward'];
+    assert.match((await world.cli([...forward, `${long}@two.example`])).err, /\[addressTooLong\]/);
+    const added = await world.json([...forward, `${long}@remote.example`, 'Taro..y.@remote.example']);
+    const { elsewhere } = added as { elsewhere: string[] };
+    assert.deepEqual(elsewhere, [`${long}@remote.example`, '"Taro..y."@remote.example']);
+    await world.json(['address', 'remove', 'far@two.example']);
+  });
+
   void test('a forward that keeps a copy is full when the mailbox is', async () => {
     const { core, principal } = world.context;
     const isFull = async () => {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { defaultLimits, checkLimits } from '../../../../actors/edge/smtp/limits.ts';
 import { formatAnswer, isReply } from '../../../support/smtp-answers.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
-import { until } from '../../../support/smtp-until.ts';
+import { loopTurns, until } from '../../../support/smtp-until.ts';
 
 function story(title: string, options: WorldOptions, tell: (world: SmtpWorld) => Promise<void>): void {
   void test(`limits: ${title}`, async () => {
@@ -168,8 +168,10 @@ for (const [where, commands, code] of [
       socket.write(commands + 'x'.repeat(11_000));
       await until(() => heard.includes(`\n${code} `));
       world.clock.advance(1_000);
-      await until(() => world.edge.stats().sessions === 0);
+      await loopTurns(20);
+      const { sessions } = world.edge.stats();
       socket.destroy();
+      assert.equal(sessions, 0);
     },
   );
 }

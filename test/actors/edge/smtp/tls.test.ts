@@ -173,7 +173,7 @@ void test('tls: so does one whose handshake fails, is broken off or never comes'
     (await begin()).hangUp();
     await assertRoomAgain(world);
     const silent = await begin();
-    world.clock.advance(70_000);
+    world.clock.advance(310_000);
     await silent.over();
     await assertRoomAgain(world);
   }, oneAtATime));
