@@ -1,9 +1,10 @@
 /** Reads the text or the message file of `ringpost send`, however an editor or a shell saved it. */
 import { isUtf8 } from 'node:buffer';
+import { detectEncoding } from '../../runtime/base/text-file.ts';
 import type { Cli } from '../../runtime/cli/cli-row.ts';
 import { badFile } from '../../runtime/cli/codes.ts';
 import { readWhole, sourceName } from '../../runtime/cli/lines.ts';
-import { detectEncoding, toUtf8 } from '../../runtime/cli/text-encoding.ts';
+import { toUtf8 } from '../../runtime/cli/text-encoding.ts';
 import { damageOf, withoutPreamble } from './mail-files/message-text.ts';
 
 const bytesMax = 100 * 1024 * 1024;

@@ -1,27 +1,7 @@
-/** Recognises how an editor or a shell encoded a text file: UTF-8 with or without a byte order mark (BOM), or UTF-16. */
+/** Decodes input that must be UTF-8 or UTF-16, and names the cause when it is not. */
 import { isUtf8 } from 'node:buffer';
+import { detectEncoding } from '../base/text-file.ts';
 import { badFile } from './codes.ts';
-
-export interface TextEncoding {
-  /** `utf-8` stands for every encoding that has ASCII as a subset. */
-  readonly name: 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32';
-  readonly bomBytes: number;
-}
-
-/** Each pattern matches the first bytes in hex: a BOM, or two Latin-1 characters with their zero bytes. */
-const encodings: readonly (readonly [RegExp, TextEncoding])[] = [
-  [/^efbbbf/, { name: 'utf-8', bomBytes: 3 }],
-  [/^(fffe0000|0000feff)/, { name: 'utf-32', bomBytes: 4 }],
-  [/^fffe/, { name: 'utf-16le', bomBytes: 2 }],
-  [/^feff/, { name: 'utf-16be', bomBytes: 2 }],
-  [/^((?!00)..00){2}/, { name: 'utf-16le', bomBytes: 0 }],
-  [/^(00(?!00)..){2}/, { name: 'utf-16be', bomBytes: 0 }],
-];
-
-export function detectEncoding(head: Buffer): TextEncoding {
-  const hex = head.toString('hex', 0, 4);
-  return encodings.find(([pattern]) => pattern.test(hex))?.[1] ?? { name: 'utf-8', bomBytes: 0 };
-}
 
 export const saveAsUtf8 = 'Fix: save it as UTF-8';
 

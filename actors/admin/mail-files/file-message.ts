@@ -27,21 +27,15 @@ const carriageReturn = 0x0d;
 
 /** RFC 5322 §2.3 has CRLF; Unix files have LF. What has it already comes back as it is, uncopied. */
 export function withCrlf(bytes: Uint8Array): Uint8Array {
-  const bare: number[] = [];
-  for (let at = bytes.indexOf(lineFeed); at >= 0; at = bytes.indexOf(lineFeed, at + 1)) {
-    if (at === 0 || bytes[at - 1] !== carriageReturn) bare.push(at);
+  const isBare = (at: number): boolean => bytes[at] === lineFeed && (at === 0 || bytes[at - 1] !== carriageReturn);
+  let missing = 0;
+  for (let at = bytes.indexOf(lineFeed); at >= 0; at = bytes.indexOf(lineFeed, at + 1)) if (isBare(at)) missing++;
+  if (missing === 0) return bytes;
+  const out = new Uint8Array(bytes.length + missing);
+  for (let from = 0, to = 0; from < bytes.length; from++) {
+    if (isBare(from)) out[to++] = carriageReturn;
+    out[to++] = bytes[from] as number;
   }
-  if (bare.length === 0) return bytes;
-  const out = new Uint8Array(bytes.length + bare.length);
-  let from = 0;
-  let to = 0;
-  for (const at of bare) {
-    out.set(bytes.subarray(from, at), to);
-    to += at - from;
-    out[to++] = carriageReturn;
-    from = at;
-  }
-  out.set(bytes.subarray(from), to);
   return out;
 }
 
