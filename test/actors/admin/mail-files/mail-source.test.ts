@@ -118,7 +118,7 @@ void test('Maildir: compressed files give the message, also in several frames or
 });
 
 void test('Maildir: a file that cannot be decoded is reported by its cause, and the others are read', async (t) => {
-  const megabyte = zstdCompressSync(Buffer.alloc(1024 * 1024, 'a'));
+  const megabyte = zstdCompressSync(Buffer.alloc(1024 * 1024 + 1, 'a'));
   const cases: [Uint8Array | string, RegExp][] = [
     [gzipSync(lz4Text).subarray(0, -5), /gzip data is truncated/],
     [zstdCompressSync(lz4Text).subarray(0, -5), /zstd data is truncated/],
