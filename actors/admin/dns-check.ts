@@ -7,6 +7,7 @@
 import { errorData } from '../../runtime/base/errors.ts';
 import { type DnsRecord, mechanismOf, type RecordPurpose, relayHost, zoneLine } from './dns-records.ts';
 import type { Lookup } from './dns-lookup.ts';
+import { reverseRecords } from './dns-reverse.ts';
 import { isSpf, judgeSpf, type SpfSender, type SpfVerdict } from './dns-spf.ts';
 
 /** `unknown`: the name servers did not say, or what they said cannot be judged from here. */
@@ -30,11 +31,25 @@ export async function checkRecords(
     .filter((record) => !isOfHost(record))
     .map(async (record) => {
       const checked = await check(record, lookUp);
-      return record.purpose === 'spf' && checked.state === 'published'
-        ? checkSpf(checked, hosts, relay, lookUp)
-        : checked;
+      if (checked.state !== 'published') return checked;
+      if (record.purpose === 'hostSpf') return checkHostSpf(checked, hosts, lookUp);
+      return record.purpose === 'spf' ? checkSpf(checked, hosts, relay, lookUp) : checked;
     });
-  return [...hosts, ...(await Promise.all(others))];
+  // Behind a relay, receivers never see the addresses of the nodes.
+  const reverse = relay === '' ? hosts.flatMap(({ name, found }) => reverseRecords(name, found)) : [];
+  return [...hosts, ...(await Promise.all([...others, ...reverse.map((record) => checkReverse(record, lookUp))]))];
+}
+
+async function checkReverse(record: DnsRecord, lookUp: Lookup): Promise<CheckedRecord> {
+  const checked = await check(record, lookUp);
+  const isWrong = checked.state === 'missing' || checked.state === 'differs';
+  return isWrong ? { ...checked, cure: `ask the provider of the address to publish: ${zoneLine(record)}` } : checked;
+}
+
+function checkHostSpf(record: CheckedRecord, hosts: readonly CheckedRecord[], lookUp: Lookup): Promise<CheckedRecord> {
+  const own = hosts.filter(({ name }) => name === record.name);
+  const node = { host: record.name, terms: ['a', `a:${record.name}`], addresses: own.flatMap(({ found }) => found) };
+  return judged(record, [node], '', lookUp);
 }
 
 /** Whether nothing that is needed is missing, wrong or unknown. */
@@ -61,23 +76,32 @@ const differing = (record: DnsRecord, found: readonly string[]): CheckedRecord =
 };
 
 /** @param record the only one that is there */
-async function checkSpf(
+function checkSpf(
   record: CheckedRecord,
   hosts: readonly CheckedRecord[],
   relay: string,
   lookUp: Lookup,
 ): Promise<CheckedRecord> {
-  const [text = ''] = record.found;
   const domain = record.name;
   const nodes = [...new Set(hosts.map(({ name }) => name))].map((name): SpfSender => {
     const isSendingOnly = record.value?.split(' ').includes(`a:${name}`) === true;
     const addresses = hosts.filter((one) => one.name === name).flatMap(({ found }) => found);
     return { host: name, terms: [`a:${name}`, ...(isSendingOnly ? [] : ['mx', `mx:${domain}`])], addresses };
   });
+  return judged(record, nodes, relay, lookUp);
+}
+
+async function judged(
+  record: CheckedRecord,
+  nodes: readonly SpfSender[],
+  relay: string,
+  lookUp: Lookup,
+): Promise<CheckedRecord> {
+  const [text = ''] = record.found;
   const through = relay === '' ? null : { host: relayHost(relay), terms: [mechanismOf(relay)] };
   let verdict: SpfVerdict;
   try {
-    verdict = await judgeSpf({ domain, text, nodes, relay: through }, lookUp);
+    verdict = await judgeSpf({ domain: record.name, text, nodes, relay: through }, lookUp);
   } catch (error) {
     return { ...record, state: 'unknown', cure: errorData(error).text };
   }
@@ -102,6 +126,8 @@ const purposes: Readonly<Record<RecordPurpose, Purpose>> = {
   mx: { is: any, isRight: ({ value }, found) => found.some((text) => host(text) === host(value ?? '')) },
   // RFC 7208 §4.5: several records are an error. Whom the one allows: `checkSpf`.
   spf: { is: isSpf, isRight: (_, found) => found.length === 1 },
+  hostSpf: { is: isSpf, isRight: (_, found) => found.length === 1 },
+  ptr: { is: any, isRight: ({ value }, found) => found.some((text) => host(text) === host(value ?? '')) },
   // RFC 6376 §3.6.2.2: what several records mean is undefined.
   dkim: {
     is: any,

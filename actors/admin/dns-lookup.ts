@@ -6,7 +6,7 @@
  * record wants to see it.
  * Leaves to others: what ought to be there (`dns-records.ts`).
  */
-import { type AskNameServers, nameServers, type Resolver } from '../mail/name-servers.ts';
+import { type AskNameServers, nameServers, type Resolver } from '../courier/name-servers.ts';
 import { badDnsServers, dnsUnreachable } from './codes.ts';
 import type { RecordType } from './dns-records.ts';
 
@@ -48,6 +48,7 @@ const readers: Readonly<Record<RecordType, Reader>> = {
   CNAME: async (resolver, name) => (await resolver.resolveCname(name)).map((target) => `${target}.`),
   MX: async (resolver, name) =>
     (await resolver.resolveMx(name)).map(({ priority, exchange }) => `${priority} ${exchange}.`),
+  PTR: async (resolver, name) => (await resolver.resolvePtr(name)).map((target) => `${target}.`),
   TXT: async (resolver, name) => (await resolver.resolveTxt(name)).map((strings) => strings.join('')),
   SRV: async (resolver, name) =>
     (await resolver.resolveSrv(name)).map(

@@ -9,8 +9,8 @@ import { formatTime } from '../../runtime/cli/units.ts';
 import { type ClientService, localHost } from '../../runtime/config/client-services.ts';
 import type { DkimKeyFacts, DkimKeyState } from '../local-domain/protocol.ts';
 
-export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'TXT' | 'SRV';
-export type RecordPurpose = 'host' | 'mx' | 'spf' | 'dkim' | 'dmarc' | 'client';
+export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'TXT' | 'SRV' | 'PTR';
+export type RecordPurpose = 'host' | 'mx' | 'spf' | 'dkim' | 'dmarc' | 'client' | 'hostSpf' | 'ptr';
 
 export interface DnsRecord {
   readonly purpose: RecordPurpose;
@@ -51,6 +51,7 @@ export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
     ...sendingHosts.flatMap((host) => hostRecords(host, 'mail leaves from here, too')),
     ...mxHosts.map((host) => mxRecord(facts, host)),
     ...trustRecords(facts),
+    ...[...mxHosts, ...sendingHosts].filter((host) => host !== facts.domain).map(hostSpfRecord),
     ...clientRecords(facts),
   ];
 }
@@ -95,6 +96,12 @@ function trustRecords({ domain, relay, keys, sendingHosts, nowMs }: DomainFacts)
       why: 'reports come to postmaster; when they show nothing but your own mail passing, raise p to quarantine, then reject',
     },
   ];
+}
+
+/** RFC 7208 §2.3, §2.4: receivers check the HELO name, and for a bounce it is the only name that SPF has. */
+function hostSpfRecord(host: string): DnsRecord {
+  const why = 'receivers check SPF for the host name too, above all for bounces';
+  return { purpose: 'hostSpf', type: 'TXT', name: host, value: 'v=spf1 a -all', isNeeded: false, why };
 }
 
 /** Mail is on its way for up to a week, and is checked where it arrives. */

@@ -156,7 +156,8 @@ export const dnsCli: readonly CliRow[] = [
       'domain. Raise it to quarantine, then reject, when they show that all of your own mail passes.\n\n' +
       'With --check each record is looked up by the node that is asked. It ends with status 1 when a record that is ' +
       'needed is missing, differs or could not be looked up or judged; optional ones only show. Another policy of DMARC, further ' +
-      'MX hosts, and an SPF that names all senders in another way are fine.',
+      'MX hosts, and an SPF that names all senders in another way are fine. Without a relay it also looks up the reverse name ' +
+      '(PTR) of each host address.',
     args: [{ name: '<domain>', summary: 'a domain of this server' }],
     options: [{ flags: '--check', summary: 'look up what is there, and say what is missing' }],
     examples: [

@@ -8,7 +8,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../runtime/base/clock.ts';
-import { nameServers } from '../mail/name-servers.ts';
+import { nameServers } from './name-servers.ts';
 import type { CourierLimits } from './limits.ts';
 
 export interface MxRecord {

@@ -138,7 +138,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
   {
-    place: 'actors/mail/name-servers.ts',
+    place: 'actors/courier/name-servers.ts',
     doors: ['network'],
     because: 'it queries the name servers, for the courier and for `ringpost dns --check`',
   },

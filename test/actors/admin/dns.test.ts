@@ -52,6 +52,7 @@ void describe('dns: the records', () => {
       dkim('new'),
       dkim('now'),
       '_dmarc.example.org. IN TXT "v=DMARC1; p=none; rua=mailto:postmaster@example.org"',
+      'mail.example.org. IN TXT "v=spf1 a -all"',
       'autoconfig.example.org. IN CNAME mail.example.org.',
       '_autodiscover._tcp.example.org. IN SRV 0 1 443 mail.example.org.',
       '_imaps._tcp.example.org. IN SRV 0 1 993 mail.example.org.',
@@ -72,9 +73,16 @@ void describe('dns: the records', () => {
       'example.org. IN MX 10 mail.example.org.',
       'example.org. IN MX 10 mx2.example.org.',
       'example.org. IN TXT "v=spf1 mx a:store.example.org -all"',
+      'mx2.example.org. IN TXT "v=spf1 a -all"',
+      'store.example.org. IN TXT "v=spf1 a -all"',
     ]) {
       assert.ok(lines.includes(line), line);
     }
+  });
+
+  void test('give a host that is named like the domain no second SPF record', () => {
+    const records = recordsToPublish({ ...facts, mxHosts: ['example.org'] });
+    assert.equal(records.filter(({ value }) => value?.startsWith('v=spf1')).length, 1);
   });
 
   void test('have a retired DKIM key for a week, since mail on the way is signed with it', () => {
@@ -97,7 +105,7 @@ void describe('dns: what is there', () => {
     const a = { ...record('host'), value: null };
     const lookUp = (type: string) => Promise.resolve(type === 'A' ? ['192.0.2.7'] : found);
     const checked = await checkRecords([a, record(purpose, from)], lookUp);
-    return checked.at(-1)?.state;
+    return checked[1]?.state;
   };
   /** What an SPF record is, in a DNS that has these and nothing else. */
   const spfState = async (text: string, changes: Partial<DomainFacts>) => {
@@ -174,6 +182,12 @@ void describe('dns: what is there', () => {
     assert.equal(await both('v=spf1 mx exists:%{i}.spf.example.org -all'), 'unknown');
   });
 
+  void test('the SPF of a host name is right when it allows that host', async () => {
+    assert.equal(await state('hostSpf', ['v=spf1 a -all']), 'published');
+    assert.equal(await state('hostSpf', ['v=spf1 ip4:192.0.2.0/24 -all']), 'published');
+    assert.equal(await state('hostSpf', ['v=spf1 ip4:198.51.100.1 -all']), 'differs');
+  });
+
   void test('a DKIM record is right when it has this key, however it is written', async () => {
     const p = 'QUJD'.repeat(98);
     assert.equal(await state('dkim', [`k=rsa;p = ${p.slice(0, 9)} ${p.slice(9)}`]), 'published');
@@ -241,9 +255,21 @@ void describe('dns --check against a name server', () => {
     assert.equal(after.status, 0, after.text);
     assert.deepEqual(
       after.records.filter((one) => one.state !== 'published').map((one) => `${one.type} ${one.state}`),
-      ['AAAA missing', 'CNAME missing', 'SRV missing', 'SRV missing'],
+      ['AAAA missing', 'TXT missing', 'CNAME missing', 'SRV missing', 'SRV missing', 'PTR missing'],
     );
     assert.equal(records.filter((one: any) => one.purpose === 'dkim').length, 2);
+  });
+
+  void test('the reverse name of each host address is checked', async () => {
+    const ipv6 = `7.${'0.'.repeat(23)}8.b.d.0.1.0.0.2.ip6.arpa`;
+    dns.zone.set('AAAA mail.test', ['2001:db8::7']).set(`PTR ${ipv6}`, ['Mail.test']);
+    dns.zone.set('PTR 7.2.0.192.in-addr.arpa', ['host-7.provider.example']);
+    const reverse = (await check()).records.filter((one) => one.type === 'PTR');
+    assert.deepEqual(
+      reverse.map((one) => `${one.name} ${one.state}`),
+      ['7.2.0.192.in-addr.arpa differs', `${ipv6} published`],
+    );
+    assert.match(reverse[0].cure, /provider.*IN PTR mail\.test\.$/);
   });
 
   void test('a record that differs is shown beside the one that ought to be there', async () => {
