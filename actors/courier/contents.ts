@@ -4,7 +4,7 @@
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
-import { type MailContent, openContent } from './mail-content.ts';
+import { type MailContent, openAsciiContent, openContent } from './mail-content.ts';
 
 interface Entry {
   readonly whole: Promise<MailContent | null>;
@@ -53,6 +53,16 @@ export class Contents {
         // Not yet its turn: what could not be read now may be there then.
         if (content === null) this.drop(job);
       });
+    }
+  }
+
+  /** For a server without SMTPUTF8: the message with an ASCII header if it has one. Null when it cannot be read. */
+  async inAscii(job: Job, content: MailContent, nowMs: number): Promise<MailContent | null> {
+    try {
+      return (await openAsciiContent(this.#core, job, this.#pieceBytes, nowMs)) ?? content;
+    } catch (error) {
+      this.#unreadable(job, error);
+      return null;
     }
   }
 

@@ -200,8 +200,7 @@ export class Dialogue {
       const loading = this.#contents.load(job);
       this.#contents.loadAhead(this.#jobs);
       const content = await loading;
-      if (content === null)
-        return wholeResult(job, 'deferred', noReply('4.3.0', 'the stored mail could not be read'), place());
+      if (content === null) return wholeResult(job, 'deferred', unreadable, place());
       const session = await this.#sessionFor(job);
       if (!(session instanceof Session)) {
         const isSecond = this.#isCutOff;
@@ -215,8 +214,10 @@ export class Dialogue {
       hadSession = true;
       const begun = this.#begun;
       this.#begun = null;
-      const transaction =
-        begun?.job === job && begun.session === session ? begun.transaction : this.#transaction(session, job, content);
+      const isBegun = begun?.job === job && begun.session === session;
+      const offered = await this.#contentFor(session, job, content);
+      if (offered === null) return wholeResult(job, 'deferred', unreadable, place());
+      const transaction = isBegun ? begun.transaction : this.#transaction(session, job, offered);
       const end = await this.#complete(transaction, job, () => this.#beginNext(session, job));
       if (!end.isUntouched) {
         this.#isCutOff = false;
@@ -226,6 +227,11 @@ export class Dialogue {
       }
       this.#goElsewhere(session, end.results);
     }
+  }
+
+  async #contentFor(session: Session, job: Job, content: MailContent): Promise<MailContent | null> {
+    if (fits(session, content)) return content;
+    return await this.#contents.inAscii(job, content, this.#context.clock.nowMs());
   }
 
   #transaction(session: Session, job: Job, content: MailContent): Transaction {
@@ -267,7 +273,9 @@ export class Dialogue {
       isAway = true;
       const session = this.#over === null ? await this.#dial(dialer) : null;
       if (!(session instanceof Session)) break;
-      const end = await this.#complete(this.#transaction(session, rest, content), job);
+      const offered = await this.#contentFor(session, job, content);
+      if (offered === null) break;
+      const end = await this.#complete(this.#transaction(session, rest, offered), job);
       result = afterFallback(result, attemptResult(job, end.results, this.#placeSince(startMs)));
       this.#learn(session, end.results);
       if (end.isAborted) break;
@@ -302,7 +310,7 @@ export class Dialogue {
     const next = this.#jobs[0];
     if (next === undefined || !session.extensions.pipelining || !isAlongWith(next, job)) return;
     const content = this.#contents.ready(next);
-    if (content === null) return;
+    if (content === null || !fits(session, content)) return;
     const transaction = this.#transaction(session, next, content);
     this.#begun = { job: next, session, transaction };
     transaction.begin();
@@ -395,6 +403,9 @@ export class Dialogue {
 
 const isDeferred = ({ outcome }: RecipientResult): boolean => outcome === 'deferred';
 
+const fits = ({ extensions }: Session, content: MailContent): boolean => extensions.smtpUtf8 || !content.hasUtf8Header;
+
+const unreadable = noReply('4.3.0', 'the stored mail could not be read');
 const tooLate = noReply('4.4.7', 'the attempt took too long');
 const notBegun = noReply('4.4.7', 'not tried: the mails before it took too long');
 

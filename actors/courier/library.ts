@@ -4,6 +4,7 @@
  * library's put one ORCPT on all recipients, cannot be asked before the final dot, and are sent one verb at a time.
  */
 import type { Socket } from 'node:net';
+import addressparser from 'nodemailer/lib/addressparser';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
 
 /** What of it is not in its types and is needed here. Held by the tests of hostile servers. */
@@ -56,4 +57,9 @@ export function takeSocket(connection: OpeningConnection): Socket {
   insides._responseQueue = [];
   insides._destroyed = true;
   return socket;
+}
+
+/** The mailboxes of an address field, read leniently, with groups replaced by their members. */
+export function mailboxesOf(value: string): readonly { readonly name: string; readonly address: string }[] {
+  return addressparser(value, { flatten: true });
 }

@@ -5,7 +5,9 @@
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';
+import { signatureLines } from '../dkim/sign.ts';
 import { headerBytesMax, headerFields } from '../mail/header-fields.ts';
+import { asciiHeader } from './ascii-header.ts';
 import { has8Bit } from './wire-bytes.ts';
 
 export interface MailContent {
@@ -20,13 +22,60 @@ export interface MailContent {
 
 /** @throws {OperationError} when the body cannot be read */
 export async function openContent(core: CoreApi, job: Job, pieceBytes: number): Promise<MailContent> {
-  const { prefix, body, smtpUtf8 } = job;
-  const isUtf8 = (start: Uint8Array): boolean => has8Bit(prefix) || has8Bit(start.subarray(0, headerFields(start).end));
-  const sizeBytes = prefix.byteLength + body.sizeBytes;
-  if (body.sizeBytes <= pieceBytes) {
-    const bytes = await core.readBody(body.hash);
-    const hasUtf8Header = smtpUtf8 && isUtf8(bytes);
-    return { sizeBytes, has8Bit: has8Bit(bytes) || has8Bit(prefix), hasUtf8Header, pieces: () => [prefix, bytes] };
+  const content = await contentOf(core, job, 0, pieceBytes);
+  if (!job.smtpUtf8 || !content.has8Bit) return content;
+  return { ...content, hasUtf8Header: has8Bit(job.prefix) || has8Bit(await readHeader(core, job)) };
+}
+
+/**
+ * The same message with an ASCII header and new DKIM signatures. RFC 6531 §3.2 allows this only to the submission
+ * server, so in forwarded mail only our own Received field is rewritten.
+ * @returns null when the message cannot be rewritten
+ * @throws {OperationError} when the body or the signing keys cannot be read
+ */
+export async function openAsciiContent(
+  core: CoreApi,
+  job: Job,
+  pieceBytes: number,
+  nowMs: number,
+): Promise<MailContent | null> {
+  const stored = Buffer.from(job.prefix).toString('latin1');
+  const signatures = /^(?:DKIM-Signature:.*\r\n(?:[ \t].*\r\n)*)*/.exec(stored)![0];
+  const original = await readHeader(core, job);
+  const isForwarded = signatures === '' && job.envelope.submitter === null;
+  if (isForwarded && has8Bit(original)) return null;
+  const trace = asciiHeader(Buffer.from(stored.slice(signatures.length), 'latin1'));
+  const header = asciiHeader(original);
+  if (trace === null || header === null) return null;
+  // The body does not change, so the hash in the old signature spares reading it.
+  const tag = (name: string): string => new RegExp(`;${name}=([^;]*)`).exec(signatures.replace(/\s/g, ''))?.[1] ?? '';
+  const signed = signatures === '' ? '' : await signatureLines(core, tag('d'), header, nowMs, tag('bh'));
+  const prefix = Buffer.concat([Buffer.from(signed), trace, header]);
+  return await contentOf(core, { prefix, body: job.body }, original.length, pieceBytes);
+}
+
+/** Without the empty line that ends it. */
+async function readHeader(core: CoreApi, { body }: Job): Promise<Buffer> {
+  const start = await core.readBody(body.hash, { offset: 0, length: Math.min(body.sizeBytes, headerBytesMax) });
+  return Buffer.from(start.subarray(0, headerFields(start).end));
+}
+
+/** The prefix, followed by the body from byte `from`. */
+async function contentOf(
+  core: CoreApi,
+  { prefix, body }: Pick<Job, 'prefix' | 'body'>,
+  from: number,
+  pieceBytes: number,
+): Promise<MailContent> {
+  const sizeBytes = prefix.byteLength + body.sizeBytes - from;
+  if (body.sizeBytes - from <= pieceBytes) {
+    const bytes = (await core.readBody(body.hash)).subarray(from);
+    return {
+      sizeBytes,
+      has8Bit: has8Bit(bytes) || has8Bit(prefix),
+      hasUtf8Header: false,
+      pieces: () => [prefix, bytes],
+    };
   }
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield prefix;
@@ -36,14 +85,12 @@ export async function openContent(core: CoreApi, job: Job, pieceBytes: number): 
       bytes.catch(() => {});
       return bytes;
     };
-    let next = read(0);
-    for (let offset = 0; offset < body.sizeBytes; offset += pieceBytes) {
+    let next = read(from);
+    for (let offset = from; offset < body.sizeBytes; offset += pieceBytes) {
       const piece = await next;
       if (offset + pieceBytes < body.sizeBytes) next = read(offset + pieceBytes);
       yield piece;
     }
   }
-  const length = Math.min(body.sizeBytes, headerBytesMax);
-  const hasUtf8Header = smtpUtf8 && isUtf8(await core.readBody(body.hash, { offset: 0, length }));
-  return { sizeBytes, has8Bit: true, hasUtf8Header, pieces };
+  return { sizeBytes, has8Bit: true, hasUtf8Header: false, pieces };
 }

@@ -13,6 +13,7 @@ import type { Logger } from '../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { deliveryDomains, type Report } from '../delivery-domain/protocol.ts';
 import type { CourierLimits } from './limits.ts';
+import { reportDomainOf } from './report-domain.ts';
 import { formatReport, originalOf } from './reports.ts';
 import type { ReportFate } from './stats.ts';
 
@@ -118,14 +119,15 @@ export class ReportDesk {
 
   /** Null: there is nobody to tell. @throws {OperationError} when it may work later */
   async #submit(report: Report): Promise<ReportFate | null> {
-    const { core, hostname, log, submit } = this.#o;
+    const { core, hostname, log, principal, submit } = this.#o;
     const { reversePath } = report.envelope;
     // RFC 5321 §4.5.5: never a report about a report.
     if (reversePath === '') return null;
     const original = await originalOf(core, report);
+    const domain = await reportDomainOf(core, principal, report);
     try {
       const contentHash = `report ${report.reportId}`;
-      await submit({ to: reversePath, ...formatReport(report, original, hostname), contentHash });
+      await submit({ to: reversePath, ...formatReport(report, original, { hostname, domain }), contentHash });
       return report.kind;
     } catch (error) {
       const { transient, code } = errorData(error);

@@ -59,13 +59,34 @@ const kinds = {
     status: '2.0.0',
     says: 'Your mail was taken by the mail servers of the recipients below. They may not tell when it arrives.',
   },
+  delivered: {
+    subject: 'Delivered mail',
+    action: 'delivered',
+    status: '2.0.0',
+    says: 'Your message was delivered to the mailboxes of the recipients below.',
+  },
 } as const;
+
+type Wording = (typeof kinds)[keyof typeof kinds];
+
+/** RFC 3464 §2.3.3: a success that no remote server was part of is a delivery to a mailbox here. */
+function wordingOf({ kind, recipients }: Report): Wording {
+  return kinds[kind === 'success' && recipients.every(({ mx }) => mx === '') ? 'delivered' : kind];
+}
+
+export interface Reporter {
+  readonly hostname: string;
+  /** The local domain that the report comes from; null when the cluster has none. */
+  readonly domain: string | null;
+}
 
 export function formatReport(
   whole: Report,
   original: Original,
-  hostname: string,
+  reporter: Reporter,
 ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly smtpUtf8: boolean } {
+  const { hostname } = reporter;
+  const wording = wordingOf(whole);
   const report = whole.envelope.submitter === null ? withoutTargets(whole) : whole;
   const isUtf8 = report.recipients.some(({ address, orcpt }) => !isAsciiText(address + (orcpt ?? '')));
   const smtpUtf8 = !isAsciiText(report.envelope.reversePath);
@@ -75,13 +96,14 @@ export function formatReport(
   // RFC 6533 has types of its own where addresses are not ASCII.
   const status = isUtf8 ? 'message/global-delivery-status' : 'message/delivery-status';
   const returned = original.isWhole ? 'message/rfc822' : 'text/rfc822-headers';
+  const fields = statusText(report, wording, hostname);
   const head = [
-    header(report, hostname, boundary, status),
+    header(report, wording, reporter, `report-type=${status.slice('message/'.length)};\r\n\tboundary="${boundary}"`),
     '\r\n',
     part('text/plain; charset=utf-8', '8bit'),
-    humanText(report, hostname),
+    humanText(report, wording, hostname),
     `\r\n${part(status, isUtf8 ? '8bit' : '7bit')}`,
-    isUtf8 ? statusText(report, hostname) : statusText(report, hostname).replace(/[^\p{ASCII}]/gu, '?'),
+    isUtf8 ? fields : fields.replace(/[^\p{ASCII}]/gu, '?'),
     `\r\n${part(returned, '8bit')}`,
   ].join('');
   const bytes = Buffer.concat([Buffer.from(head), original.bytes, Buffer.from(`\r\n--${boundary}--\r\n`)]);
@@ -106,38 +128,32 @@ function withoutTargets(report: Report): Report {
   return { ...report, recipients };
 }
 
-function header(report: Report, hostname: string, boundary: string, status: string): string {
+function header(report: Report, { subject }: Wording, { hostname, domain }: Reporter, typeParameters: string): string {
   return lines([
-    `From: Mail delivery <mailer-daemon@${hostname}>`,
-    `To: <${oneLine(report.envelope.reversePath)}>`,
-    `Subject: ${kinds[report.kind].subject}`,
+    `From: Mail delivery <mailer-daemon@${domain ?? hostname}>`,
+    `To: <${addressText(report.envelope.reversePath)}>`,
+    `Subject: ${subject}`,
     `Date: ${formatDate(report.atMs)}`,
-    `Message-ID: <${report.reportId}.report@${domainOfId(report)}>`,
+    // Never the node's name: when it dies, another node may write the same report again.
+    `Message-ID: <${report.reportId}.report@${domain ?? 'report.invalid'}>`,
     // RFC 3834 §2: no autoresponder answers it.
     'Auto-Submitted: auto-replied',
     'MIME-Version: 1.0',
-    `Content-Type: multipart/report; report-type=${status.slice('message/'.length)};\r\n\tboundary="${boundary}"`,
+    `Content-Type: multipart/report; ${typeParameters}`,
   ]);
 }
 
-/** Not the node's: when it dies, another one may write the same report again. */
-function domainOfId({ envelope }: Report): string {
-  return /@([\w.-]+)$/.exec(envelope.reversePath)?.[1] ?? 'report.invalid';
-}
-
-function humanText(report: Report, hostname: string): string {
-  const { says } = kinds[report.kind];
+function humanText(report: Report, { says }: Wording, hostname: string): string {
   const each = report.recipients.flatMap(({ address, code, enhanced, text, mx, willRetryUntilMs }) => {
     const from = mx === '' ? '' : ` (${oneLine(mx)})`;
     const reply = [code === 0 ? '' : String(code), enhanced, oneLine(text)].filter((word) => word !== '').join(' ');
     const until = willRetryUntilMs === null ? [] : [`    It is tried until ${formatDate(willRetryUntilMs)}.`];
-    return ['', `  <${oneLine(address)}>${from}`, `    ${reply}`, ...until];
+    return ['', `  <${addressText(address)}>${from}`, `    ${reply}`, ...until];
   });
   return lines([`This is the mail server ${hostname}.`, '', says, ...each]);
 }
 
-function statusText(report: Report, hostname: string): string {
-  const { action, status } = kinds[report.kind];
+function statusText(report: Report, { action, status }: Wording, hostname: string): string {
   const { envelopeId } = report.dsn;
   const perMessage = [
     `Reporting-MTA: dns; ${hostname}`,
@@ -148,8 +164,8 @@ function statusText(report: Report, hostname: string): string {
     const { address, code, enhanced, text, mx, orcpt, willRetryUntilMs } = recipient;
     return [
       '',
-      ...(orcpt === null ? [] : [`Original-Recipient: ${oneLine(orcpt)}`]),
-      `Final-Recipient: ${isAsciiText(address) ? 'rfc822' : 'utf-8'}; ${oneLine(address)}`,
+      ...(orcpt === null ? [] : [`Original-Recipient: ${addressText(orcpt)}`]),
+      `Final-Recipient: ${isAsciiText(address) ? 'rfc822' : 'utf-8'}; ${addressText(address)}`,
       `Action: ${action}`,
       `Status: ${enhanced === '' ? statusOf(code, status) : enhanced}`,
       ...(mx === '' ? [] : [`Remote-MTA: dns; ${oneLine(mx)}`]),
@@ -177,6 +193,9 @@ const textCharactersMax = 300;
 function oneLine(text: string): string {
   return printable(text, textCharactersMax).replace(/ {2,}/g, ' ');
 }
+
+/** An address has at most 900 bytes, and must come back unchanged. */
+const addressText = (address: string): string => printable(address, 920);
 
 function isAsciiText(text: string): boolean {
   return !/[^\p{ASCII}]/u.test(text);

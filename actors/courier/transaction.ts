@@ -10,6 +10,7 @@
 import type { Job, RecipientResult } from '../delivery-domain/protocol.ts';
 import { isInternational, isSendable, mailLine, rcptLine } from './command-lines.ts';
 import type { CourierLimits } from './limits.ts';
+import { LineLimit } from './line-limit.ts';
 import type { MailContent } from './mail-content.ts';
 import { isPositive, noReply, type Reply, resultOf } from './reply.ts';
 import type { Session } from './session.ts';
@@ -138,11 +139,13 @@ export class Transaction {
   async #send({ confirm, dotGoesOut, unreadable }: TransactionDoors): Promise<[Reply, boolean, 'inDoubt' | null]> {
     const session = this.#session;
     const wire = new WireBytes();
+    const lineLimit = new LineLimit();
+    const onWire = (piece: Uint8Array): Uint8Array => wire.next(lineLimit.next(piece));
     const isStreamed = this.#content.sizeBytes > this.#limits.pieceBytes;
     if (isStreamed) {
       try {
         for await (const piece of this.#content.pieces()) {
-          await this.#writeBlocks(wire.next(piece));
+          await this.#writeBlocks(onWire(piece));
           if (session.endedBy !== null) return this.#cutShort();
         }
       } catch (error) {
@@ -153,8 +156,7 @@ export class Transaction {
     if (!(await confirm())) return this.#brokenOff(noReply('4.3.0', calledBack));
     if (session.endedBy !== null) return this.#cutShort();
     session.cork();
-    if (!isStreamed)
-      for (const piece of this.#content.pieces() as Iterable<Uint8Array>) session.write(wire.next(piece));
+    if (!isStreamed) for (const piece of this.#content.pieces() as Iterable<Uint8Array>) session.write(onWire(piece));
     session.write(`${wire.end()}.\r\n`);
     const answer = session.expect(this.#limits.dotMsMax);
     dotGoesOut();

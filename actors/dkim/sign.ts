@@ -29,6 +29,7 @@ const knownByCore = new WeakMap<CoreApi, Map<string, KnownKeys>>();
 /**
  * @param fromDomain of the From field; a domain that is not ours, or has no active key, signs nothing
  * @param bytes the message with CRLF line ends; not changed
+ * @param bodyHash `bh=` of an earlier signature over the same body; `bytes` then needs to be only the header
  * @returns whole DKIM-Signature lines with CRLF, to go in front of `bytes`; '' when there is nothing to sign with
  * @throws {OperationError} `signingFailed` (transient) when a key is broken, or why the keys could not be asked for
  */
@@ -37,12 +38,13 @@ export async function signatureLines(
   fromDomain: string,
   bytes: Uint8Array,
   nowMs: number,
+  bodyHash?: string,
 ): Promise<string> {
   const domain = domainOrNull(fromDomain);
   if (domain === null) return '';
   const keys = await keysOf(core, domain, nowMs);
   try {
-    return signatures(domain, bytes, keys, nowMs);
+    return signatures(domain, bytes, keys, nowMs, bodyHash);
   } catch (error) {
     throw signingFailed(domain, error);
   }

@@ -37,15 +37,25 @@ const lineCharactersMax = 78;
 const continuation = '\r\n\t';
 
 /** Whole lines with CRLF; '' when there is nothing that can be signed. */
-export function signatures(domain: string, bytes: Uint8Array, keys: readonly SignatureKey[], nowMs: number): string {
+export function signatures(
+  domain: string,
+  bytes: Uint8Array,
+  keys: readonly SignatureKey[],
+  nowMs: number,
+  knownBodyHash?: string,
+): string {
   if (keys.length === 0) return '';
   const { fields, body } = relaxedMessage(bytes);
   if (!fields.some(({ name }) => name === 'from')) return '';
-  const hash = new RelaxedHash('sha256');
-  hash.update(body);
-  const bodyHash = hash.digest('base64');
+  const bodyHash = knownBodyHash ?? hashOfBody(body);
   const { names, signed } = selectFields(fields);
   return keys.map((key) => signature({ domain, key, names, signed, bodyHash, nowMs })).join('');
+}
+
+function hashOfBody(body: Uint8Array): string {
+  const hash = new RelaxedHash('sha256');
+  hash.update(body);
+  return hash.digest('base64');
 }
 
 /** `names`: for `h=`; `signed`: their fields in this order. RFC 6376 §5.4.2: of equal ones, the lowest first. */

@@ -2,10 +2,14 @@
  * A mail of its parts: nodemailer's composer, with nothing left to chance.
  *
  * Promises: the same parts, id and time give the same bytes, so that a repeated request is known by them; nothing is
- * read from files or fetched; Bcc is nowhere in it; lines end with CRLF.
+ * read from files or fetched; Bcc is nowhere in it; lines end with CRLF; text that looks like an encoded word (RFC 2047) is
+ * encoded, so that a reader shows it as it was given.
  */
 import MailComposer from 'nodemailer/lib/mail-composer';
+import { OperationError } from '../../runtime/base/errors.ts';
+import { conformantAddress } from './address.ts';
 import { withCrlf } from './crlf.ts';
+import { toEncodedWords } from './transfer-encoding.ts';
 
 export interface NamedAddress {
   /** '' for none. */
@@ -52,10 +56,13 @@ export async function compose(
     to: parts.to.map(asPerson),
     cc: parts.cc.map(asPerson),
     replyTo: parts.replyTo.map(asPerson),
-    subject,
+    subject: asText(subject),
     ...(text === undefined ? {} : { text }),
     ...(html === undefined ? {} : { html }),
-    headers: Object.entries(parts.headers).map(([key, value]) => ({ key, value })),
+    headers: Object.entries(parts.headers).map(([key, value]) => ({
+      key,
+      value: fieldValue(key, value),
+    })),
     attachments: attachments.map(({ filename, contentType, content, contentId }) => ({
       filename,
       contentType,
@@ -69,10 +76,65 @@ export async function compose(
     disableFileAccess: true,
     disableUrlAccess: true,
   });
-  const built = await composer.compile().build();
+  const root = composer.compile();
+  keepNamesLiteral(root as unknown as ComposedNode);
+  const built = await root.build();
   // A buffer of its own: it is handed to another thread, and Buffer's pool must not go with it. Its composer leaves a CR
   // by itself as it is, in text and in an attached mail.
   return withCrlf(new Uint8Array(built));
 }
 
-const asPerson = ({ name, address }: NamedAddress) => ({ name, address });
+function asPerson({ name, address }: NamedAddress): NamedAddress {
+  try {
+    return { name, address: conformantAddress(address) };
+  } catch (error) {
+    // Submission rejects it next, with an error that names the recipient.
+    if (error instanceof OperationError) return { name, address };
+    throw error;
+  }
+}
+
+/** Wider than RFC 2047 §2, because many readers decode more than that. */
+const looksEncoded = (text: string): boolean => /=\?[^?]*\?[bq]\?/i.test(text);
+
+const asText = (text: string): string => (looksEncoded(text) ? toEncodedWords(text) : text);
+
+/** RFC 2047 §5: ids, addresses and URLs must not be encoded. */
+function fieldValue(name: string, value: string): string | { prepared: true; foldLines: true; value: string } {
+  if (!looksEncoded(value) || /^(?:in-reply-to|references|.*-to)$/i.test(name)) return value;
+  const isUrl = /^(?:list-.*|archived-at)$/i.test(name) && /^<[ -~]*$/.test(value);
+  return isUrl ? { prepared: true, foldLines: true, value } : toEncodedWords(value);
+}
+
+/** The part of nodemailer's `MimeNode` that is used here. The tests of this file hold it across upgrades. */
+interface ComposedNode {
+  readonly childNodes: readonly ComposedNode[];
+  filename?: string | undefined;
+  getHeader(name: string): string | undefined;
+  setHeader(name: string, value: { readonly prepared: true; readonly value: string }): unknown;
+  _encodeAddressName(name: string): string;
+}
+
+/** The composer only quotes ASCII display names and file names, and readers decode encoded words inside quotes too. */
+function keepNamesLiteral(node: ComposedNode): void {
+  const encodeName = node._encodeAddressName.bind(node);
+  node._encodeAddressName = (name) => (looksEncoded(name) ? toEncodedWords(name) : encodeName(name));
+  const { filename = '' } = node;
+  if (looksEncoded(filename)) {
+    const disposition = node.getHeader('Content-Disposition') ?? 'attachment';
+    node.setHeader('Content-Disposition', { prepared: true, value: disposition + filenameParameters(filename) });
+    node.filename = undefined;
+  }
+  for (const child of node.childNodes) keepNamesLiteral(child);
+}
+
+/** RFC 2231 §4.1, with every byte escaped. */
+function filenameParameters(filename: string): string {
+  const sections = filename.match(/.{1,16}/gsu) ?? [];
+  return sections
+    .map((section, at) => {
+      const escaped = Buffer.from(section).toString('hex').toUpperCase().replace(/../g, '%$&');
+      return `;\r\n filename*${at}*=${at === 0 ? "utf-8''" : ''}${escaped}`;
+    })
+    .join('');
+}

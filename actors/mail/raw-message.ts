@@ -6,6 +6,7 @@
  */
 import { withCrlf } from './crlf.ts';
 import { headerFacts } from './header-facts.ts';
+import { withoutFilePrefix, withRepairedAuthors } from './header-repair.ts';
 import { notAMail } from './refusals.ts';
 import { checkSubmittedHeader } from './submitted-header.ts';
 
@@ -19,8 +20,9 @@ export interface RawMessage {
 
 /** @throws {OperationError} `notAMail`, `headerTooLarge`, `notAField` */
 export function readRawMessage(given: Uint8Array<ArrayBuffer>): RawMessage {
-  const bytes = withCrlf(given);
-  checkSubmittedHeader(bytes);
+  const message = withoutFilePrefix(withCrlf(given));
+  checkSubmittedHeader(message);
+  const bytes = withRepairedAuthors(message, null);
   const { facts, hasHeaderEnd, isInternational } = headerFacts(bytes);
   if (!hasHeaderEnd) throw notAMail();
   return { bytes, messageId: facts.messageId, isInternational };

@@ -16,6 +16,7 @@ import { signatureLines } from '../dkim/sign.ts';
 import { parseSender } from '../mail/address.ts';
 import { type Authors, authorsOf } from '../mail/authors.ts';
 import { headerFacts } from '../mail/header-facts.ts';
+import { withShortLines } from '../mail/long-lines.ts';
 import type { HeaderFacts, IncomingMessage } from '../mail/message.ts';
 import type { DsnRequest, NotifyOn } from '../mail/dsn-wishes.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
@@ -99,23 +100,26 @@ export async function submitResolved(
   { routed, bodyHash, header, authors, commitMsMax }: Resolved,
 ): Promise<Taken> {
   if (routed.length === 0) throw refused('noRecipients', 'a mail has at least one recipient; name one');
-  const { bytes, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
+  const { bytes: given, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
   const nowMs = clock.nowMs();
-  const bodyKey = bodyHash ?? hash('sha256', bytes, 'base64url');
+  const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
+  // Before signing: a server that broke the lines later would break the signature too.
+  const bytes = routed.some(({ remote }) => remote.length > 0) ? withShortLines(given) : given;
+  const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
   const message: IncomingMessage = {
     mailId: timeOrderedId(nowMs, random),
     body: { hash: bodyKey, sizeBytes: bytes.length },
-    header: header ?? headerFacts(bytes).facts,
+    header: header ?? headerFacts(given).facts,
     envelope: { reversePath, submitter, tenant: null, stream, tags },
     receivedAtMs: nowMs,
   };
-  const mail: CopiedMail = { message, contentHash: submission.contentHash ?? bodyKey, dsn };
+  const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
   const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
   const local = localCopies(mail, routed, received, 'INBOX');
   const remote = remoteShares(mail, routed);
   if (sentCopy !== null) local.push(sentCopyOf(mail, sentCopy));
   const isSigned = submission.signs && remote.length > 0;
-  const signature = isSigned ? await sign(core, signingDomain(authors ?? authorsOf(bytes)), bytes, nowMs) : '';
+  const signature = isSigned ? await sign(core, signingDomain(authors ?? authorsOf(given)), bytes, nowMs) : '';
   const seenBy = seenByLine(message.header.messageId, routed);
   const prefix = headerLines(signature + received(onlyRecipient(routed, remote)) + seenBy);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };

@@ -16,6 +16,7 @@ import {
   type Report,
   type Work,
 } from '../../actors/delivery-domain/protocol.ts';
+import type { SigningKey } from '../../actors/local-domain/protocol.ts';
 import type { RemoteRecipient } from '../../actors/mail/outgoing.ts';
 
 export interface TestMail extends Partial<Omit<Job, 'body' | 'recipients'>> {
@@ -50,6 +51,8 @@ export class CourierCore implements CoreApi {
   go: (itemId: string) => boolean | Promise<boolean> = () => true;
   /** That the cluster takes mail for. */
   readonly domains = new Set<string>();
+  /** The DKIM keys of every domain. */
+  signingKeys: readonly SigningKey[] = [];
   /** Dialogues that a domain may have. */
   dialoguesMax = 20;
   /** Mails that a site lends permits for when it is asked; what it is asked for unless told otherwise. */
@@ -151,6 +154,8 @@ export class CourierCore implements CoreApi {
     await nextTurn();
     const failure = this.failures.get(query.kind)?.shift();
     if (failure !== undefined) throw failure;
+    if (query.kind === 'domains') return [...this.domains].sort() as never;
+    if (query.kind === 'signingKeys') return { keys: this.signingKeys } as never;
     if (ref.kind === 'settings') return this.#settings as never;
     if (ref.kind === 'local-domain') return { exists: this.domains.has(ref.key) } as never;
     const itemId = query.itemId ?? '';

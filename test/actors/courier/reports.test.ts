@@ -32,9 +32,10 @@ function reportOf(changes: Partial<Report> = {}): Report {
   };
 }
 
+const reporter = { hostname: 'here.example', domain: 'here.example' };
 const header = { isWhole: false, bytes: original.subarray(0, 42) };
 const textOf = (report: Report, part = header): string =>
-  Buffer.from(formatReport(report, part, 'here.example').bytes).toString();
+  Buffer.from(formatReport(report, part, reporter).bytes).toString();
 
 void test('a failure, word by word', () => {
   assert.equal(
@@ -108,7 +109,7 @@ void test('a stranger does not learn where an address here leads', () => {
 });
 
 void test('a reader of MIME finds its three parts', async () => {
-  const { bytes } = formatReport(reportOf(), { isWhole: true, bytes: original }, 'here.example');
+  const { bytes } = formatReport(reportOf(), { isWhole: true, bytes: original }, reporter);
   const mail = await PostalMime.parse(bytes, { forceRfc822Attachments: true });
   assert.match(mail.text ?? '', /bob@there\.example/);
   const types = mail.attachments.map(({ mimeType }) => mimeType);
@@ -127,6 +128,29 @@ void test('delay names the end of the trying; success says handed over', () => {
   assert.match(success, /\r\nAction: relayed\r\nStatus: 2\.0\.0\r\n/);
 });
 
+void test('a success at a mailbox here is reported as delivered', () => {
+  const local = { ...reportOf().recipients[0]!, code: 0, enhanced: '2.0.0', mx: '' };
+  assert.match(textOf(reportOf({ kind: 'success', recipients: [local] })), /\r\nAction: delivered\r\n/);
+});
+
+for (const [what, reversePath, address, orcpt, expected] of [
+  ['the local sender', 'ann@B.example', 'bob@c.example', null, 'b.example'],
+  ['the local mailbox', 'eve@there.example', 'bob@c.example', null, 'c.example'],
+  ['the forwarding address', 'eve@there.example', 'bob@far.example', 'rfc822;bob@b.example', 'b.example'],
+  ['the cluster, when no address is local', 'eve@there.example', 'bob@far.example', null, 'a.example'],
+] as const) {
+  void test(`a report comes from the domain of ${what}`, async (t) => {
+    const { core, submitted } = await courierWorld(t, { hostname: 'node1.internal' });
+    for (const name of ['a', 'b', 'c']) core.domains.add(`${name}.example`);
+    const { envelope, recipients } = reportOf();
+    const about = { envelope: { ...envelope, reversePath }, recipients: [{ ...recipients[0]!, address, orcpt }] };
+    core.report('there.example', reportOf({ body: core.body(original), ...about }));
+    await until(() => submitted.length === 1);
+    const { from, messageId } = await PostalMime.parse(submitted[0]!.bytes);
+    assert.deepEqual([from?.address, messageId], [`mailer-daemon@${expected}`, `<r1.report@${expected}>`]);
+  });
+}
+
 void test('no text of a server ends its field, and words of ours are no diagnostic code', () => {
   const [recipient] = reportOf().recipients;
   const text = `x\r\nAction: delivered\r\n\r\n--=_r1--\r\n${'y'.repeat(5_000)}`;
@@ -135,6 +159,20 @@ void test('no text of a server ends its field, and words of ours are no diagnost
   assert.equal(report.includes('\r\nX: y'), false);
   assert.ok(report.split('\r\n').every((line) => line.length < 998));
   assert.equal(textOf(reportOf({ recipients: [{ ...recipient!, code: 0 }] })).includes('Diagnostic-Code'), false);
+});
+
+void test('long addresses are not cut', () => {
+  const { envelope, recipients } = reportOf();
+  const address = `${'x'.repeat(880)}@there.example`;
+  const long = { ...recipients[0]!, address, orcpt: `rfc822;${address}` };
+  const lines = textOf(reportOf({ envelope: { ...envelope, reversePath: address }, recipients: [long] })).split('\r\n');
+  for (const line of [
+    `To: <${address}>`,
+    `Final-Recipient: rfc822; ${address}`,
+    `Original-Recipient: rfc822;${address}`,
+  ]) {
+    assert.ok(lines.includes(line), line.slice(0, 20));
+  }
 });
 
 void test('addresses beyond ASCII: the types of RFC 6533', () => {

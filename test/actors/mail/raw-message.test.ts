@@ -9,7 +9,9 @@ void test('a raw mail has CRLF line ends afterwards, whatever they were, and is 
   for (const [wrong, mended] of [
     ['From: a@b.example\n\nx\n', 'From: a@b.example\r\n\r\nx\r\n'],
     ['From: a@b.example\r\n\r\nx\n.\r\ny\r.\r', 'From: a@b.example\r\n\r\nx\r\n.\r\ny\r\n.\r\n'],
-    ['From: a@b.example\r\n\r\nx\r\r\n', 'From: a@b.example\r\n\r\nx\r\n\r\n'],
+    ['From: a@b.example\r\n\r\nx\r\r\n', 'From: a@b.example\r\n\r\nx\r\n'],
+    ['From: a@b.example\r\r\nTo: c@d.example\n\nx\r\ry', 'From: a@b.example\r\nTo: c@d.example\r\n\r\nx\r\n\r\ny'],
+    ['\xef\xbb\xbfFrom: a@b.example\n\nx\n', 'From: a@b.example\r\n\r\nx\r\n'],
   ] as const) {
     assert.equal(Buffer.from(readRawMessage(bytes(wrong)).bytes).toString('latin1'), mended);
   }

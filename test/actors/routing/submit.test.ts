@@ -1,5 +1,6 @@
 /** One commit for a mail that is handed in, whichever way its recipients go. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import type { NotifyOn } from '../../../actors/mail/dsn-wishes.ts';
 import { submit, type Submission, type SubmitContext } from '../../../actors/routing/submit.ts';
@@ -229,4 +230,19 @@ void test('submit: a signature that cannot be made keeps the mail out', async ()
   const broken: SubmitContext = { ...context, sign: () => Promise.reject(new Error('no key')) };
   await assert.rejects(submit(broken, mail(['a@remote.example'])), /no key/);
   assert.deepEqual(core.left, []);
+});
+
+void test('submit: long lines are removed before signing, and only from mail that leaves', async () => {
+  const { core, context } = world();
+  const long = `${text}${'word '.repeat(400)}\r\n`;
+  let signed = '';
+  const sign: SubmitContext['sign'] = (_core, _domain, bytes) => {
+    signed = Buffer.from(bytes).toString();
+    return Promise.resolve('');
+  };
+  await submit({ ...context, sign }, mail(['bob@example.org'], { bytes: bytesOf(long) }));
+  assert.equal(core.mails[0]?.message.body.sizeBytes, long.length);
+  await submit({ ...context, sign }, mail(['bob@there.example'], { bytes: bytesOf(long) }));
+  assert.ok(signed.split('\r\n').every((line) => line.length <= 998));
+  assert.deepEqual(core.left[0]?.message.body, { hash: hash('sha256', signed, 'base64url'), sizeBytes: signed.length });
 });
