@@ -132,14 +132,14 @@ async function assertMailboxWorks(node: ClusterNode): Promise<void> {
     await until('the new message is in INBOX', hasArrived, waitMsMax);
     assert.deepEqual(await search({ subject: 'last' }), [23], 'a message that is sent again is stored once');
     assert.deepEqual(await search({ subject: 'received-later' }), [24]);
-    assert.deepEqual(await search({ body: 'Grüße, line 149999 of' }), [21]);
+    assert.deepEqual(await search({ body: 'Grüße, line 99999 of' }), [21]);
     assert.deepEqual(await search({ body: 'body-small-7.' }), [7]);
     assert.ok(await imap.messageFlagsRemove('2', ['$Forwarded'], { uid: true }));
     assert.deepEqual(await search({ keyword: '$Forwarded' }), [1, 3]);
     // The copy in the archive shares its body with this message.
     assert.ok(await imap.messageDelete('21', { uid: true }));
     await imap.mailboxOpen(archive);
-    assert.deepEqual(await search({ body: 'line 149999 of' }), [2]);
+    assert.deepEqual(await search({ body: 'line 99999 of' }), [2]);
   });
 }
 
