@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { tempDir } from '../support/process-place.ts';
 import { importsOf } from '../tidy/syntax.ts';
 import { root } from './launch.ts';
-import { assertRoundTrip, run } from './round-trip.ts';
+import { assertRoundTrip, expectSuccess, run } from './round-trip.ts';
 
 interface Manifest {
   readonly dependencies: Readonly<Record<string, string>>;
@@ -50,9 +50,11 @@ void test('package: the packed sources run below node_modules', async (t) => {
     symlinkSync(join(root, 'node_modules', name), join(project, 'node_modules', name));
   }
   const installed = { command: [process.execPath, join(home, 'bin/ringpost.mjs')], options: { cwd: project } } as const;
+  // It makes its certificates in a thread of their own.
+  const rotateCa = (): Promise<string> => expectSuccess(run(installed, ['ca', 'rotate']));
 
   await t.test('every import is packed or a dependency', () => assert.deepEqual(unresolvedImports(home), []));
-  await t.test('a node takes and returns a message', () => assertRoundTrip(installed));
+  await t.test('a node takes and returns a message', () => assertRoundTrip(installed, rotateCa));
   await t.test('the drill loads in its child process', async () => {
     const { errors } = await run(installed, ['drill', '--faults', 'no-such-fault']);
     assert.match(errors, /no-such-fault/);

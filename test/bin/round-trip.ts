@@ -13,6 +13,8 @@ export interface Installed {
   readonly command: readonly [string, ...string[]];
   /** The node keeps its data in `./data` below `cwd`. */
   readonly options: SpawnOptions;
+  /** The node is killed at the end, and its clean stop is not checked. */
+  readonly cannotHandleSignals?: boolean;
 }
 
 const address = 'ann@example.org';
@@ -37,7 +39,8 @@ export async function expectSuccess(result: Promise<Ending>): Promise<string> {
   return out;
 }
 
-export async function assertRoundTrip(installed: Installed): Promise<void> {
+/** @param whileRunning further checks, before the node is stopped */
+export async function assertRoundTrip(installed: Installed, whileRunning?: () => Promise<unknown>): Promise<void> {
   const ports = {
     smtp: await steadyPort(),
     imap: await steadyPort(),
@@ -63,12 +66,13 @@ export async function assertRoundTrip(installed: Installed): Promise<void> {
     await expectSuccess(run(installed, ['account', 'passwd', address, '--password-stdin'], password));
     await send(ports.smtp);
     await assertReturned(ports.imap);
+    await whileRunning?.();
   } finally {
-    node.kill('SIGTERM');
+    node.kill(installed.cannotHandleSignals === true ? 'SIGKILL' : 'SIGTERM');
     await ended;
   }
   const { code, errors } = await ended;
-  assert.equal(code, 0, errors);
+  if (installed.cannotHandleSignals !== true) assert.equal(code, 0, errors);
   assert.doesNotMatch(errors, /Warning/);
 }
 
