@@ -32,6 +32,8 @@ export const fetch = command({
     let chosen = chosenMessages(selection, set, isUid);
     if (asked.some(({ kind }) => kind === 'modSeq')) dialogue.enable('CONDSTORE');
     if (changedSince !== null) {
+      // The client may take the result as complete up to a HIGHESTMODSEQ from STATUS or from another node.
+      await folder.sync();
       chosen = both(chosen, folder.changedSince(changedSince));
       if (isVanishedWanted) {
         const vanished = await folder.vanishedSince(changedSince, set.isSaved ? selection.saved : set.ranges);

@@ -143,8 +143,8 @@ function readBracketed(reader: ArgumentReader, name: string): FetchItem {
 function readPartial(reader: ArgumentReader): Partial {
   reader.expect('<');
   const offset = reader.number();
-  reader.expect('.');
-  const length = reader.number();
+  // A missing length means the rest.
+  const length = reader.take('.') ? reader.number() : 0xffff_ffff;
   reader.expect('>');
   if (length === 0) throw new BadSyntax('a partial FETCH has a length of at least 1');
   return { offset, length };
@@ -164,7 +164,7 @@ function readModifiers(reader: ArgumentReader, hasPreview: boolean): Omit<FetchR
       changedSince = reader.modSeq();
     } else if (!hasPreview || name !== 'LAZY')
       throw new BadSyntax(`FETCH knows CHANGEDSINCE and VANISHED, not ${shown(name)}`);
-  });
+  }, true);
   if (hasPreview && changedSince === null && !isVanishedWanted && reader.take(' ')) return readModifiers(reader, false);
   // RFC 7162 §3.2.6.
   if (isVanishedWanted && changedSince === null) throw new BadSyntax('VANISHED needs CHANGEDSINCE beside it');

@@ -58,6 +58,7 @@ void suite('APPEND', () => {
 
   void test('several messages get their own flags and dates, and one APPENDUID', async () => {
     const client = await world.client();
+    assert.match(await client.ask('CAPABILITY'), / MULTIAPPEND /);
     client.write(
       `t APPEND INBOX (\\Seen) ${mail('a')} UTF8 (~${mail('b')}) (Work) "3-Feb-2025 18:28:47 +0000" {4}\r\n`,
     );
@@ -114,6 +115,7 @@ void suite('APPEND', () => {
       ['FETCH  01,  ( UID  RFC822.SIZE ) ', /UID 1 RFC822.SIZE 23/],
       ['FETCH 1 (UID)(CHANGEDSINCE 1)', /MODSEQ/],
       ['FETCH 1 BODY.PEEK[HEADER.FIELDS (Subject  To: "" )]', /\(Subject To: ""\)\] \{16\}/],
+      ['FETCH 1 BODY.PEEK[]<16> ()', /<16> \{7\}/],
       ['STORE 1 () +FLAGS( \\Seen )', /\\Seen/],
       ['SEARCH (SEEN)(SUBJECT 50%) ', /SEARCH 1/],
       ['STATUS "INBOX"( MESSAGES )', /MESSAGES 1/],

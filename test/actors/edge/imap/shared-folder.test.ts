@@ -1,6 +1,7 @@
 /** Several sessions in one folder: mod-sequences (RFC 7162), keywords and \Recent. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
 import { LocalCore } from '../../../../runtime/threads/local-core.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import type { ImapClient } from '../../../support/imap-client.ts';
@@ -75,6 +76,15 @@ void suite('sessions that share a folder', () => {
     await phone.ask('SELECT INBOX');
     assert.match(await phone.ask('STORE 1 (UNCHANGEDSINCE 999) -FLAGS.SILENT (\\Seen)'), /\* 1 FETCH \(UID 1 .*MODSEQ/);
     assert.match(await phone.ask('UID FETCH 1 FLAGS (CHANGEDSINCE 1 VANISHED)'), /^t BAD/m);
+  });
+
+  void test('CHANGEDSINCE includes a change that was made through another node', async () => {
+    const { mailboxId, phone } = await twoSessions();
+    const since = highestModSeq(await phone.ask('SELECT INBOX'));
+    const change = { kind: 'setFlags', folderId: 1, uids: [2], mode: 'add', flags: ['\\Seen'] } as const;
+    const principal = { kind: 'operator', id: 'test' } as const;
+    await world.core.ask(mailboxes.ref(mailboxId), { ...change, unchangedSince: null }, { principal });
+    assert.match(await phone.ask(`FETCH 1:* FLAGS (CHANGEDSINCE ${since})`), /\* 2 FETCH .*\\Seen/);
   });
 
   void test('a keyword is announced once, before the first message that shows it', async () => {
