@@ -92,7 +92,8 @@ function* partRanges(body: Buffer, delimiter: string): Generator<{ readonly from
     const lineEnd = body.indexOf(lineFeed, found);
     at = lineEnd < 0 ? body.length : lineEnd + 1;
     if (found > 0 && body[found - 1] !== lineFeed) continue;
-    const rest = body.toString('latin1', found + delimiter.length, at).trimEnd();
+    const restFrom = found + delimiter.length;
+    const rest = body[restFrom] === 0x0d ? '' : body.toString('latin1', restFrom, at).trimEnd();
     if (rest !== '' && rest !== '--') continue;
     if (from !== null) yield { from, to: Math.max(from, found - 2) };
     if (rest === '--') return;
@@ -103,7 +104,10 @@ function* partRanges(body: Buffer, delimiter: string): Generator<{ readonly from
 
 function encodedEntity(entity: Buffer, fields: readonly HeaderField[], body: Buffer, role: Role): Buffer[] {
   let escaped = 0;
-  for (const byte of body) if (byte > 0x7e || byte === 0x3d || byte === 0) escaped++;
+  for (let at = 0; at < body.length; at++) {
+    const byte = body[at]!;
+    if (byte > 0x7e || byte === 0x3d || byte < 0x09 || (byte > 0x0d && byte < 0x20)) escaped++;
+  }
   // An escape costs two more bytes, and base64 one third more.
   const isBase64 = escaped * 6 > body.length;
   const kept = fields.filter(({ name }) => name !== 'content-transfer-encoding');

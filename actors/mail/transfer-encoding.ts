@@ -12,14 +12,30 @@ export function base64Lines(text: string): string {
   return lines.join('\r\n');
 }
 
+const hexDigits = Buffer.from('0123456789ABCDEF');
+const equalsSign = 0x3d;
+
 /** @param bytes with CRLF line ends, which are kept */
 export function quotedPrintable(bytes: Buffer): string {
-  const escape = (character: string): string =>
-    `=${character.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
-  return bytes
-    .toString('latin1')
-    .replace(/[^\t\r\n -<>-~]|[ \t]$/gm, escape)
-    .replace(/^[^\r\n]{77}[^\r\n]*/gm, wrapQuotedPrintable);
+  const needsEscape = (at: number): boolean => {
+    const byte = bytes[at]!;
+    // White space at the end of a line would be dropped on the way.
+    if (byte === 0x20 || byte === 0x09) return (bytes[at + 1] ?? 0x0d) === 0x0d;
+    return byte > 0x7e || byte === equalsSign || (byte < 0x20 && byte !== 0x0d && byte !== 0x0a);
+  };
+  // Written into a buffer: a string replacement would keep millions of pieces on the heap.
+  let escapes = 0;
+  for (let at = 0; at < bytes.length; at++) if (needsEscape(at)) escapes++;
+  const out = Buffer.alloc(bytes.length + 2 * escapes);
+  for (let at = 0, to = 0; at < bytes.length; at++) {
+    const byte = bytes[at]!;
+    if (needsEscape(at)) {
+      out[to++] = equalsSign;
+      out[to++] = hexDigits[byte >> 4]!;
+      out[to++] = hexDigits[byte & 15]!;
+    } else out[to++] = byte;
+  }
+  return out.toString('latin1').replace(/^[^\r\n]{77}[^\r\n]*/gm, wrapQuotedPrintable);
 }
 
 /** Inserts soft line breaks into one encoded line. No new line starts with a hyphen, so none can be a boundary. */
