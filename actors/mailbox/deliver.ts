@@ -60,7 +60,7 @@ function receive(
   const folder = targetFolder(box, recipient);
   const { prefix, address } = recipient;
   const flags = recipient.flags === undefined ? [] : normaliseFlags(recipient.flags);
-  const content = { ...contentOf(turn, message), prefix, address, flags };
+  const content = { ...contentOf(box, message), prefix, address, flags };
   const uid = addMessage(box, folder, content);
   rememberDelivery(box, recipient.fingerprint, [folder.id, uid, message.mailId]);
   if (isAccepted) recordAccepted(turn, message);
@@ -90,7 +90,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   const flags = normaliseFlags(command.flags);
   const folder = appendFolder(box, command);
   checkRoom(box.head, message.body.sizeBytes);
-  const content = contentOf(turn, message);
+  const content = contentOf(box, message);
   const uid = addMessage(box, folder, { ...content, flags, internalDateMs: command.internalDateMs });
   rememberDelivery(box, command.fingerprint, [folder.id, uid, message.mailId]);
   const detail = { mailboxId: turn.key, folder: folder.row.name, uid, sizeBytes: message.body.sizeBytes };
@@ -99,13 +99,13 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   return { folderId: folder.id, uid, uidValidity: folder.row.uidValidity, resend: false, isGone: false };
 }
 
-function contentOf(turn: Turn, message: IncomingMessage): Omit<MessageRow, 'modSeq'> {
+function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow, 'modSeq'> {
   // RFC 8474 §5: bytes that differ need ids that differ, and the prefix of each delivery is its own.
-  const emailId = turn.newId();
+  const emailId = box.turn.newId();
   return {
     emailId,
     // RFC 8474 §5.2: a thread id must differ from every email id.
-    threadId: findThread(turn, message.header) ?? `T${emailId}`,
+    threadId: findThread(box, message.header) ?? `T${emailId}`,
     mailId: message.mailId,
     flags: [],
     internalDateMs: message.receivedAtMs,

@@ -69,6 +69,8 @@ export interface HeadRow {
   readonly isPurging: boolean;
   /** Rows of subscriptions; left out: none yet. */
   readonly subscriptions?: number;
+  /** The latest messages that an earlier release stored are in the thread index. */
+  readonly hasThreadIndex?: boolean;
 }
 
 export interface FolderRow {

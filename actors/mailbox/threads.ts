@@ -9,13 +9,19 @@
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { messageIdKey } from '../mail/message-ids.ts';
 import type { HeaderFacts } from '../mail/message.ts';
-import { type MessageRow, threadKey, type ThreadRow } from './rows.ts';
+import type { OpenMailbox } from './open-mailbox.ts';
+import { type FeedRow, messageKey, type MessageRow, threadKey, type ThreadRow } from './rows.ts';
 
 /** Ancestors that are looked up besides the root, nearest first. */
 const ancestorsMax = 8;
+/** Messages of earlier releases that are indexed, in one turn. Most replies answer recent mail. */
+const earlierMessagesMax = 200;
 
 /** The thread of a related message in the mailbox; null if there is none. */
-export function findThread(turn: Turn, header: HeaderFacts): string | null {
+export function findThread(box: OpenMailbox, header: HeaderFacts): string | null {
+  const { turn, head } = box;
+  if (head.hasThreadIndex !== true) indexEarlierMessages(turn);
+  head.hasThreadIndex = true;
   const { referenceKeys = [] } = header;
   const nearest = referenceKeys.slice(-ancestorsMax).reverse();
   for (const idKey of new Set([...ownKey(header), ...nearest, ...referenceKeys.slice(0, 1)])) {
@@ -23,6 +29,15 @@ export function findThread(turn: Turn, header: HeaderFacts): string | null {
     if (row !== undefined) return row[0];
   }
   return null;
+}
+
+function indexEarlierMessages(turn: Turn): void {
+  for (const { value } of turn.range<FeedRow>({ prefix: ['c'], limit: earlierMessagesMax, reverse: true })) {
+    const message = turn.get<MessageRow>(messageKey(value[0], value[1]));
+    const [idKey] = message === undefined ? [] : ownKey(message.header);
+    // One that was moved or copied since the upgrade is counted already.
+    if (idKey !== undefined && turn.get(threadKey(idKey)) === undefined) indexThread(turn, message!);
+  }
 }
 
 export function indexThread(turn: Turn, message: MessageRow): void {

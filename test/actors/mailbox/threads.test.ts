@@ -2,6 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { headerFacts } from '../../../actors/mail/header-facts.ts';
 import type { IncomingMessage } from '../../../actors/mail/message.ts';
+import { mailbox } from '../../../actors/mailbox/mailbox.ts';
+import type { MailboxProtocol } from '../../../actors/mailbox/protocol.ts';
+import { type HeadRow, headKey } from '../../../actors/mailbox/rows.ts';
+import { ActorBench } from '../../support/actor-bench.ts';
 import { sampleMail, sampleRecipient } from '../../support/mail-samples.ts';
 import { inbox, MailboxBench } from '../../support/mailbox-bench.ts';
 
@@ -57,5 +61,30 @@ void test('the index has three rows per message at most, follows copies, and is 
   assert.equal(deliver(box, 'b@x', 'In-Reply-To: <4999@x>'), thread);
   box.ask({ kind: 'move', folderId: inbox, uids: [2], toFolderId: folderId });
   box.ask({ kind: 'expunge', folderId, uids: [1, 2] });
+  assert.deepEqual(box.rows('th'), []);
+});
+
+void test('a reply to a recent message of an earlier release takes its thread id', () => {
+  let isUpgraded = false;
+  const box = new ActorBench<MailboxProtocol>({
+    ...mailbox,
+    command(...given) {
+      const [turn] = given;
+      const answer = mailbox.command(...given);
+      if (isUpgraded) return answer;
+      // The earlier release keeps no index.
+      for (const { key } of turn.range({ prefix: ['th'], limit: 10 })) turn.delete(key);
+      turn.put(headKey, { ...turn.get<HeadRow>(headKey), hasThreadIndex: undefined });
+      return answer;
+    },
+  });
+  box.ask({ kind: 'create', accountId: 'acc', quotaBytes: 0 });
+  box.ask({ kind: 'deliver', message: mailWith('a@x'), recipient: sampleRecipient() });
+  assert.deepEqual(box.rows('th'), []);
+  isUpgraded = true;
+  box.ask({ kind: 'deliver', message: mailWith('b@x', 'In-Reply-To: <a@x>'), recipient: sampleRecipient() });
+  const [earlier, reply] = box.query({ kind: 'messages', folderId: inbox, afterUid: 0, limit: 2 });
+  assert.equal(reply!.threadId, earlier!.threadId);
+  box.ask({ kind: 'expunge', folderId: inbox, uids: [1, 2] });
   assert.deepEqual(box.rows('th'), []);
 });
