@@ -51,6 +51,7 @@ function newDecoder(given: string): Decode | null {
   const plain = given.replace(/^x-|[^a-z\d]/g, '');
   const name = aliases.find(([pattern]) => pattern.test(plain))?.[1] ?? given;
   if (name === 'utf-8') return unlabelledText;
+  if (name === 'utf-7') return utf7Text;
   if (name === 'iso-2022-jp') return iso2022JpText;
   if (name === 'iso-2022-kr') return iso2022KrText;
   if (betterInIconv.has(name)) return iconvDecoder(name);
@@ -84,6 +85,23 @@ function unlabelledText(bytes: Uint8Array): string {
 const utf8Sequences = /(?:[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}){1,1000}/g;
 /** The 32 characters in which it differs from Latin-1. */
 const windows1252 = new TextDecoder('windows-1252').decode(Uint8Array.from({ length: 32 }, (_, i) => 0x80 + i));
+
+const base64Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
+
+/** RFC 2152; Exchange writes its bounces in it. iconv-lite takes seconds for a large text of many short runs. */
+function utf7Text(bytes: Uint8Array): string {
+  return unlabelledText(bytes).replace(/\+([A-Za-z\d+/]*)-?/g, (_, digits: string) => {
+    let text = digits === '' ? '+' : '';
+    for (let at = 0, bits = 0, count = 0; at < digits.length; at++) {
+      bits = (bits << 6) | base64Digits.indexOf(digits.charAt(at));
+      count += 6;
+      if (count < 16) continue;
+      count -= 16;
+      text += String.fromCharCode((bits >> count) & 0xffff);
+    }
+    return text;
+  });
+}
 
 /** Where encoded words were joined, two escape sequences follow each other. The standard decoder takes that for an error. */
 function iso2022JpText(bytes: Uint8Array): string {

@@ -40,6 +40,8 @@ class StructureReader {
   readonly #open = new Map<string, number>();
   /** What ended the last part; null at the end of all. */
   #delimiter: Delimiter | null = null;
+  /** Length of the outermost boundary. */
+  #outermostLength = 0;
   #parts = 0;
   #hyphenLines = 0;
 
@@ -96,6 +98,7 @@ class StructureReader {
 
   #partsOf(from: number, boundary: string, level: number, type: string): readonly Part[] {
     const key = boundary.slice(0, boundaryLengthMax).trimEnd();
+    if (this.#open.size === 0) this.#outermostLength = key.length;
     this.#open.set(key, (this.#open.get(key) ?? 0) + 1);
     const parts: Part[] = [];
     // RFC 2046 §5.1.5: the parts of a digest are mails unless they say otherwise.
@@ -150,10 +153,9 @@ class StructureReader {
     const line = raw.toString('latin1', lineFrom + 2, lineEnd).trimEnd();
     if (this.#open.has(line)) return { lineFrom, lineEnd, boundary: line, isLast: false };
     // RFC 2046 §5.1.1: the beginning of the line decides. Some gateways append a footer without a line break.
-    const boundary = [...this.#open.keys()].findLast(
-      (each) => line.startsWith(each) && line.startsWith('--', each.length),
-    );
-    return boundary === undefined ? null : { lineFrom, lineEnd, boundary, isLast: true };
+    const boundary = line.endsWith('--') ? line.slice(0, -2) : line.slice(0, this.#outermostLength);
+    if (!line.startsWith('--', boundary.length) || !this.#open.has(boundary)) return null;
+    return { lineFrom, lineEnd, boundary, isLast: true };
   }
 }
 

@@ -32,7 +32,7 @@ void test('legacy charsets are decoded under the names that clients use', () => 
     ['iso-2022-kr', '\x1b$)Ca\x0e\x30\x21\x0fb', 'a가b'],
     ['gb2312', '\xd6\xd0\xe9\x46', '中镕'],
     ['cp932', '\x82\xa0', 'あ'],
-    ['unicode-1-1-utf-7', 'Gr+APw-n', 'Grün'],
+    ['unicode-1-1-utf-7', 'Gr+APw-n +- +ZeVnLIqe.', 'Grün + 日本語.'],
     ['utf-16', '\xfe\xff\0A', 'A'],
     ['"windows-1251" (Cyrillic)', '\xe4\xe0', 'да'],
     [null, '\x1b$B$"\x1b(B', 'あ'],

@@ -61,7 +61,7 @@ const replaced = new RegExp(`[${[...replacements.keys()].join('')}]`, 'g');
 
 function withoutAccents(text: string): string {
   // Normalising takes quadratic time in a run of combining marks, and no language has runs this long.
-  const bounded = text.replace(/(\p{M}{30})\p{M}+/gu, '$1');
+  const bounded = text.replace(/([\p{M}\uff9e\uff9f]{30})[\p{M}\uff9e\uff9f]+/gu, '$1');
   const bare = bounded.normalize('NFKD').toLowerCase().replace(ignored, '');
   return bare.replace(replaced, (letter) => replacements.get(letter)!).normalize('NFC');
 }

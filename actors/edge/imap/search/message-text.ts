@@ -23,6 +23,8 @@ export interface MessageText {
 const wholeBytesMax = 256 * 1024;
 /** Of one text: nobody writes more, and it is in memory several times. */
 const partBytesMax = 4 * 1024 * 1024;
+/** Of all texts of a mail before decoding, which may leave nothing of them. */
+const textBytesMax = 8 * 1024 * 1024;
 /** Of all texts of a mail, folded; the same for its headers. */
 const charactersMax = 4 * 1024 * 1024;
 
@@ -35,6 +37,7 @@ export async function readText(core: Pick<CoreApi, 'readBody'>, message: Message
   headers.add(headerText(message.prefix));
   // As much encoded words take 0.1 s.
   let headersBytesLeft = headerBytesMax;
+  let textBytesLeft = textBytesMax;
   const read = async (part: Part, isAttachedMessage = false): Promise<void> => {
     const headerTo = Math.min(part.contentFrom, part.headerFrom + headersBytesLeft);
     headersBytesLeft -= headerTo - part.headerFrom;
@@ -48,7 +51,8 @@ export async function readText(core: Pick<CoreApi, 'readBody'>, message: Message
     for (const inner of part.parts) await read(inner);
     if (part.message !== null) await read(part.message.root, true);
     else if (hasText(part) && !contents.isFull) {
-      const to = Math.min(part.contentTo, part.contentFrom + partBytesMax);
+      const to = Math.min(part.contentTo, part.contentFrom + Math.min(partBytesMax, textBytesLeft));
+      textBytesLeft -= to - part.contentFrom;
       contents.add(partText(await bytes(part.contentFrom, to), part));
     }
   };

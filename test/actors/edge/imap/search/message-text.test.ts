@@ -32,6 +32,12 @@ void test('a mail that would unfold to eighteen times its characters is searched
   assert.equal(content.length, 4 * 1024 * 1024);
 });
 
+void test('texts that decode to nothing count against the limit too', async () => {
+  const empty = { header: 'Content-Transfer-Encoding: base64\r\n', text: '!'.repeat(4 * 1024 * 1024) };
+  const { content } = await textOf(mailOf([empty, { header: '', text: 'early' }, empty, { header: '', text: 'late' }]));
+  assert.ok(content.includes('early') && !content.includes('late'));
+});
+
 void test('headers of parts are read as far as a header may be long, all together', async () => {
   const words = `X-Words: ${'=?utf-8?q?word?= x '.repeat(10_000)}\r\n`;
   const parts = Array.from({ length: 5 }, (_, i) => ({ header: `X-Part: number ${i}\r\n${words}`, text: `text ${i}` }));
