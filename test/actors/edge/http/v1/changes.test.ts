@@ -58,7 +58,7 @@ void test('flags are changed, and a change that comes too late is told and not m
 
 void test('mails are found by subject, sender, flags and time, and by all of them together', async () => {
   assert.deepEqual(await found('subject=INVOICE'), ['invoice 2', 'invoice 3']);
-  assert.deepEqual(await found(`subject=${encodeURIComponent('GRÜSSE')}`), []);
+  assert.deepEqual(await found(`subject=${encodeURIComponent('GRÜSSE')}`), ['Grüße 1']);
   assert.deepEqual(await found(`subject=${encodeURIComponent('gRÜ')}`), ['Grüße 1']);
   assert.deepEqual(await found('subject=invoice&withoutFlag=%5Cseen'), ['invoice 3']);
   assert.deepEqual(await found('flag=%5CSeen&from=ann@'), ['invoice 2']);
