@@ -380,7 +380,11 @@ export class Dialogue {
     this.#mailsOfConnection++;
     this.#mails++;
     this.#results.push(result);
-    if (this.#jobs.length === 0 || this.#cancelTell !== null) return;
+    if (this.#jobs.length > 0) this.#tellSoon();
+  }
+
+  #tellSoon(): void {
+    if (this.#cancelTell !== null) return;
     this.#cancelTell = this.#context.clock.after(this.#context.limits.resultWaitMs, () => {
       this.#cancelTell = null;
       if (this.#telling !== null || this.#results.length === 0) return;
@@ -388,6 +392,8 @@ export class Dialogue {
       this.#telling = this.#finish(Math.min(1, this.#roomLeft())).then((jobs) => {
         this.#take(jobs);
         this.#telling = null;
+        // Results that came meanwhile have no renewed lease, so they must not wait for a slow message.
+        if (this.#results.length > 0 && (this.#sending !== null || this.#jobs.length > 0)) this.#tellSoon();
       });
     });
   }

@@ -101,3 +101,19 @@ void test('queue.attemptTimeout caps each step, with more time for the transfer 
   const large = stepLimits(courierLimits, 3_000, 25 * 1024 * 1024);
   assert.deepEqual([large.commandMsMax, large.blockMsMax, large.dotMsMax], [3_000, 3 * minuteMs, 303_000]);
 });
+
+void test('a result that waited for an earlier report is sent without waiting for a slow message', async (t) => {
+  const { core, remote, hold, answerAfter, pass } = await slowWorld(t);
+  const server = await remote('there.example', { MAIL: ['250 ok', hold, hold] }, { extensions: [] });
+  core.refuses = ({ kind }) => (kind === 'finish' ? tryLater('noLeader', 'x') : null);
+  const jobs = [1, 2, 3].map(() => core.mail('there.example', { to: 'bob@there.example' }));
+  await answerAfter(0.25, '250 ok');
+  await until(() => server.lines.filter((line) => line.startsWith('MAIL')).length === 3);
+  await pass(0.25);
+  core.refuses = () => null;
+  await pass(2);
+  const outcomes = jobs.map((job) => core.resultOf(job)?.outcome);
+  await answerAfter(0, '250 ok');
+  await until(() => jobs.every((job) => core.resultOf(job) !== undefined));
+  assert.deepEqual(outcomes, ['delivered', 'delivered', undefined]);
+});
