@@ -7,6 +7,7 @@
  */
 import { isAscii, isUtf8 } from 'node:buffer';
 import { domainToASCII } from 'node:url';
+import { addressList } from '../mail/address-list.ts';
 import { headerFields } from '../mail/header-fields.ts';
 import { toEncodedWords } from '../mail/transfer-encoding.ts';
 import { isInternational } from './command-lines.ts';
@@ -39,7 +40,11 @@ function asciiValue(name: string, text: string): string | null {
   if (textFields.test(name)) return text.includes('=?') ? null : words(text);
   if (name === 'received') return text.replace(/\sfor <[^<>]*>/, '');
   if (!recipientFields.test(name) && !authorFields.test(name)) return null;
-  const mailboxes = mailboxesOf(text).map(({ name: displayName, address }) => {
+  const lenient = mailboxesOf(text);
+  // The result is signed, so it must name the authors that were checked at submission.
+  const checked = authorFields.test(name) ? addressList(text) : null;
+  if (checked !== null && checked.join('\n') !== lenient.map(({ address }) => address).join('\n')) return null;
+  const mailboxes = lenient.map(({ name: displayName, address }) => {
     const at = address.lastIndexOf('@');
     const domain = address.slice(at + 1);
     const plain = address.slice(0, at + 1) + (isInternational(domain) ? domainToASCII(domain) || domain : domain);

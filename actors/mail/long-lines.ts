@@ -53,11 +53,12 @@ function shortEntity(entity: Buffer, role: Role, depth: number): Buffer[] {
   const contentType = valueOf('content-type') ?? (role === 'digestPart' ? 'message/rfc822' : 'text/plain');
   const type = firstToken(contentType);
   const encoding = firstToken(valueOf('content-transfer-encoding') ?? '');
+  // RFC 2045 §6.4 allows no encoding on a multipart, and readers ignore such a label.
+  if (type.startsWith('multipart/')) return [header, ...shortMultipart(body, contentType, depth)];
   if (encoding === 'base64') return [header, withLongLines(body, wrapBase64)];
   if (encoding === 'quoted-printable') return [header, withLongLines(body, wrapQuotedPrintable)];
   if (type === 'message/rfc822' || type === 'message/global')
     return [header, ...shortEntity(body, 'message', depth + 1)];
-  if (type.startsWith('multipart/')) return [header, ...shortMultipart(body, contentType, depth)];
   // RFC 2045 §6.4: the other message types must not be encoded.
   if (type.startsWith('message/') || !/^(?:7bit|8bit|binary|)$/.test(encoding)) return [header, folded(body)];
   return encodedEntity(entity, fields, body, role);

@@ -113,9 +113,14 @@ function fingerprintFor({ message, contentHash }: CopiedMail, recipient: string)
 }
 
 /** RFC 3461 §5.2.1: what is added says to whom the mail was sent before it was sent on. RFC 6533 §3 for UTF-8. */
-function originalOf(given: string): string | null {
-  const original = `${/[^\0-\x7f]/.test(given) ? 'utf-8' : 'rfc822'};${given}`;
+function originalOf(given: string): string {
+  const type = /[^\0-\x7f]/.test(given) ? 'utf-8' : 'rfc822';
+  const original = `${type};${given}`;
   // RFC 3461 §4.2 allows 500 characters of xtext, in which some bytes take three.
   const escapedBytes = Buffer.byteLength(original.replace(/[!-*,-<>-~]/g, ''));
-  return Buffer.byteLength(original) + 2 * escapedBytes <= 500 ? original : null;
+  if (Buffer.byteLength(original) + 2 * escapedBytes <= 500) return original;
+  // Shortened and not left out: without it, a report would tell a stranger where the address leads.
+  const at = given.lastIndexOf('@');
+  const start = new TextDecoder().decode(Buffer.from(given.slice(0, at)).subarray(0, 64), { stream: true });
+  return `${type};${start}...${given.slice(at)}`;
 }

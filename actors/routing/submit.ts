@@ -6,6 +6,7 @@
  * Leaves to others: who may send as whom, a whole header (`mail/complete-header.ts`), bounds of their own protocol.
  */
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { AskOptions, Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
@@ -104,7 +105,7 @@ export async function submitResolved(
   const nowMs = clock.nowMs();
   const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
   // Before signing: a server that broke the lines later would break the signature too.
-  const bytes = routed.some(({ remote }) => remote.length > 0) ? withShortLines(given) : given;
+  const bytes = routed.some(({ remote }) => remote.length > 0) ? withSendableLines(given) : given;
   const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
   const message: IncomingMessage = {
     mailId: timeOrderedId(nowMs, random),
@@ -133,6 +134,13 @@ export async function submitResolved(
       ...(commitMsMax === undefined ? {} : { timeoutMs: commitMsMax }),
     },
   );
+}
+
+/** A forced line break inside an address would change the author after the check of who may send as whom. */
+function withSendableLines(given: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
+  const bytes = withShortLines(given);
+  if (bytes === given || isDeepStrictEqual(authorsOf(bytes), authorsOf(given))) return bytes;
+  throw refused('notAField', 'a From or Sender line is longer than 998 bytes and has no space to fold at; shorten it');
 }
 
 async function resolve(router: Router, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {

@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import PostalMime from 'postal-mime';
 import { asciiHeader } from '../../../actors/courier/ascii-header.ts';
 import { signatureLines } from '../../../actors/dkim/sign.ts';
+import { addressList } from '../../../actors/mail/address-list.ts';
 import { courierWorld } from '../../support/courier-world.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { until } from '../../support/smtp-until.ts';
@@ -28,6 +29,13 @@ void test('a field without an ASCII equivalent is not rewritten', () => {
     assert.equal(asciiHeader(Buffer.from(`${field}\r\n`)), null, field);
   }
   assert.equal(asciiHeader(Buffer.from('Subject: \xe4\r\n', 'latin1')), null);
+});
+
+void test('an author field is not rewritten to other addresses than those checked at submission', () => {
+  for (const value of ['ann@here.example[<bob@here.example>] (ü)', '"ann+ bob"@here.example (ü)']) {
+    const rewritten = asciiHeader(Buffer.from(`From: ${value}\r\n`))?.toString('latin1', 'From:'.length);
+    if (rewritten !== undefined) assert.deepEqual(addressList(rewritten), addressList(value));
+  }
 });
 
 async function worldWithoutSmtpUtf8(t: TestContext) {

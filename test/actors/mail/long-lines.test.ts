@@ -102,3 +102,12 @@ void test('no line stays long, however broken the structure is', () => {
   );
   shortened(`${'Content-Type: message/rfc822\r\n\r\n'.repeat(20_000)}${'a'.repeat(2_000)}`);
 });
+
+for (const encoding of ['quoted-printable', 'base64']) {
+  void test(`the parts of a multipart that is wrongly labelled ${encoding} keep their content`, () => {
+    const line = 'a=b '.repeat(500);
+    const message = multipart('b', `Content-Type: text/plain\r\n\r\n${line}`);
+    const label = `Content-Transfer-Encoding: ${encoding}\r\n`;
+    assert.equal(shortened(label + message), label + shortened(message));
+  });
+}

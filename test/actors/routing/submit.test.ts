@@ -246,3 +246,30 @@ void test('submit: long lines are removed before signing, and only from mail tha
   assert.ok(signed.split('\r\n').every((line) => line.length <= 998));
   assert.deepEqual(core.left[0]?.message.body, { hash: hash('sha256', signed, 'base64url'), sizeBytes: signed.length });
 });
+
+void test('submit: a forward is marked as one however long the given address is, so reports hide its target', async () => {
+  const { core, context } = world();
+  for (const detail of ['x'.repeat(800), '='.repeat(200), 'ü'.repeat(200)]) {
+    await submit(context, mail([`outside+${detail}@example.org`]));
+  }
+  assert.deepEqual(
+    core.left.map(({ recipients }) => recipients[0]?.orcpt),
+    [
+      `rfc822;outside+${'x'.repeat(56)}...@example.org`,
+      `rfc822;outside+${'='.repeat(56)}...@example.org`,
+      `utf-8;outside+${'ü'.repeat(28)}...@example.org`,
+    ],
+  );
+});
+
+void test('submit: a From line that could only be broken inside its address is refused', async () => {
+  const { core, context } = world();
+  const from = (name: string): Partial<Submission> => ({
+    bytes: bytesOf(`From:"${name}"<ann+bob@example.org>\r\n\r\nhello\r\n`),
+  });
+  // The break would fall before `bob@example.org`.
+  await assert.rejects(submit(context, mail(['a@remote.example'], from('x'.repeat(986)))), { code: 'notAField' });
+  assert.equal(core.left.length, 0);
+  await submit(context, mail(['a@remote.example'], from('x '.repeat(600))));
+  assert.equal(core.left.length, 1);
+});
