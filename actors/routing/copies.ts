@@ -119,7 +119,7 @@ function originalOf(given: string): string {
   // RFC 3461 §4.2 allows 500 characters of xtext, in which some bytes take three.
   const escapedBytes = Buffer.byteLength(original.replace(/[!-*,-<>-~]/g, ''));
   if (Buffer.byteLength(original) + 2 * escapedBytes <= 500) return original;
-  // Shortened and not left out: without it, a report would tell a stranger where the address leads.
+  // Shortened and not left out: without it, a report would tell an outside sender where the address leads.
   const at = given.lastIndexOf('@');
   const start = new TextDecoder().decode(Buffer.from(given.slice(0, at)).subarray(0, 64), { stream: true });
   return `${type};${start}...${given.slice(at)}`;
