@@ -11,7 +11,7 @@
  * The simulator runs this very class over its own transport, disk and clock.
  *
  * Promises: those of its parts. A lone node is a cluster of one: nobody to talk to, every answer at once.
- * Leaves to others: sockets, certificates and files, which `node-cluster.ts` puts around it.
+ * Leaves to others: sockets, certificates and files, which `node/node-cluster.ts` puts around it.
  */
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { NodeLog } from '../runtime/actor/log.ts';
@@ -22,32 +22,32 @@ import { invariant } from '../runtime/base/invariant.ts';
 import { bodyInfo, readBody } from '../runtime/store/body-rows.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
-import type { ClusterOptions } from './cluster-options.ts';
-import { removedHere } from './codes.ts';
-import { GroupHost } from './groups/host.ts';
-import { handOver } from './hand-over.ts';
-import { HeardNodes } from './heard-nodes.ts';
-import { LeaderHints } from './leader-hints.ts';
-import { Liveness } from './liveness/liveness.ts';
-import { Membership } from './membership.ts';
-import { feature, isOn } from './metadata/features.ts';
-import { type ClusterMap, theCluster } from './metadata/protocol.ts';
+import type { ClusterOptions } from './node/cluster-options.ts';
+import { removedHere } from './membership/codes.ts';
+import { GroupHost } from './replication/host.ts';
+import { handOver } from './placement/hand-over.ts';
+import { HeardNodes } from './membership/heard-nodes.ts';
+import { LeaderHints } from './rpc/leader-hints.ts';
+import { Liveness } from './membership/liveness/liveness.ts';
+import { Membership } from './membership/membership.ts';
+import { feature, isOn } from './membership/metadata/features.ts';
+import { type ClusterMap, theCluster } from './membership/metadata/protocol.ts';
 import { type Channel, Channels, channel } from './mesh/channels.ts';
 import type { Transport } from './mesh/transport.ts';
-import { AbsenceWatch } from './operating/absence.ts';
-import { Departure } from './operating/departure.ts';
-import { OwnCommands } from './own-commands.ts';
-import { asPlaced } from './metadata/duties.ts';
+import { AbsenceWatch } from './placement/absence.ts';
+import { Departure } from './placement/departure.ts';
+import { OwnCommands } from './membership/own-commands.ts';
+import { asPlaced } from './membership/metadata/duties.ts';
 import { candidatesOf } from './placement/candidates.ts';
 import { type Desired, desiredOf } from './placement/desired.ts';
 import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
 import type { Configuration } from './raft/protocol.ts';
-import { HintSpread } from './routing/hints.ts';
-import { NoticeMail } from './routing/notice-mail.ts';
-import { PeerCalls } from './routing/peer-calls.ts';
-import { Router } from './routing/router.ts';
-import { wholeTarget } from './whole-target.ts';
+import { HintSpread } from './rpc/hints.ts';
+import { NoticeMail } from './rpc/notice-mail.ts';
+import { PeerCalls } from './rpc/peer-calls.ts';
+import { Router } from './rpc/router.ts';
+import { wholeTarget } from './rpc/whole-target.ts';
 
 export class Cluster implements CoreCluster {
   readonly host: GroupHost;

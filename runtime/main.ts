@@ -18,10 +18,10 @@ import { parseAddress } from '../actors/mail/address.ts';
 import { clusterSettings, type SettingsAnswers } from '../actors/settings/protocol.ts';
 import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../actors/settings/seeds.ts';
 import { defaultSettings } from '../actors/settings/table.ts';
-import { leadersFound, watchCutOff } from '../cluster/leaders-found.ts';
-import { featuresOfProgram } from '../cluster/metadata/features.ts';
-import type { NodeCluster } from '../cluster/node-cluster.ts';
-import type { CopySettings } from '../cluster/node-cluster-options.ts';
+import { leadersFound, watchCutOff } from '../cluster/node/leaders-found.ts';
+import { featuresOfProgram } from '../cluster/membership/metadata/features.ts';
+import type { NodeCluster } from '../cluster/node/node-cluster.ts';
+import type { CopySettings } from '../cluster/node/node-cluster-options.ts';
 import type { ActorKind } from './actor/actor.ts';
 import { actorKeys } from './actor/actor-keys.ts';
 import { systemClock } from './base/clock.ts';
@@ -154,8 +154,8 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
     import('./node/node.ts'),
     import('./lifecycle/signals.ts'),
     import('../actors/kinds.ts'),
-    import('../cluster/node-cluster.ts'),
-    import('../cluster/metadata/cluster-actor.ts'),
+    import('../cluster/node/node-cluster.ts'),
+    import('../cluster/membership/metadata/cluster-actor.ts'),
   ]);
   const allKinds = new Map([...kinds, [clusterActor.kind, clusterActor]]);
   assertLimits();
@@ -363,7 +363,7 @@ const commands: NodeCommands = {
 /** All other commands. A node that starts needs none of them, and they are a third of what it would load. */
 async function otherCommands(): Promise<Pick<CliSpec, 'rows' | 'nouns'>> {
   const [{ clusterCliRows, clusterNouns, withJoinTokens }, { mailCliRows, mailNouns }] = await Promise.all([
-    import('../cluster/cli/cli-rows.ts'),
+    import('../cluster/admin/cli/cli-rows.ts'),
     import('../actors/admin/cli-rows.ts'),
   ]);
   const ofCluster = clusterCliRows({
@@ -371,13 +371,13 @@ async function otherCommands(): Promise<Pick<CliSpec, 'rows' | 'nouns'>> {
     async features() {
       const [{ kinds }, { clusterActor }] = await Promise.all([
         import('../actors/kinds.ts'),
-        import('../cluster/metadata/cluster-actor.ts'),
+        import('../cluster/membership/metadata/cluster-actor.ts'),
       ]);
       return featuresOfProgram([...kinds.values(), clusterActor]);
     },
     async startDrill(words) {
       // Only this command starts other processes.
-      const { runDrill } = await import('../cluster/try/programs.ts');
+      const { runDrill } = await import('../cluster/admin/local-cluster/programs.ts');
       return runDrill(words);
     },
   });

@@ -1,23 +1,23 @@
 /** The table of all that a node's admin API can be asked. To add something, add a row to a noun's file. */
 import type { AdminRow } from '../../runtime/cli/admin-row.ts';
 import { coreRows } from '../../runtime/cli/core-rows.ts';
-import { accountAdmin } from './account-admin.ts';
-import { accountSetAdmin } from './account-set.ts';
-import { addressAdmin } from './address-admin.ts';
-import { deadLettersAdmin } from './dead-letters.ts';
-import { dkimAdmin } from './dkim.ts';
-import { dnsAdmin } from './dns.ts';
-import { domainAdmin } from './domain.ts';
-import { mailboxAdmin } from './mailbox.ts';
-import { mailboxImportFolders } from './mailbox-import-folders.ts';
-import { mailboxExport, mailboxImport } from './mailbox-transfer.ts';
-import { queueAdmin } from './queue-admin.ts';
-import { queueControlAdmin } from './queue-control.ts';
-import { sendAdmin } from './send.ts';
-import { settingsAdmin } from './settings.ts';
-import { statusAdmin } from './status.ts';
-import { tokenAdmin } from './token.ts';
-import { traceAdmin } from './trace.ts';
+import { accountAdmin } from './account/account-admin.ts';
+import { accountSetAdmin } from './account/account-set.ts';
+import { addressAdmin } from './address/address-admin.ts';
+import { deadLettersAdmin } from './status/dead-letters.ts';
+import { dkimAdmin } from './domain/dkim.ts';
+import { dnsAdmin } from './dns/dns.ts';
+import { domainAdmin } from './domain/domain.ts';
+import { mailboxAdmin } from './mailbox/mailbox.ts';
+import { mailboxImportFolders } from './mailbox/mailbox-import-folders.ts';
+import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
+import { queueAdmin } from './queue/queue-admin.ts';
+import { queueControlAdmin } from './queue/queue-control.ts';
+import { sendAdmin } from './send/send.ts';
+import { settingsAdmin } from './settings/settings.ts';
+import { statusAdmin } from './status/status.ts';
+import { tokenAdmin } from './token/token.ts';
+import { traceAdmin } from './status/trace.ts';
 
 export const adminRows: readonly AdminRow[] = [
   ...statusAdmin,

@@ -1,23 +1,23 @@
 /** The table of the mail subcommands, in the order in which help shows them, and what their nouns are. */
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
-import { accountCli } from './account.ts';
-import { accountImportCli } from './account-import.ts';
-import { accountSetCli } from './account-set.ts';
-import { addressCli } from './address.ts';
-import { deadLettersCli } from './dead-letters.ts';
-import { dkimCli } from './dkim.ts';
-import { dnsCli } from './dns.ts';
-import { domainCli } from './domain.ts';
-import { mailboxCli } from './mailbox.ts';
-import { mailboxExportCli } from './mailbox-export.ts';
-import { mailboxImportCli } from './mailbox-import.ts';
-import { queueCli } from './queue.ts';
-import { queueControlCli } from './queue-control.ts';
-import { sendCli } from './send.ts';
-import { settingsCli } from './settings.ts';
-import { statusCli } from './status.ts';
-import { tokenCli } from './token.ts';
-import { traceCli } from './trace.ts';
+import { accountCli } from './account/account.ts';
+import { accountImportCli } from './account/account-import.ts';
+import { accountSetCli } from './account/account-set.ts';
+import { addressCli } from './address/address.ts';
+import { deadLettersCli } from './status/dead-letters.ts';
+import { dkimCli } from './domain/dkim.ts';
+import { dnsCli } from './dns/dns.ts';
+import { domainCli } from './domain/domain.ts';
+import { mailboxCli } from './mailbox/mailbox.ts';
+import { mailboxExportCli } from './mailbox/mailbox-export.ts';
+import { mailboxImportCli } from './mailbox/mailbox-import.ts';
+import { queueCli } from './queue/queue.ts';
+import { queueControlCli } from './queue/queue-control.ts';
+import { sendCli } from './send/send.ts';
+import { settingsCli } from './settings/settings.ts';
+import { statusCli } from './status/status.ts';
+import { tokenCli } from './token/token.ts';
+import { traceCli } from './status/trace.ts';
 
 export const mailCliRows: readonly CliRow[] = [
   ...statusCli,

@@ -3,7 +3,7 @@
  *
  * Promises: at most one key of an algorithm signs, so that a mail has two signatures at most; a key that signs is not
  * removed.
- * Leaves to others: making keys and signing (`dkim/`), the records in the DNS (`admin/dns.ts`).
+ * Leaves to others: making keys and signing (`dkim/`), the records in the DNS (`actors/admin/dns/dns.ts`).
  */
 import type { Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';

@@ -3,9 +3,9 @@
  *
  * Put together as the cluster's own façade will do it. Leaves to others: what runs on the groups; here nothing does.
  */
-import { GroupHost } from '../../cluster/groups/host.ts';
-import { isLivenessFrame } from '../../cluster/liveness/decode.ts';
-import { Liveness } from '../../cluster/liveness/liveness.ts';
+import { GroupHost } from '../../cluster/replication/host.ts';
+import { isLivenessFrame } from '../../cluster/membership/liveness/decode.ts';
+import { Liveness } from '../../cluster/membership/liveness/liveness.ts';
 import type { Transport, TransportEvents } from '../../cluster/mesh/transport.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';

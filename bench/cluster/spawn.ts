@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { nodeId } from '../../runtime/base/ids.ts';
-import { nodeProgram } from '../peers/child.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
 import type { NodeCounts } from './bench-node.ts';
 import type { NodeProcessOptions } from './main.ts';
 

@@ -1,5 +1,5 @@
 /** A store that remembers what Raft wrote into it: how many votes and no-ops each transaction held. */
-import { kindOf, readHead } from '../../cluster/groups/batch.ts';
+import { kindOf, readHead } from '../../cluster/replication/log/batch.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { below, keyspace, type RowKey, rowKey } from '../../runtime/store/keys.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from '../../runtime/store/store.ts';

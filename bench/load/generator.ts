@@ -5,8 +5,8 @@
  * in the result, and makes `failures` more than zero; it ends even if the server does not answer.
  */
 import { type Clock, systemClock } from '../../runtime/base/clock.ts';
-import { Histogram, type LatencySummary } from '../measure/histogram.ts';
-import { MessageTemplate } from './message.ts';
+import { Histogram, type LatencySummary } from '../../drill/harness/histogram.ts';
+import { MessageTemplate } from '../../drill/harness/message.ts';
 import { type Accepted, LoadSession, type Recipient, type SessionMode, type SessionPlan } from './session.ts';
 
 export interface LoadOptions {

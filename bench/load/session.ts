@@ -8,7 +8,7 @@
 import { connect, type Socket } from 'node:net';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
-import type { MessageTemplate } from './message.ts';
+import type { MessageTemplate } from '../../drill/harness/message.ts';
 
 /** `open` keeps the connection for all mails of the session. */
 export type SessionMode = 'open' | 'one-per-connection';

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
-import { nodeProgram } from '../peers/child.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
 import type { LoadOptions, LoadResult } from './generator.ts';
 import type { ImapLoad, ImapResult } from './imap/main.ts';
 

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Child, freePort, nodeProgram, settleByCpu } from './child.ts';
+import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
 const entry = fileURLToPath(new URL('./bare-server.ts', import.meta.url));

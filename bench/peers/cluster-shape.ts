@@ -1,7 +1,7 @@
 /**
  * Whether a cluster is whole, and who leads which shard, out of what its nodes report.
  *
- * Leaves to others: asking them (`ringpost-cluster.ts`), making sense of a report (`cluster/cli/facts.ts`).
+ * Leaves to others: asking them (`ringpost-cluster.ts`), making sense of a report (`cluster/admin/status/facts.ts`).
  */
 
 export interface ShardLeader {

@@ -10,7 +10,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { benchPassword } from '../load/recipients.ts';
 import { answersTcp } from './bare.ts';
-import { Child, freePort, settleByCpu } from './child.ts';
+import { Child, freePort, settleByCpu } from '../../drill/harness/child.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
 const dovecotProgram = '/usr/sbin/dovecot';

@@ -9,8 +9,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { processTree } from '../measure/processes.ts';
-import { until } from '../measure/wait.ts';
+import { processTree } from '../../drill/harness/processes.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { masterCf } from './postfix-config.ts';
 import type { Outbound, OutboundOptions } from './outbound.ts';
 

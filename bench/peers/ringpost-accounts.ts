@@ -1,6 +1,6 @@
 /** The accounts of the bench, made by the admin API of one node. The one place that knows the form of these calls. */
 import { benchAddress, benchDomain, benchPassword } from '../load/recipients.ts';
-import { adminCall } from './admin-call.ts';
+import { adminCall } from '../../drill/harness/admin-call.ts';
 
 /** Accounts in one call. */
 const importBatch = 1000;

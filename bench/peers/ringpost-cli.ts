@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { nodeProgram, repositoryRoot } from './child.ts';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
 
 const runMsMax = 60_000;
 const outputBytesMax = 64 * 1024 * 1024;

@@ -7,12 +7,12 @@
  */
 import { join } from 'node:path';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { type ClusterFacts, factsOf } from '../../cluster/cli/facts.ts';
-import type { ClusterReport } from '../../cluster/report.ts';
+import { type ClusterFacts, factsOf } from '../../cluster/admin/status/facts.ts';
+import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { ringpostVersion } from '../measure/machine.ts';
-import { pause, until } from '../measure/wait.ts';
-import { adminCall } from './admin-call.ts';
-import { Child, freePort, nodeProgram, settleByCpu } from './child.ts';
+import { pause, until } from '../../drill/harness/wait.ts';
+import { adminCall } from '../../drill/harness/admin-call.ts';
+import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
 import { isSpread, leadsOf, missingOf, type ShardLeader } from './cluster-shape.ts';
 import { nodeCounts } from './node-counts.ts';
 import { isReady } from './ringpost.ts';

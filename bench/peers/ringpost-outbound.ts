@@ -1,6 +1,6 @@
 /** Our own queue as a scenario sees it. The one place that knows how the admin API speaks of queues. */
 import { benchAddress, benchDomain, benchPassword } from '../load/recipients.ts';
-import { adminCall } from './admin-call.ts';
+import { adminCall } from '../../drill/harness/admin-call.ts';
 import type { Outbound, OutboundOptions } from './outbound.ts';
 
 /** A new node: where mail goes. */

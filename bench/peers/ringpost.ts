@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { benchAddress } from '../load/recipients.ts';
 import { ringpostVersion } from '../measure/machine.ts';
-import { Child, freePort, nodeProgram, settleByCpu } from './child.ts';
+import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
 import { httpGet } from './http-get.ts';
 import { nodeCounts } from './node-counts.ts';
 import { importAccounts, setPassword } from './ringpost-accounts.ts';

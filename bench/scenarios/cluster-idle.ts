@@ -5,7 +5,7 @@
  */
 import { systemClock } from '../../runtime/base/clock.ts';
 import { aims } from '../aims.ts';
-import { pause } from '../measure/wait.ts';
+import { pause } from '../../drill/harness/wait.ts';
 import { changedLeaders, leadsOf } from '../peers/cluster-shape.ts';
 import type { NodeCounts } from '../peers/node-counts.ts';
 import type { RunningServer } from '../peers/server.ts';

@@ -4,13 +4,13 @@
  */
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import { median, ratio } from '../measure/medians.ts';
-import { until } from '../measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { outboundRecipients } from '../peers/outbound.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { ReportTable, Verdict } from '../report.ts';
 import type { Settings } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
-import type { SinkCounts } from '../sink/counts.ts';
+import type { SinkCounts } from '../../drill/sink/counts.ts';
 import { spawnSink } from '../sink/spawn.ts';
 import { aims } from '../aims.ts';
 import { outboundOf, submissionLoad } from './outbound-round.ts';

@@ -7,9 +7,9 @@
 import { aims } from '../aims.ts';
 import { benchAddresses } from '../load/recipients.ts';
 import { mustBeClean, spawnImapLoad, spawnLoad } from '../load/spawn.ts';
-import type { LatencySummary } from '../measure/histogram.ts';
+import type { LatencySummary } from '../../drill/harness/histogram.ts';
 import { ratio } from '../measure/medians.ts';
-import { pause } from '../measure/wait.ts';
+import { pause } from '../../drill/harness/wait.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report } from '../report.ts';
 import type { Settings } from '../settings.ts';

@@ -4,7 +4,7 @@
  * A node's CPU is divided by the mails of all nodes, so that the numbers of the nodes add up to what a mail costs.
  */
 import { median, ratio } from '../measure/medians.ts';
-import type { ProcessCost } from '../measure/processes.ts';
+import type { ProcessCost } from '../../drill/harness/processes.ts';
 import type { Cell } from '../measure/table.ts';
 import { changedLeaders, leadsOf, type ShardLeader } from '../peers/cluster-shape.ts';
 import type { NodeCounts } from '../peers/node-counts.ts';

@@ -9,12 +9,12 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import type { LoadOptions } from '../load/generator.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import { median } from '../measure/medians.ts';
-import { machineCpuMs, processTreeCost } from '../measure/processes.ts';
-import { pause, until } from '../measure/wait.ts';
-import { settleByCpu } from '../peers/child.ts';
+import { machineCpuMs, processTreeCost } from '../../drill/harness/processes.ts';
+import { pause, until } from '../../drill/harness/wait.ts';
+import { settleByCpu } from '../../drill/harness/child.ts';
 import type { Outbound } from '../peers/outbound.ts';
 import type { RunningServer } from '../peers/server.ts';
-import type { SinkCounts } from '../sink/counts.ts';
+import type { SinkCounts } from '../../drill/sink/counts.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import { costOf, syncDisks } from './servers.ts';
 

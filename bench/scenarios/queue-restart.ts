@@ -3,7 +3,7 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import type { LoadOptions } from '../load/generator.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import { median } from '../measure/medians.ts';
-import { until } from '../measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Verdict } from '../report.ts';
 import type { RunningSink } from '../sink/running-sink.ts';

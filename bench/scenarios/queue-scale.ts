@@ -7,7 +7,7 @@
  * 4. A domain that never answers gets --dead-mails; others' mail is timed beside it and without it (`dead-domain.ts`).
  */
 import { ratio } from '../measure/medians.ts';
-import { settleByCpu } from '../peers/child.ts';
+import { settleByCpu } from '../../drill/harness/child.ts';
 import { outboundDomain, outboundRecipients } from '../peers/outbound.ts';
 import { servers } from '../peers/peers.ts';
 import type { RunningServer } from '../peers/server.ts';

@@ -9,7 +9,7 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import type { LoadOptions } from '../load/generator.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import { median } from '../measure/medians.ts';
-import { machineCpuMs, type ProcessCost, totalCost } from '../measure/processes.ts';
+import { machineCpuMs, type ProcessCost, totalCost } from '../../drill/harness/processes.ts';
 import type { RunningServer } from '../peers/server.ts';
 import {
   type Copies,

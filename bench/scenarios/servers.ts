@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { type ProcessCost, processTreeCost, totalCost } from '../measure/processes.ts';
+import { type ProcessCost, processTreeCost, totalCost } from '../../drill/harness/processes.ts';
 import { servers } from '../peers/peers.ts';
 import type { RunningServer, ServerName, StartOptions } from '../peers/server.ts';
 import type { Settings } from '../settings.ts';

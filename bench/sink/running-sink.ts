@@ -1,5 +1,5 @@
 /** What both sinks, ours and Postfix's, give to a scenario. */
-import type { SinkCounts } from './counts.ts';
+import type { SinkCounts } from '../../drill/sink/counts.ts';
 
 export interface RunningSink {
   readonly name: string;

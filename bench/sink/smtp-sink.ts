@@ -6,11 +6,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { until } from '../measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { answersTcp } from '../peers/bare.ts';
-import { freePort } from '../peers/child.ts';
-import { Histogram } from '../measure/histogram.ts';
-import { machineMs } from './counts.ts';
+import { freePort } from '../../drill/harness/child.ts';
+import { Histogram } from '../../drill/harness/histogram.ts';
+import { machineMs } from '../../drill/sink/counts.ts';
 import type { RunningSink } from './running-sink.ts';
 
 const program = '/usr/sbin/smtp-sink';

@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { nodeProgram } from '../peers/child.ts';
-import type { SinkCounts } from './counts.ts';
-import type { SinkProcessOptions } from './main.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
+import type { SinkCounts } from '../../drill/sink/counts.ts';
+import type { SinkProcessOptions } from '../../drill/sink/main.ts';
 import type { RunningSink } from './running-sink.ts';
 
-const entry = fileURLToPath(new URL('./main.ts', import.meta.url));
+const entry = fileURLToPath(new URL('../../drill/sink/main.ts', import.meta.url));
 
 /** @throws {Error} when it does not come to listen */
 export async function spawnSink(options: SinkProcessOptions = {}): Promise<RunningSink> {

@@ -6,15 +6,15 @@
  *
  * Promises: cut off anywhere, the next look goes on; the map is told of files only when they are on disk, so that no step of
  * a change locks this node out.
- * Leaves to others: the steps of a change (`../metadata/authority.ts`).
+ * Leaves to others: the steps of a change (`cluster/membership/metadata/authority.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { authoritiesOf, authorityChange, authorityName } from '../metadata/authority.ts';
-import { notFounded } from '../metadata/codes.ts';
-import { feature, isOn } from '../metadata/features.ts';
-import { type Authorities, type ClusterMap, theCluster } from '../metadata/protocol.ts';
-import type { OwnCommands } from '../own-commands.ts';
+import { authoritiesOf, authorityChange, authorityName } from '../membership/metadata/authority.ts';
+import { notFounded } from '../membership/metadata/codes.ts';
+import { feature, isOn } from '../membership/metadata/features.ts';
+import { type Authorities, type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
 import { bundleFor, issuerIn, splitBundle } from './authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { newCaBeside } from './certificate-thread.ts';

@@ -4,9 +4,9 @@
  * Promises: it is in memory only while something is signed; no row and no frame has it in clear, once all nodes of the
  * cluster can do that.
  */
-import type { ClusterAnswers, NodeRecord, SealedKeys } from '../metadata/protocol.ts';
-import { theCluster } from '../metadata/protocol.ts';
-import type { OwnCommands } from '../own-commands.ts';
+import type { ClusterAnswers, NodeRecord, SealedKeys } from '../membership/metadata/protocol.ts';
+import { theCluster } from '../membership/metadata/protocol.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
 import { publicKeyOfCertificate } from './certificates.ts';
 import type { CaPem } from './certificate-making.ts';
 import { seal, unseal } from './sealing.ts';

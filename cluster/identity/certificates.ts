@@ -15,7 +15,7 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
-import { isNodeName } from '../metadata/node-names.ts';
+import { isNodeName } from '../membership/metadata/node-names.ts';
 import type { CaPem, IssueOptions } from './certificate-making.ts';
 import { badNodeCertificate, badNodeKey } from './codes.ts';
 

@@ -5,16 +5,16 @@
  *
  * Promises: cut off anywhere it is repaired when it is called again, with the same CA: tokens that were made meanwhile pin it.
  * The CA's key lies in a file (0600) only until the cluster has committed it.
- * Leaves to others: when (`../node-cluster.ts`: the metadata shard is served here and its map is null).
+ * Leaves to others: when (`cluster/node/node-cluster.ts`: the metadata shard is served here and its map is null).
  */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import type { Store } from '../../runtime/store/store.ts';
-import { type ClusterMap, theCluster } from '../metadata/protocol.ts';
-import type { OwnCommands } from '../own-commands.ts';
-import { authoritiesOf } from '../metadata/authority.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
+import { authoritiesOf } from '../membership/metadata/authority.ts';
 import { bundleFor } from './authority-bundle.ts';
 import { sealForNodes } from './ca-key.ts';
 import type { CaPem } from './certificate-making.ts';

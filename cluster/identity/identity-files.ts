@@ -43,7 +43,7 @@ export interface Members {
   /** It was let in as one, and holds no mail. Left out: it was not. */
   readonly isWitness?: boolean;
   readonly nodes: readonly MemberAddress[];
-  /** Switched on in the cluster when this node was there last (`../metadata/features.ts`). */
+  /** Switched on in the cluster when this node was there last (`cluster/membership/metadata/features.ts`). */
   readonly features?: readonly string[];
 }
 
@@ -94,7 +94,7 @@ export async function writeMembers(directory: string, members: Members): Promise
 export interface PromotionOrder {
   /** Of the cluster, from then on. */
   readonly generation: number;
-  /** Who goes on with what (`../promotion/wire.ts`). Left out: this node with all. */
+  /** Who goes on with what (`cluster/admin/quorum-recovery/wire.ts`). Left out: this node with all. */
   readonly division?: unknown;
   /** It is not known yet whether all who go on have it, so it is not to be carried out. */
   readonly isPrepared?: true;

@@ -22,9 +22,9 @@ import {
 import { lockDirectory } from '../../runtime/store/directory-lock.ts';
 import { parseAddress } from '../mesh/addresses.ts';
 import { ownProtocol } from '../mesh/hello.ts';
-import { isNodeName } from '../metadata/node-names.ts';
-import type { NodeRole } from '../metadata/protocol.ts';
-import type { MemberPlan } from '../operating/orders.ts';
+import { isNodeName } from '../membership/metadata/node-names.ts';
+import type { NodeRole } from '../membership/metadata/protocol.ts';
+import type { MemberPlan } from '../admin/operations/orders.ts';
 import { splitBundle } from './authority-bundle.ts';
 import { caHash, isIssuedBy, keyHashOf, newNodeKey, nodeOfCertificate, publicKeyOf } from './certificates.ts';
 import {

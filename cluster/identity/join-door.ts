@@ -6,17 +6,17 @@
  *
  * Promises: nothing is answered before it is committed; a request that is repeated, since its answer was lost, gets the same
  * answer from any member; a stranger without a token costs one look at the map's actor.
- * Leaves to others: the socket and the size of the body (`../mesh/`), what is allowed (`../metadata/cluster-rules.ts`).
+ * Leaves to others: the socket and the size of the body (`../mesh/`), what is allowed (`cluster/membership/metadata/cluster-rules.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';
-import { authoritiesOf, authorityName } from '../metadata/authority.ts';
-import { notFounded } from '../metadata/codes.ts';
-import { feature, requireFeature } from '../metadata/features.ts';
-import { type ClusterMap, theCluster } from '../metadata/protocol.ts';
-import type { Newcomer } from '../operating/forecast.ts';
-import type { MemberPlan } from '../operating/orders.ts';
-import type { OwnCommands } from '../own-commands.ts';
+import { authoritiesOf, authorityName } from '../membership/metadata/authority.ts';
+import { notFounded } from '../membership/metadata/codes.ts';
+import { feature, requireFeature } from '../membership/metadata/features.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { Newcomer } from '../admin/operations/forecast.ts';
+import type { MemberPlan } from '../admin/operations/orders.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
 import { bundleFor } from './authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';

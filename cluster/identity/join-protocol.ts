@@ -3,10 +3,10 @@
  * it sends is read field by field, with bounds.
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
-import { featuresMax } from '../metadata/features.ts';
-import { isNodeName } from '../metadata/node-names.ts';
-import type { NodeRole } from '../metadata/protocol.ts';
-import type { MemberPlan } from '../operating/orders.ts';
+import { featuresMax } from '../membership/metadata/features.ts';
+import { isNodeName } from '../membership/metadata/node-names.ts';
+import type { NodeRole } from '../membership/metadata/protocol.ts';
+import type { MemberPlan } from '../admin/operations/orders.ts';
 import { badJoinAnswer, badJoinRequest } from './codes.ts';
 import type { MemberAddress } from './identity-files.ts';
 import { isSecret } from './token.ts';

@@ -1,7 +1,7 @@
 /** Whether the disk of a joiner has room for a node. Writes nothing, so the data directory need not be there yet. */
 import { accessSync, constants, existsSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { NodeRole } from '../metadata/protocol.ts';
+import type { NodeRole } from '../membership/metadata/protocol.ts';
 import { diskFull, identityUnusable } from './codes.ts';
 
 /** A witness takes no mail, so it works down to that part of `store.freeBytesMin` at which a store changes nothing any more. */

@@ -12,7 +12,7 @@ import type { Random } from '../../runtime/base/random.ts';
 import { decodeRow, encodeRow } from '../../runtime/codec/row.ts';
 import { keyspace, rowKey } from '../../runtime/store/keys.ts';
 import type { Store } from '../../runtime/store/store.ts';
-import type { Mark } from '../metadata/protocol.ts';
+import type { Mark } from '../membership/metadata/protocol.ts';
 import { marksDamaged } from './codes.ts';
 
 /** A peer that was away for more marks than these believes. */

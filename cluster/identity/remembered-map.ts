@@ -1,5 +1,5 @@
 /** What `mesh.json` keeps of the map, so that a node finds the others before it has read its store. */
-import type { ClusterMap } from '../metadata/protocol.ts';
+import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import type { Identity, Members } from './identity-files.ts';
 
 /** @param generation the node's own: after a promotion it is ahead of the map's */

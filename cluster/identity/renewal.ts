@@ -8,8 +8,8 @@
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { type ClusterMap, theCluster } from '../metadata/protocol.ts';
-import type { OwnCommands } from '../own-commands.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
 import { issuerIn } from './authority-bundle.ts';
 import { openCa } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';

@@ -4,7 +4,7 @@
  *     rs1.[one-time public key (SPKI, DER), tag, cipher text]        key = HKDF(ECDH(one-time key, the node's), both publics)
  *
  * Promises: it opens with the node's `mesh-key.pem` and nothing else; one changed bit is found out.
- * Leaves to others: which secret, and where the sealed text is kept (`../metadata/authority-commands.ts`).
+ * Leaves to others: which secret, and where the sealed text is kept (`cluster/membership/metadata/authority-commands.ts`).
  */
 import {
   createCipheriv,

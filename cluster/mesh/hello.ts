@@ -6,8 +6,8 @@
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { contradicts } from '../identity/marks.ts';
-import { ordinalOf } from '../metadata/generation.ts';
-import type { Mark, NodeRecord } from '../metadata/protocol.ts';
+import { ordinalOf } from '../membership/metadata/generation.ts';
+import type { Mark, NodeRecord } from '../membership/metadata/protocol.ts';
 import { type LinkRefusal, linkRefusals } from './codes.ts';
 import type { Lane } from './transport.ts';
 

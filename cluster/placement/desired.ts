@@ -16,11 +16,11 @@
  *
  * Promises: pure; equal maps give equal goals on all nodes, whichever of them leads what. An even number of voters survives
  * no more than one less would, so there is none but two of two.
- * Leaves to others: reading the map (`../membership.ts`); when and how goals are reached (`next-move.ts`).
+ * Leaves to others: reading the map (`cluster/membership/membership.ts`); when and how goals are reached (`next-move.ts`).
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, nodeId, type ShardId } from '../../runtime/base/ids.ts';
-import { type ClusterMap, isWitness, type MovedCopy, type NodeRecord } from '../metadata/protocol.ts';
+import { type ClusterMap, isWitness, type MovedCopy, type NodeRecord } from '../membership/metadata/protocol.ts';
 import { assignLeaders } from './leaders.ts';
 import { preferenceLists } from './ring.ts';
 import { takesWitness, witnessOf } from './witness.ts';

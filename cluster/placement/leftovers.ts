@@ -1,10 +1,10 @@
 /**
  * Replicas that this node has and should not: it was taken out of the shard and did not hear of it, or will be taken out soon.
  *
- * Leaves to others: whether it is a member still, which only the leader knows, and what goes then (`groups/purging.ts`).
+ * Leaves to others: whether it is a member still, which only the leader knows, and what goes then (`cluster/replication/recovery/purging.ts`).
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import type { GroupStatus } from '../groups/status.ts';
+import type { GroupStatus } from '../replication/status.ts';
 import type { Goals } from './desired.ts';
 
 export function leftoversOf(groups: readonly GroupStatus[], desired: Goals, self: NodeId): readonly ShardId[] {

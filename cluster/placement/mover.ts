@@ -15,10 +15,10 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
-import type { GroupHost } from '../groups/host.ts';
-import type { GroupStatus } from '../groups/status.ts';
-import { fraction } from '../liveness/chance.ts';
-import type { PeerView } from '../liveness/liveness.ts';
+import type { GroupHost } from '../replication/host.ts';
+import type { GroupStatus } from '../replication/status.ts';
+import { fraction } from '../membership/liveness/chance.ts';
+import type { PeerView } from '../membership/liveness/liveness.ts';
 import type { Refusal } from '../raft/protocol.ts';
 import type { Desired } from './desired.ts';
 import { leftoversOf } from './leftovers.ts';

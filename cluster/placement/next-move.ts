@@ -12,7 +12,7 @@
  * Leaves to others: how much at once (`step.ts`); what is legal in the end (`raft/configuration.ts`), which may refuse.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
-import type { GroupStatus } from '../groups/status.ts';
+import type { GroupStatus } from '../replication/status.ts';
 import type { ConfigurationChange } from '../raft/protocol.ts';
 import type { Goal, Goals } from './desired.ts';
 import { mayWitnessVote } from './witness.ts';

@@ -7,7 +7,7 @@
  * Leaves to others: what a witness may know, and when it counts (`raft/witness.ts`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { isWitness, type NodeRecord } from '../metadata/protocol.ts';
+import { isWitness, type NodeRecord } from '../membership/metadata/protocol.ts';
 import type { GroupView } from './next-move.ts';
 import type { Goal } from './desired.ts';
 

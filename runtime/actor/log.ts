@@ -1,6 +1,6 @@
 /**
  * The port between the engine and whatever makes its write-sets durable: a log of each shard, with a copy on one node or
- * on several (`cluster/groups/`). The engine never learns on how many.
+ * on several (`cluster/replication/`). The engine never learns on how many.
  *
  * Promises asked of an implementation:
  * - entries of a shard commit in the order of `append`, without a gap, while this node serves the shard; what was

@@ -2,7 +2,7 @@
  * A row of the admin API: one thing that an operator can ask of a running node, with the permission that it needs.
  *
  * The same row object serves both ends: the node runs it (`run`), the command line names it in a call and gets its
- * types from it. Rows are written in `actors/admin/` (and later `cluster/cli/`); the server that runs them is
+ * types from it. Rows are written in `actors/admin/` (and later `cluster/admin/cli/`); the server that runs them is
  * `actors/edge/http/admin-api.ts`.
  */
 import type { ZodType, input as InputOf, output as OutputOf } from 'zod';

@@ -9,7 +9,7 @@ import { adminRow } from './admin-row.ts';
 /** As the cluster bounds it. */
 const expiresMsMax = 30 * 24 * 3_600_000;
 
-/** Answers a `ClusterReport` (`cluster/report.ts`). */
+/** Answers a `ClusterReport` (`cluster/admin/status/report.ts`). */
 export const clusterReport = adminRow({
   name: 'cluster-report',
   permission: 'cluster.read',
@@ -18,7 +18,7 @@ export const clusterReport = adminRow({
   run: ({ core }) => core.inspect('cluster'),
 });
 
-/** Answers a `MadeToken` (`cluster/report.ts`). */
+/** Answers a `MadeToken` (`cluster/admin/status/report.ts`). */
 export const joinTokenCreate = adminRow({
   name: 'join-token-create',
   permission: 'cluster.write',
@@ -30,7 +30,7 @@ export const joinTokenCreate = adminRow({
 const node = z.string().min(1).max(64);
 const isForced = z.boolean();
 
-/** Takes a `MemberOrder` and answers a `MemberAnswer` (`cluster/operating/orders.ts`). */
+/** Takes a `MemberOrder` and answers a `MemberAnswer` (`cluster/admin/operations/orders.ts`). */
 export const memberOrder = adminRow({
   name: 'member-order',
   permission: 'cluster.write',
@@ -47,7 +47,7 @@ export const memberOrder = adminRow({
   run: ({ core }, args) => core.inspect('memberOrder', args),
 });
 
-/** Answers a `PromotionPlan` (`cluster/promotion/plan.ts`). */
+/** Answers a `PromotionPlan` (`cluster/admin/quorum-recovery/plan.ts`). */
 export const clusterPromote = adminRow({
   name: 'cluster-promote',
   permission: 'cluster.write',

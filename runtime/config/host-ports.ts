@@ -1,6 +1,6 @@
 /**
  * Keys that name other machines: `host:port`, one or several, and `node=host:port`. A name is looked up when it is dialled, so
- * it may mean another address tomorrow (all of them, of a seed: `cluster/gossip/seeds.ts`); where a server listens is
+ * it may mean another address tomorrow (all of them, of a seed: `cluster/membership/gossip/seeds.ts`); where a server listens is
  * `listeners.ts`.
  */
 import { isIPv4, isIPv6 } from 'node:net';

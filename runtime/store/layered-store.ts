@@ -10,7 +10,7 @@
  *
  * Promises: what entries have put into a layer is durable in the log; a read sees the newest committed value of each
  * row. A crash in between is healed by applying the log again: entries are absolute puts and deletes.
- * Leaves to others: the log, and when a checkpoint goes on (`cluster/groups/`).
+ * Leaves to others: the log, and when a checkpoint goes on (`cluster/replication/`).
  */
 import type { Random } from '../base/random.ts';
 import { after, type RowKey } from './keys.ts';

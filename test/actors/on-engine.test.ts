@@ -6,7 +6,7 @@ import { kinds } from '../../actors/kinds.ts';
 import type { Recipient } from '../../actors/mail/message.ts';
 import type { Work } from '../../actors/delivery-domain/protocol.ts';
 import type { Message } from '../../actors/mailbox/protocol.ts';
-import { batchesKept, compactedEvery } from '../../cluster/groups/compaction.ts';
+import { batchesKept, compactedEvery } from '../../cluster/replication/log/compaction.ts';
 import { readBody } from '../../runtime/store/body-rows.ts';
 import { MemoryDisk } from '../../runtime/store/memory-store.ts';
 import { engineWorld, type EngineWorld } from '../support/engine-world.ts';

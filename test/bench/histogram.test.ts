@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Histogram } from '../../bench/measure/histogram.ts';
+import { Histogram } from '../../drill/harness/histogram.ts';
 
 void test('histogram: small values are exact', () => {
   const histogram = new Histogram();

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { type LoadOptions, type LoadResult, nextDueMs, runLoad } from '../../bench/load/generator.ts';
-import { MessageTemplate } from '../../bench/load/message.ts';
+import { MessageTemplate } from '../../drill/harness/message.ts';
 import { copiesIn } from '../../bench/load/session.ts';
 import { mustBeClean, spawnLoad } from '../../bench/load/spawn.ts';
 import { systemClock } from '../../runtime/base/clock.ts';

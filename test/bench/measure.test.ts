@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { median, ratio, spread } from '../../bench/measure/medians.ts';
-import { processTree, processTreeCost } from '../../bench/measure/processes.ts';
+import { processTree, processTreeCost } from '../../drill/harness/processes.ts';
 import { formatCell, formatTable } from '../../bench/measure/table.ts';
 import { parseSettings, UsageError } from '../../bench/settings.ts';
 

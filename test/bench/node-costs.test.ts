@@ -1,7 +1,7 @@
 /** What a round costs each node, and what it says of the cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { totalCost } from '../../bench/measure/processes.ts';
+import { totalCost } from '../../drill/harness/processes.ts';
 import {
   clusterVerdicts,
   electionsOf,

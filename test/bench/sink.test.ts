@@ -5,17 +5,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { runLoad } from '../../bench/load/generator.ts';
-import { until } from '../../bench/measure/wait.ts';
-import { readLedger } from '../../bench/sink/ledger-file.ts';
-import type { SinkRule } from '../../bench/sink/rules.ts';
-import { Sink } from '../../bench/sink/sink.ts';
-import type { SinkMail } from '../../bench/sink/sink-session.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { readLedger } from '../../drill/sink/ledger-file.ts';
+import type { SinkRule } from '../../drill/sink/rules.ts';
+import { Sink } from '../../drill/sink/sink.ts';
+import type { SinkMail } from '../../drill/sink/sink-session.ts';
 import { startSmtpSink } from '../../bench/sink/smtp-sink.ts';
 import { spawnSink } from '../../bench/sink/spawn.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { formatAnswer } from '../support/smtp-answers.ts';
-import { deliver } from '../support/smtp-delivery.ts';
-import { requiresTool } from '../support/tools.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { formatAnswer } from '../../drill/harness/smtp-answers.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 
 async function startSink(t: TestContext, rules: readonly SinkRule[] = []): Promise<{ sink: Sink; mails: SinkMail[] }> {
   const mails: SinkMail[] = [];

@@ -6,8 +6,8 @@ import { delimiter, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
-import { requiresTool } from '../support/tools.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 import { root } from './launch.ts';
 import { assertRoundTrip, expectSuccess, type Installed, run } from './round-trip.ts';
 

@@ -19,7 +19,7 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as
 /** Returns the imports of the program and of the drill that an installed package could not resolve. */
 function unresolvedImports(home: string): string[] {
   const sources = globSync('{bin,runtime,actors,cluster}/**/*.{ts,mjs}', { cwd: home });
-  const reached = new Set([...sources, 'test/drill/main.ts', 'bench/sink/main.ts']);
+  const reached = new Set([...sources, 'drill/main.ts', 'drill/sink/main.ts']);
   const unresolved: string[] = [];
   for (const path of reached) {
     for (const { specifier, target, isTypeOnly } of importsOf({ path, text: readFileSync(join(home, path), 'utf8') })) {

@@ -1,11 +1,11 @@
 /** Checks that a `ringpost` command, however it was installed, takes a message by SMTP and returns it by IMAP. */
 import assert from 'node:assert/strict';
 import { spawn, type SpawnOptions } from 'node:child_process';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { ImapClient } from '../support/imap-client.ts';
-import { steadyPort } from '../support/process-ports.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { type Ending, ending } from './launch.ts';
 
 export interface Installed {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { ImapFlow } from 'imapflow';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { storedFlags, withImap } from './site.ts';
 
 export interface FolderContents {

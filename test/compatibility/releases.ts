@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { repositoryRoot } from '../../bench/peers/child.ts';
+import { repositoryRoot } from '../../drill/harness/child.ts';
 
 /** Oldest first. Add the full hash of each release; never remove one. */
 export const releases: readonly string[] = ['2fa00c9099c299c746015a333eb08d37d734529f'];

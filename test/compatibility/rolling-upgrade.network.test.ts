@@ -1,14 +1,14 @@
 /** Three nodes of each release are upgraded one at a time. At each step every node, old or new, serves every mailbox. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { nodeProgram } from '../../bench/peers/child.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
 import { mailboxes } from '../../actors/mailbox/protocol.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
-import type { ProcessCluster } from '../support/process-cluster.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { expectDone, runCommand } from '../support/process-command.ts';
-import { addAccount } from '../support/process-mailboxes.ts';
+import type { ProcessCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { addAccount } from '../../drill/harness/process-mailboxes.ts';
 import { ann } from '../support/process-place.ts';
 import { readMailbox } from './contents.ts';
 import { currentProgram, releases } from './releases.ts';

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { ImapFlow } from 'imapflow';
 import { type Remote, type RemoteScript, startRemote } from '../support/courier-remote.ts';
-import { type ProcessCluster, startCluster } from '../support/process-cluster.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { testPassword } from '../support/process-mailboxes.ts';
+import { type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { testPassword } from '../../drill/harness/process-mailboxes.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { releasedProgram } from './releases.ts';
 
 export interface Site {

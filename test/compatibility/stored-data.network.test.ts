@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { dkimVerify } from 'mailauth/lib/dkim/verify.js';
-import { until } from '../../bench/measure/wait.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { expectDone } from '../support/process-command.ts';
-import { listMailbox, testPassword, untilListed } from '../support/process-mailboxes.ts';
+import { until } from '../../drill/harness/wait.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import { listMailbox, testPassword, untilListed } from '../../drill/harness/process-mailboxes.ts';
 import { ann } from '../support/process-place.ts';
 import { assertIncludes, readMailbox } from './contents.ts';
 import { currentProgram, releases } from './releases.ts';

@@ -2,13 +2,13 @@
 import { equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
-import { type CliResult, runCommand } from '../support/process-command.ts';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
+import { type CliResult, runCommand } from '../../drill/harness/process-command.ts';
 
 function drillOf(fault: string, kills: number): Promise<CliResult> {
   const fake = join(repositoryRoot, 'test/drill/fake/fake-node.ts');
   const words = [
-    'test/drill/main.ts',
+    'drill/main.ts',
     '--json',
     '--seed',
     // Its first kill comes at the 127th answer, however slow the machine is.
@@ -57,7 +57,7 @@ void test('drill: a server that takes a mail for nothing is seen to lose it', as
 });
 
 void test('drill: wrong words are wrong usage, with a cure', async () => {
-  const result = await runCommand(nodeProgram(), ['test/drill/main.ts', '--kills', 'many']);
+  const result = await runCommand(nodeProgram(), ['drill/main.ts', '--kills', 'many']);
   equal(result.status, 2);
   match(result.stderr, /--kills takes a whole number of at least 0, not 'many'/);
 });

@@ -1,7 +1,7 @@
 /** That every way in which a server can be wrong has its own count. */
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { compare, isClean, Ledger, type LedgerMail, vanished } from '../support/ledger.ts';
+import { compare, isClean, Ledger, type LedgerMail, vanished } from '../../drill/harness/ledger.ts';
 
 const mail = (number: number, ...boxes: readonly string[]): LedgerMail => ({
   number,

@@ -7,8 +7,8 @@ import { equal, fail, ok } from 'node:assert/strict';
 import { cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
-import { runCommand } from '../support/process-command.ts';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
+import { runCommand } from '../../drill/harness/process-command.ts';
 import { tempDir } from '../support/process-place.ts';
 
 /** What `OutputGate` decides by. */
@@ -45,7 +45,7 @@ void test('drill: our own program with an open output gate is seen to lose ackno
   // An answer is ahead of its write by a millisecond or so: now and then all six kills come at other moments.
   let said = '';
   for (const seed of ['3', '4', '5', '6', '7', '8', '9', '10']) {
-    const words = [...`test/drill/main.ts --kills 6 --seed ${seed} --sample 0 --json --program`.split(' '), program];
+    const words = [...`drill/main.ts --kills 6 --seed ${seed} --sample 0 --json --program`.split(' '), program];
     const result = await runCommand(nodeProgram(), words, '', { environment, timeoutMs: drillMsMax });
     said = `${result.stderr}${result.stdout.toString('utf8')}`;
     if (result.status === 0) continue;

@@ -3,13 +3,13 @@ import { equal, match, ok } from 'node:assert/strict';
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { writeCertificate } from '../support/process-certificate.ts';
-import { listMailbox } from '../support/process-mailboxes.ts';
+import { listMailbox } from '../../drill/harness/process-mailboxes.ts';
 import { ann, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
-import { expectReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 /** The certificate that a new session is shown. */
 async function shownBy(port: number): Promise<{ readonly fingerprint: string; readonly name: string }> {

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { nodeProgram } from '../../bench/peers/child.ts';
-import { statusJson } from '../../cluster/cli/screens.ts';
-import type { ClusterReport } from '../../cluster/report.ts';
-import { copiesEveryMs } from '../support/process-cluster.ts';
-import { expectDone, runCommand } from '../support/process-command.ts';
-import { listMailbox } from '../support/process-mailboxes.ts';
-import { programPath, RingpostNode } from '../support/process-node.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
+import { statusJson } from '../../cluster/admin/status/screens.ts';
+import type { ClusterReport } from '../../cluster/admin/status/report.ts';
+import { copiesEveryMs } from '../../drill/harness/process-cluster.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { listMailbox } from '../../drill/harness/process-mailboxes.ts';
+import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 
 const mailsBefore = 1_000;

@@ -1,17 +1,17 @@
 /** An operator at work under mail: a fourth node comes, is drained and leaves, another one dies and is removed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { nodeProgram } from '../../bench/peers/child.ts';
-import { startCluster } from '../support/process-cluster.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { type CliResult, expectDone, runCommand } from '../support/process-command.ts';
-import { addAccount, listMailbox } from '../support/process-mailboxes.ts';
-import { programPath } from '../support/process-node.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
+import { startCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { type CliResult, expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { addAccount, listMailbox } from '../../drill/harness/process-mailboxes.ts';
+import { programPath } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
-import { isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
+import { isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 
 const sessions = 2;
 const endedMsMax = 20_000;

@@ -4,16 +4,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ImapFlow } from 'imapflow';
-import { until } from '../../bench/measure/wait.ts';
-import { ProcessCluster } from '../support/process-cluster.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { expectDone } from '../support/process-command.ts';
-import { addAccount, listMailbox, testPassword, untilListed } from '../support/process-mailboxes.ts';
-import { RingpostNode } from '../support/process-node.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import { addAccount, listMailbox, testPassword, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, ownedBy, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 
 const mails = 20;
 

@@ -4,16 +4,16 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
-import { layoutOf, type TrialNode } from '../../cluster/try/layout.ts';
-import { programPath } from '../support/process-node.ts';
-import { expectDone, runCommand } from '../support/process-command.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
+import { layoutOf, type TrialNode } from '../../cluster/admin/local-cluster/layout.ts';
+import { programPath } from '../../drill/harness/process-node.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
-import { steadyOffset } from '../support/process-ports.ts';
-import { formatAnswer, isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { steadyOffset } from '../../drill/harness/process-ports.ts';
+import { formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 const you = 'you@localhost.localdomain';
 const readyMsMax = 120_000;
@@ -37,7 +37,13 @@ interface RunningTrial {
 }
 
 async function startTrial(t: TestContext, directory: string, offset: number): Promise<RunningTrial> {
-  const words = [join(repositoryRoot, 'cluster/try/main.ts'), '--data', directory, '--offset', String(offset)];
+  const words = [
+    join(repositoryRoot, 'cluster/admin/local-cluster/main.ts'),
+    '--data',
+    directory,
+    '--offset',
+    String(offset),
+  ];
   const child = spawn(nodeProgram(), words, { cwd: repositoryRoot, stdio: ['ignore', 'pipe', 'pipe'] });
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (part: string) => {

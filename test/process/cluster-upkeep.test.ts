@@ -6,18 +6,18 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { nodeProgram } from '../../bench/peers/child.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
 import { caHash } from '../../cluster/identity/certificates.ts';
-import { ownFeatures } from '../../cluster/metadata/features.ts';
+import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import { earlierProgram, hasHistory } from '../support/earlier-program.ts';
-import { type ProcessCluster, startCluster } from '../support/process-cluster.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { type CliResult, expectDone, runCommand } from '../support/process-command.ts';
-import { addAccount, listMailbox } from '../support/process-mailboxes.ts';
-import { programPath } from '../support/process-node.ts';
+import { type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { type CliResult, expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { addAccount, listMailbox } from '../../drill/harness/process-mailboxes.ts';
+import { programPath } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 
 interface CaStatus {

@@ -2,12 +2,12 @@
 import { equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { flipIn } from '../support/process-damage.ts';
-import { prefixOf, showMail, untilListed } from '../support/process-mailboxes.ts';
-import { RingpostNode } from '../support/process-node.ts';
+import { prefixOf, showMail, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor, ownedBy } from '../support/process-place.ts';
-import { expectReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 function mailWith(marker: string, lines: number): Buffer {
   const head = `Subject: ${lines} lines\r\nMessage-ID: <${marker}@client.example>\r\n\r\n`;

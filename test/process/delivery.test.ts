@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { expectDone, runCommand } from '../support/process-command.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import {
   addAccount,
   addAlias,
@@ -14,13 +14,13 @@ import {
   prefixOf,
   showMail,
   untilListed,
-} from '../support/process-mailboxes.ts';
-import type { RingpostNode } from '../support/process-node.ts';
+} from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
-import { expectReply, isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
-import { requiresTool } from '../support/tools.ts';
+import { expectReply, isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 
 const awkwardMail = Buffer.concat([
   Buffer.from('Subject: =?utf-8?Q?caf=C3=A9?=\r\nMessage-ID: <awkward@client.example>\r\nX-Odd:no blank\r\n\r\n'),

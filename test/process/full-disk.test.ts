@@ -3,11 +3,11 @@ import { equal, match, ok } from 'node:assert/strict';
 import { rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ImapClient } from '../support/imap-client.ts';
-import { startCluster } from '../support/process-cluster.ts';
-import { expectDone } from '../support/process-command.ts';
+import { startCluster } from '../../drill/harness/process-cluster.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
 import {
   addAccount,
   listMailbox,
@@ -15,13 +15,13 @@ import {
   showMail,
   testPassword,
   untilListed,
-} from '../support/process-mailboxes.ts';
-import type { RingpostNode } from '../support/process-node.ts';
+} from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, nodeFor, ownedBy, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
-import { expectReply, formatAnswer, isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { type Delivery, deliver } from '../support/smtp-delivery.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { expectReply, formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { type Delivery, deliver } from '../../drill/harness/smtp-delivery.ts';
 
 const mebibyte = 1024 * 1024;
 const diskBytes = 128 * mebibyte;

@@ -1,15 +1,15 @@
 /** Clients that mean no good, or do not know better: an honest one is served all the while. */
 import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { rssAnonBytes } from '../support/process-memory.ts';
-import { listMailbox, prefixOf, showMail, untilListed } from '../support/process-mailboxes.ts';
-import type { RingpostNode } from '../support/process-node.ts';
+import { listMailbox, prefixOf, showMail, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor } from '../support/process-place.ts';
-import { expectReply, formatAnswer, isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { expectReply, formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 const mebibyte = 1024 * 1024;
 const mail = Buffer.from('Subject: honest\r\n\r\ntext\r\n');

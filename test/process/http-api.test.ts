@@ -1,9 +1,9 @@
 /** The HTTP API of the real program: a token, a mail, its story and its bytes; and requests that a kill -9 cuts off. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectDone } from '../support/process-command.ts';
-import { listMailbox } from '../support/process-mailboxes.ts';
-import type { RingpostNode } from '../support/process-node.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import { listMailbox } from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor, ownedBy } from '../support/process-place.ts';
 
 async function tokenOf(node: RingpostNode, scope: string): Promise<string> {

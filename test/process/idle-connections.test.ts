@@ -3,13 +3,13 @@ import { equal, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { nodeProgram, repositoryRoot } from '../../bench/peers/child.ts';
-import { until } from '../../bench/measure/wait.ts';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { rssAnonBytes } from '../support/process-memory.ts';
 import { ann, atEnd, nodeFor } from '../support/process-place.ts';
-import { expectReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 const connections = 10_000;
 /** The aim is 30 KB a connection, TLS not counted. */

@@ -1,6 +1,6 @@
 /** Programs that people read mail with, on one cluster of three nodes: each with an account of its own, on several nodes. */
 import { test } from 'node:test';
-import { requiresTool } from '../support/tools.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 import { deaths } from './mail-clients/deaths.ts';
 import { fetchmail } from './mail-clients/fetchmail.ts';
 import { imapflow } from './mail-clients/imapflow.ts';

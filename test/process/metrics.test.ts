@@ -1,14 +1,14 @@
 /** What Prometheus sees of mail that comes in and goes out: the counts of the threads, and the queues of the core. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { startRemote } from '../support/courier-remote.ts';
-import { expectDone } from '../support/process-command.ts';
-import { nodeStatus } from '../support/process-mailboxes.ts';
-import type { RingpostNode } from '../support/process-node.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import { nodeStatus } from '../../drill/harness/process-mailboxes.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, atEnd, nodeFor, ownedBy } from '../support/process-place.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 async function scrape(node: RingpostNode): Promise<string> {
   const answer = await fetch(`http://127.0.0.1:${node.httpPort}/metrics`);

@@ -1,11 +1,11 @@
 /** Two of three nodes are gone for good: the one that is left goes on alone, with all that it had. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import type { ClusterNode } from '../support/process-cluster-node.ts';
-import { copiesEveryMs, ProcessCluster } from '../support/process-cluster.ts';
-import { expectDone } from '../support/process-command.ts';
-import { addAccount, listMailbox } from '../support/process-mailboxes.ts';
+import { until } from '../../drill/harness/wait.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { copiesEveryMs, ProcessCluster } from '../../drill/harness/process-cluster.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import { addAccount, listMailbox } from '../../drill/harness/process-mailboxes.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 

@@ -8,7 +8,7 @@ import { Duplex } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { nodeFor, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 
 const balancer = '127.0.0.2';
 const stranger = '127.0.0.3';

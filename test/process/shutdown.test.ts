@@ -2,15 +2,15 @@
 import { equal, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
-import { repositoryRoot } from '../../bench/peers/child.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { repositoryRoot } from '../../drill/harness/child.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { addAccount, listMailbox, untilListed } from '../support/process-mailboxes.ts';
+import { addAccount, listMailbox, untilListed } from '../../drill/harness/process-mailboxes.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
-import { steadyPort } from '../support/process-ports.ts';
-import { expectReply, formatAnswer, isReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { expectReply, formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 /** The aim is 5 s. */
 const stopMsMax = 25_000;

@@ -13,14 +13,14 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { dataFileOf } from '../support/process-damage.ts';
-import { listMailbox } from '../support/process-mailboxes.ts';
-import { formatExit, type NodeSpec, RingpostNode } from '../support/process-node.ts';
+import { listMailbox } from '../../drill/harness/process-mailboxes.ts';
+import { formatExit, type NodeSpec, RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
-import { expectReply } from '../support/smtp-answers.ts';
-import { SmtpClient } from '../support/smtp-client.ts';
-import { deliver } from '../support/smtp-delivery.ts';
+import { expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 /** Starts, expects an end with `code`, and returns what was said. */
 async function refusalOf(t: TestContext, spec: NodeSpec, code: number): Promise<string> {

@@ -2,11 +2,11 @@
 import { deepEqual, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTransport } from 'nodemailer';
-import { runCommand } from '../support/process-command.ts';
-import { addByCommand, listMailbox, newMails, showMail, testPassword } from '../support/process-mailboxes.ts';
-import { steadyPort } from '../support/process-ports.ts';
+import { runCommand } from '../../drill/harness/process-command.ts';
+import { addByCommand, listMailbox, newMails, showMail, testPassword } from '../../drill/harness/process-mailboxes.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { ann, nodeFor } from '../support/process-place.ts';
-import { requiresTool } from '../support/tools.ts';
+import { requiresTool } from '../../drill/harness/tools.ts';
 
 const bob = 'bob@example.org';
 

@@ -2,13 +2,13 @@
  * The previous program beside this one: in some seeds all nodes begin as it was, and are upgraded one by one while clients and
  * faults go on.
  *
- * What nodes of before could not do has a name (`cluster/metadata/features.ts`), and is done only once all can. So a node of
+ * What nodes of before could not do has a name (`cluster/membership/metadata/features.ts`), and is done only once all can. So a node of
  * before is this program that says that it can do none of it: then it writes as the previous one wrote. That one could not read
  * the rest, which is looked for here in all that is written while such a node is a member. What else an older program did is
  * shown by a process test with a real one (`../process/cluster-upkeep.test.ts`).
  */
-import { ownFeatures } from '../../cluster/metadata/features.ts';
-import type { ClusterMap } from '../../cluster/metadata/protocol.ts';
+import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
+import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
 import { keyParts, keyspace } from '../../runtime/store/keys.ts';
 import type { Machine } from './world/machine.ts';

@@ -3,10 +3,10 @@
  * real way in gives (`cluster/identity/join-door.ts`). Keys and certificates are texts.
  */
 import { hash } from 'node:crypto';
-import type { AboutNode } from '../../cluster/about-node.ts';
-import { ownFeatures } from '../../cluster/metadata/features.ts';
-import { theCluster } from '../../cluster/metadata/protocol.ts';
-import type { OwnCommands } from '../../cluster/own-commands.ts';
+import type { AboutNode } from '../../cluster/node/about-node.ts';
+import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
+import { theCluster } from '../../cluster/membership/metadata/protocol.ts';
+import type { OwnCommands } from '../../cluster/membership/own-commands.ts';
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import type { Configuration } from '../../cluster/raft/protocol.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';

@@ -5,7 +5,7 @@
  * What is asked of the cluster is what is promised: a disk that is lost takes no mail with it where each shard has three
  * voters, and no other disk is bad; beside a witness, where the other disk has all.
  */
-import { theCluster, type MemberCommand } from '../../cluster/metadata/protocol.ts';
+import { theCluster, type MemberCommand } from '../../cluster/membership/metadata/protocol.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';

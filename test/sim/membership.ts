@@ -3,7 +3,7 @@
  * another. Where there is one the mover does that (`cluster/placement/`).
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import type { GroupStatus } from '../../cluster/groups/status.ts';
+import type { GroupStatus } from '../../cluster/replication/status.ts';
 import type { Configuration, ConfigurationChange } from '../../cluster/raft/protocol.ts';
 import type { Dice } from './world/random.ts';
 import type { SimWorld } from './world/sim-world.ts';

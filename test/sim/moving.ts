@@ -1,6 +1,6 @@
 /** An operator moves copies against the ring; half of the time he takes it back by `rebalance`, often while they are on their way. */
-import { holdsShards } from '../../cluster/metadata/member-rules.ts';
-import type { MovedCopy } from '../../cluster/metadata/protocol.ts';
+import { holdsShards } from '../../cluster/membership/metadata/member-rules.ts';
+import type { MovedCopy } from '../../cluster/membership/metadata/protocol.ts';
 import { shardId } from '../../runtime/base/ids.ts';
 import { until } from './forming.ts';
 import { order } from './leaving.ts';

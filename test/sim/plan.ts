@@ -2,7 +2,7 @@
  * What a seed is made of, drawn before anything happens: machines, clients, and a list of faults. A fault that is left out
  * changes nothing about the others, so that a failing seed can be shrunk (`shrink.ts`).
  */
-import type { CheckpointRows } from '../../cluster/groups/checkpoints.ts';
+import type { CheckpointRows } from '../../cluster/replication/log/checkpoints.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
 import type { DiskSettings } from './world/disk.ts';
 import { Dice } from './world/random.ts';

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { repositoryRoot } from '../../bench/peers/child.ts';
+import { repositoryRoot } from '../../drill/harness/child.ts';
 
 /** Before nodes told each other what they can do. */
 const commit = '7f84c6bdf7013674ba3d136cb31bbe14fd6ffcd4';

@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Transport, TransportEvents } from '../../cluster/mesh/transport.ts';
-import { GroupHost, type HostOptions } from '../../cluster/groups/host.ts';
+import { GroupHost, type HostOptions } from '../../cluster/replication/host.ts';
 import type { Configuration } from '../../cluster/raft/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
 import { type LogIndex, nodeId, type NodeId, type ShardId, shardId, type Term } from '../../runtime/base/ids.ts';

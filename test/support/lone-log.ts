@@ -7,7 +7,7 @@
 import type { LogParts, NodeLog } from '../../runtime/actor/log.ts';
 import { groupCount, metadataShard } from '../../runtime/actor/shard.ts';
 import type { CoreCluster } from '../../runtime/node/core.ts';
-import { GroupHost } from '../../cluster/groups/host.ts';
+import { GroupHost } from '../../cluster/replication/host.ts';
 import type { Transport } from '../../cluster/mesh/transport.ts';
 
 const nobody: Transport = {

@@ -2,9 +2,9 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
-import { until } from '../../bench/measure/wait.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { FakeClock } from './fake-clock.ts';
-import { MeshProxy, type MeshProxyOptions } from './mesh-proxy.ts';
+import { MeshProxy, type MeshProxyOptions } from '../../drill/harness/mesh-proxy.ts';
 import { loopTurns } from './smtp-until.ts';
 
 const waitMsMax = 5_000;

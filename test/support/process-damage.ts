@@ -1,7 +1,7 @@
 /** Where a stopped node keeps its rows, and how to hurt them. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RingpostNode } from './process-node.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
 
 /** The tree. */
 export function dataFileOf(dataDir: string): string {

@@ -11,7 +11,7 @@
 import { execFileSync } from 'node:child_process';
 import type { TestContext } from 'node:test';
 import { atEnd } from './process-place.ts';
-import type { SkipOption } from './tools.ts';
+import type { SkipOption } from '../../drill/harness/tools.ts';
 
 const rulePriority = '10';
 

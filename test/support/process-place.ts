@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { type NodeSpec, RingpostNode } from './process-node.ts';
-import type { SkipOption } from './tools.ts';
+import { type NodeSpec, RingpostNode } from '../../drill/harness/process-node.ts';
+import type { SkipOption } from '../../drill/harness/tools.ts';
 
 /** The account that `quickstart` makes in tests. */
 export const ann = 'ann@example.org';

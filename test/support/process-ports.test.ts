@@ -2,7 +2,7 @@ import { equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { steadyOffset, steadyPort } from './process-ports.ts';
+import { steadyOffset, steadyPort } from '../../drill/harness/process-ports.ts';
 
 void test('ports: one that was given is free for a node, and held against other processes that look for one', async () => {
   const port = await steadyPort();

@@ -1,11 +1,11 @@
 /** Honest clients that go on through everything: each mail again, to the next node, until it is accepted. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { pause } from '../../bench/measure/wait.ts';
+import { pause } from '../../drill/harness/wait.ts';
 import { ann, atEnd } from './process-place.ts';
-import { isReply } from './smtp-answers.ts';
-import { SmtpClient } from './smtp-client.ts';
-import { deliver } from './smtp-delivery.ts';
+import { isReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver } from '../../drill/harness/smtp-delivery.ts';
 
 /**
  * After each mail of a client: what others do to the nodes meanwhile is shown by mail that keeps coming, not by as much as they can

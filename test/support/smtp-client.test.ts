@@ -2,9 +2,9 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { expectReply, formatAnswer, ReplyParser } from './smtp-answers.ts';
-import { SmtpClient } from './smtp-client.ts';
-import { deliver, dotStuffed } from './smtp-delivery.ts';
+import { expectReply, formatAnswer, ReplyParser } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { deliver, dotStuffed } from '../../drill/harness/smtp-delivery.ts';
 
 /** A server that answers each line (or mail) with the next of `script`, and hangs up where it says `cut`. */
 async function scripted(t: TestContext, ...script: readonly string[]): Promise<SmtpClient> {

@@ -1,6 +1,6 @@
 /** A running SMTP edge with a fake core behind it, time that the test owns, and clients at its door. */
-import { type Reply, expectReply } from './smtp-answers.ts';
-import { SmtpClient, type SmtpTarget } from './smtp-client.ts';
+import { type Reply, expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient, type SmtpTarget } from '../../drill/harness/smtp-client.ts';
 import { FakeClock } from './fake-clock.ts';
 import { FakeCore } from './smtp-fake-core.ts';
 import { passing } from './smtp-until.ts';

@@ -9,7 +9,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
 import { describe } from 'node:test';
-import { repositoryRoot } from '../../bench/peers/child.ts';
+import { repositoryRoot } from '../../drill/harness/child.ts';
 
 const aloneMark = /^\/\/ Alone: /m;
 

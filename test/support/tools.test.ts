@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { findTool, skipUnless, type Tool } from './tools.ts';
+import { findTool, skipUnless, type Tool } from '../../drill/harness/tools.ts';
 
 const nothing = (): null => null;
 const everything = (tool: Tool): string => `/usr/bin/${tool}`;
@@ -28,7 +28,7 @@ void test('tools: a tool is found on the path, and null says that it is not ther
 });
 
 void test('tools: CI installs every tool that a test can ask for', () => {
-  const source = readFileSync(new URL('./tools.ts', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../../drill/harness/tools.ts', import.meta.url), 'utf8');
   const table = source.slice(source.indexOf('const packageOf'), source.indexOf('} as const'));
   const run = readFileSync(new URL('../../.ci/run', import.meta.url), 'utf8');
   for (const [, tool, name] of table.matchAll(/^ {2}'?([\w-]+)'?: '([\w-]+)',$/gm)) {

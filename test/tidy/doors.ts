@@ -102,12 +102,12 @@ export const allowances: readonly Allowance[] = [
     because: 'it keeps what a cluster was given when it was made, until its first start',
   },
   {
-    place: 'cluster/cli/pending-tokens.ts',
+    place: 'cluster/identity/pending-tokens.ts',
     doors: ['files'],
     because: 'it keeps tokens for a node that does not run',
   },
   {
-    place: 'cluster/try/programs.ts',
+    place: 'cluster/admin/local-cluster/programs.ts',
     doors: ['files', 'processes'],
     because: 'it runs nodes and commands as an operator does, and is no part of a node',
   },
@@ -133,7 +133,7 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'runtime/main.ts', doors: ['files'], because: 'it reads the version out of package.json' },
   {
-    place: 'actors/admin/mail-files/',
+    place: 'actors/admin/mailbox/mail-files/',
     doors: ['files'],
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
@@ -175,7 +175,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it calls a member from a machine that is in no cluster yet',
   },
   {
-    place: 'cluster/gossip/seed-lookup.ts',
+    place: 'cluster/membership/gossip/seed-lookup.ts',
     doors: ['files', 'network'],
     because: 'it asks the DNS and a file where other nodes may be',
   },

@@ -31,7 +31,7 @@ export const registryHosts: Rule = {
 
 export const testsSwitchedOff: Rule = {
   claim: 'no test is switched off or run alone',
-  cure: 'mend it or remove it; what needs a tool of the machine asks requiresTool (test/support/tools.ts)',
+  cure: 'mend it or remove it; what needs a tool of the machine asks requiresTool (drill/harness/tools.ts)',
   find: (repository) => findingsOf(testFiles(repository), switchedOff, 'has'),
 };
 

@@ -54,7 +54,7 @@ export const packageHomes: Rule = {
         const home = homes[name];
         if (home === undefined) return [{ path: file.path, line, what: `imports ${name}, which has no home yet` }];
         const places = [home].flat();
-        const isHome = places.some((place) => isIn(file.path, place)) || /^(test|bench)\//.test(file.path);
+        const isHome = places.some((place) => isIn(file.path, place)) || /^(test|bench|drill)\//.test(file.path);
         return isHome ? [] : [{ path: file.path, line, what: `imports ${name}, whose home is ${places.join(', ')}` }];
       }),
     );

@@ -1,5 +1,5 @@
 /** The commands of POP3 as a table (RFC 1939 §9, RFC 2449, RFC 2595 §4, RFC 5034, RFC 6856). */
-import { messageBytes } from '../../admin/mailbox-admin.ts';
+import { messageBytes } from '../../admin/mailbox/mailbox-admin.ts';
 import { authCommand, passCommand, userCommand } from './auth.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import type { Maildrop } from './maildrop.ts';

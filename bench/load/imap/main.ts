@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { median } from '../../measure/medians.ts';
-import { MessageTemplate } from '../message.ts';
+import { MessageTemplate } from '../../../drill/harness/message.ts';
 import { benchAddress, benchPassword } from '../recipients.ts';
 import { ImapClient } from './client.ts';
 import { makeMail } from './mail.ts';

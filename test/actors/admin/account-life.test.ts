@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { addresses } from '../../../actors/address/protocol.ts';
 import { ask, query } from '../../../actors/admin/directory.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { until } from '../../../bench/measure/wait.ts';
+import { until } from '../../../drill/harness/wait.ts';
 import { adminWorld } from './admin-world.ts';
 
 void test('account remove: domains whose catch-all or postmaster it still is are named', async (t) => {

@@ -5,7 +5,7 @@ import { addresses } from '../../../actors/address/protocol.ts';
 import { ask, type ListPage, listPage } from '../../../actors/admin/directory.ts';
 import { localDomains } from '../../../actors/local-domain/protocol.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { until } from '../../../bench/measure/wait.ts';
+import { until } from '../../../drill/harness/wait.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { checkRecords } from '../../../actors/admin/dns-check.ts';
-import { dnsLookup } from '../../../actors/admin/dns-lookup.ts';
-import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from '../../../actors/admin/dns-records.ts';
+import { checkRecords } from '../../../actors/admin/dns/dns-check.ts';
+import { dnsLookup } from '../../../actors/admin/dns/dns-lookup.ts';
+import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from '../../../actors/admin/dns/dns-records.ts';
 import type { DkimKeyFacts } from '../../../actors/local-domain/protocol.ts';
 import { configKeys } from '../../../runtime/config/keys.ts';
 import { loadConfig } from '../../../runtime/config/load.ts';

@@ -1,7 +1,7 @@
 /** Of a mail whose story is not all there, nobody is told that it is. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { InspectedEvent } from '../../../actors/admin/trace.ts';
+import type { InspectedEvent } from '../../../actors/admin/status/trace.ts';
 import { deliveryDomains } from '../../../actors/delivery-domain/protocol.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
 import { spools } from '../../../actors/spool/protocol.ts';

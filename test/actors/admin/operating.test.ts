@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { quickstart } from '../../../actors/admin/quickstart.ts';
-import type { NodeStatus } from '../../../actors/admin/status.ts';
+import type { NodeStatus } from '../../../actors/admin/status/status.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { type AdminWorld, adminWorld, say } from './admin-world.ts';
 

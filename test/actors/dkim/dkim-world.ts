@@ -10,7 +10,7 @@ import { dkimRecordName, dkimRecordText, txtStrings } from '../../../actors/dkim
 import type { NewDkimKey } from '../../../actors/local-domain/protocol.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { findTool } from '../../support/tools.ts';
+import { findTool } from '../../../drill/harness/tools.ts';
 
 export const domain = 'example.org';
 /** Past for whoever runs this: opendkim reads the machine's clock and takes no signature from the future. */

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { signatureLines } from '../../../actors/dkim/sign.ts';
 import type { NewDkimKey } from '../../../actors/local-domain/protocol.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
-import { requiresTool } from '../../support/tools.ts';
+import { requiresTool } from '../../../drill/harness/tools.ts';
 import { domain, fakeCore, keys, mailauthSays, nowMs, opendkimSays } from './dkim-world.ts';
 
 const head = [

@@ -7,9 +7,9 @@ import { caHash, keyHashOf, publicKeyOf } from '../../../cluster/identity/certif
 import { prepareFounding } from '../../../cluster/identity/founding.ts';
 import { type Identity, readIdentity, readPendingCa } from '../../../cluster/identity/identity-files.ts';
 import { join } from '../../../cluster/identity/join-client.ts';
-import { ownFeatures } from '../../../cluster/metadata/features.ts';
-import { type ClusterMap, theCluster } from '../../../cluster/metadata/protocol.ts';
-import { OwnCommands } from '../../../cluster/own-commands.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
+import { type ClusterMap, theCluster } from '../../../cluster/membership/metadata/protocol.ts';
+import { OwnCommands } from '../../../cluster/membership/own-commands.ts';
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { until } from '../../support/smtp-until.ts';

@@ -19,7 +19,7 @@ import {
   writePendingCa,
 } from '../../../cluster/identity/identity-files.ts';
 import { openMarks } from '../../../cluster/identity/marks.ts';
-import type { theCluster } from '../../../cluster/metadata/protocol.ts';
+import type { theCluster } from '../../../cluster/membership/metadata/protocol.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { MemoryStore } from '../../../runtime/store/memory-store.ts';

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
-import { joinCluster, type JoinOrder, planJoining } from '../../../cluster/cli/forming.ts';
+import { joinCluster, type JoinOrder, planJoining } from '../../../cluster/admin/cli/forming.ts';
 import { badJoinRequest } from '../../../cluster/identity/codes.ts';
 import { join, planJoin } from '../../../cluster/identity/join-client.ts';
 import { answerJoin } from '../../../cluster/identity/join-door.ts';
 import type { JoinAnswer, JoinRequest } from '../../../cluster/identity/join-protocol.ts';
 import { requireRoom } from '../../../cluster/identity/join-room.ts';
-import { ownFeatures } from '../../../cluster/metadata/features.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { say } from '../cli/cli-world.ts';
+import { say } from '../admin/cli/cli-world.ts';
 import { identityWorld, n1, openDoor, planOf, started } from './identity-world.ts';
 
 void test('a wrong clock and a version that does not fit are refused with the cure, and use up neither token nor name', async (t) => {

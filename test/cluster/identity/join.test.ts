@@ -8,7 +8,7 @@ import { join } from '../../../cluster/identity/join-client.ts';
 import { openJoinDoor } from '../../../cluster/identity/join-door.ts';
 import type { JoinAnswer } from '../../../cluster/identity/join-protocol.ts';
 import { formatToken, newSecret, parseToken } from '../../../cluster/identity/token.ts';
-import { ownFeatures } from '../../../cluster/metadata/features.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { formatAddress } from '../../../cluster/mesh/addresses.ts';
 import { Door } from '../../../cluster/mesh/door.ts';
 import { meshSettings } from '../../../cluster/mesh/settings.ts';

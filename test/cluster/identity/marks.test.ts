@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { contradicts, marksKeptMax, openMarks } from '../../../cluster/identity/marks.ts';
-import type { Mark } from '../../../cluster/metadata/protocol.ts';
+import type { Mark } from '../../../cluster/membership/metadata/protocol.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { keyspace, rowKey } from '../../../runtime/store/keys.ts';

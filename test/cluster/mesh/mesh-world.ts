@@ -6,7 +6,7 @@ import type { MeshSettings } from '../../../cluster/mesh/settings.ts';
 import type { MeshIdentity } from '../../../cluster/mesh/tls.ts';
 import type { Frame, Lane } from '../../../cluster/mesh/transport.ts';
 import { WebSocketTransport, type WebSocketTransportOptions } from '../../../cluster/mesh/websocket-transport.ts';
-import type { Mark } from '../../../cluster/metadata/protocol.ts';
+import type { Mark } from '../../../cluster/membership/metadata/protocol.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';

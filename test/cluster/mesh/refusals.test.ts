@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { keyHashOf } from '../../../cluster/identity/certificates.ts';
-import type { NodeRecord } from '../../../cluster/metadata/protocol.ts';
+import type { NodeRecord } from '../../../cluster/membership/metadata/protocol.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { acquaint, Authority, linked, type MeshNode, MeshWorld, n1, n2, n3 } from './mesh-world.ts';
 import { until } from './until.ts';

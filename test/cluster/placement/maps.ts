@@ -1,6 +1,12 @@
 /** Cluster maps in a few words. */
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
-import type { ClusterMap, MovedCopy, NodeRecord, NodeRole, NodeState } from '../../../cluster/metadata/protocol.ts';
+import type {
+  ClusterMap,
+  MovedCopy,
+  NodeRecord,
+  NodeRole,
+  NodeState,
+} from '../../../cluster/membership/metadata/protocol.ts';
 
 export interface NodeWords {
   readonly id: string;

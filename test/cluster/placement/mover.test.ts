@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Desired } from '../../../cluster/placement/desired.ts';
 import { Mover } from '../../../cluster/placement/mover.ts';
 import type { Refusal } from '../../../cluster/raft/protocol.ts';
-import type { GroupStatus } from '../../../cluster/groups/status.ts';
+import type { GroupStatus } from '../../../cluster/replication/status.ts';
 import { logIndex, nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { mapOf } from './maps.ts';

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startRemote } from '../../support/courier-remote.ts';
-import { RingpostNode } from '../../support/process-node.ts';
-import { steadyPort } from '../../support/process-ports.ts';
+import { RingpostNode } from '../../../drill/harness/process-node.ts';
+import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { runInProcess } from './command-line.ts';
 import { httpNames } from './http.ts';
 import {

@@ -1,14 +1,14 @@
 /** The command table, and a way to run its commands in this process: a process for each would take half a minute. */
 import { Readable } from 'node:stream';
 import { mailCliRows } from '../../../actors/admin/cli-rows.ts';
-import { type ClusterCommands, clusterCliRows, withJoinTokens } from '../../../cluster/cli/cli-rows.ts';
+import { type ClusterCommands, clusterCliRows, withJoinTokens } from '../../../cluster/admin/cli/cli-rows.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { type NodeCommands, nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
-import type { CliResult } from '../../support/process-command.ts';
+import type { CliResult } from '../../../drill/harness/process-command.ts';
 
 /** Commands that need the whole program (`start`, `init`, `config check` …) are listed here, but must run as a process. */
 export const commandRows: readonly CliRow[] = [

@@ -5,10 +5,10 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { until } from '../../../bench/measure/wait.ts';
-import { nodeProgram } from '../../../bench/peers/child.ts';
-import { type CliResult, expectDone, runCommand } from '../../support/process-command.ts';
-import { programPath } from '../../support/process-node.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { nodeProgram } from '../../../drill/harness/child.ts';
+import { type CliResult, expectDone, runCommand } from '../../../drill/harness/process-command.ts';
+import { programPath } from '../../../drill/harness/process-node.ts';
 import { commandRows, runInProcess } from './command-line.ts';
 import { fieldPaths } from './names.ts';
 

@@ -2,14 +2,14 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nodeProgram, repositoryRoot } from '../../../bench/peers/child.ts';
-import { type CliResult, runCommand } from '../../support/process-command.ts';
-import { faultKinds } from './fault-plan.ts';
+import { nodeProgram, repositoryRoot } from '../../../drill/harness/child.ts';
+import { type CliResult, runCommand } from '../../../drill/harness/process-command.ts';
+import { faultKinds } from '../../../drill/cluster/fault-plan.ts';
 
 function drillOf(fault: string, faults: string): Promise<CliResult> {
   const fake = join(repositoryRoot, 'test/drill/fake/fake-cluster.ts');
   const words = [
-    ...['test/drill/main.ts', '--json', '--nodes', '3', '--minutes', '0.1', '--faults', faults, '--seed', '7'],
+    ...['drill/main.ts', '--json', '--nodes', '3', '--minutes', '0.1', '--faults', faults, '--seed', '7'],
     ...['--recipients', '3', '--sample', '3', '--in-only', '--program', fake],
   ];
   return runCommand(nodeProgram(), words, '', { environment: { RINGPOST_FAKE: fault }, timeoutMs: 120_000 });
@@ -81,9 +81,9 @@ void test('cluster drill: three faults at once are told apart', async (t) => {
 });
 
 void test('cluster drill: two nodes, and a fault that there is not, are wrong usage', async () => {
-  const two = await runCommand(nodeProgram(), ['test/drill/main.ts', '--nodes', '2']);
+  const two = await runCommand(nodeProgram(), ['drill/main.ts', '--nodes', '2']);
   equal(two.status, 2);
   match(two.stderr, /--nodes takes 1, or 3 and more/);
-  const flood = await runCommand(nodeProgram(), ['test/drill/main.ts', '--nodes', '3', '--faults', 'flood']);
+  const flood = await runCommand(nodeProgram(), ['drill/main.ts', '--nodes', '3', '--faults', 'flood']);
   match(flood.stderr, /--faults takes kill, stop, .*, not 'flood'/);
 });

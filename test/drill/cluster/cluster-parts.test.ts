@@ -1,13 +1,13 @@
 /** The parts of the drill with several nodes that decide by themselves. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Chance } from '../chance.ts';
-import { ClusterMailMaker } from './cluster-mails.ts';
-import { firstDifference } from './cluster-reading.ts';
-import { annotated } from './evidence.ts';
-import { percentiles } from './failover.ts';
-import { drawFault, faultKinds } from './fault-plan.ts';
-import { Books, outcomeOf, wrongIn } from './sending.ts';
+import { Chance } from '../../../drill/chance.ts';
+import { ClusterMailMaker } from '../../../drill/cluster/cluster-mails.ts';
+import { firstDifference } from '../../../drill/cluster/cluster-reading.ts';
+import { annotated } from '../../../drill/cluster/evidence.ts';
+import { percentiles } from '../../../drill/cluster/failover.ts';
+import { drawFault, faultKinds } from '../../../drill/cluster/fault-plan.ts';
+import { Books, outcomeOf, wrongIn } from '../../../drill/cluster/sending.ts';
 
 const reply = (code: number, text = '') => ({ kind: 'reply', code, text, lines: [text] }) as const;
 const lost = { kind: 'lost', cause: 'connection closed' } as const;

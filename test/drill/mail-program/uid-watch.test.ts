@@ -1,7 +1,7 @@
 /** Every way in which a folder can be wrong towards a mail program is seen. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { UidWatch } from './uid-watch.ts';
+import { UidWatch } from '../../../drill/mail-program/uid-watch.ts';
 
 function faultsOf(...looks: readonly (readonly [uidValidity: number, mails: Readonly<Record<number, string>>])[]) {
   const watch = new UidWatch();

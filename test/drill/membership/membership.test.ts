@@ -1,15 +1,19 @@
 /** The parts of the drill of membership that decide by themselves; the whole of it takes minutes, and is run by hand. */
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { awakeMs } from '../../../bench/measure/awake.ts';
-import { Sink } from '../../../bench/sink/sink.ts';
-import { compare } from '../../support/ledger.ts';
-import { ClusterMailMaker } from '../cluster/cluster-mails.ts';
-import { Books } from '../cluster/sending.ts';
-import { parseOptions } from '../options.ts';
-import { formatMembershipJson, formatMembershipTable, isMembershipPassed } from './membership-report.ts';
-import { steps } from './steps.ts';
-import { longest, Watch } from './watch.ts';
+import { awakeMs } from '../../../drill/harness/awake.ts';
+import { Sink } from '../../../drill/sink/sink.ts';
+import { compare } from '../../../drill/harness/ledger.ts';
+import { ClusterMailMaker } from '../../../drill/cluster/cluster-mails.ts';
+import { Books } from '../../../drill/cluster/sending.ts';
+import { parseOptions } from '../../../drill/options.ts';
+import {
+  formatMembershipJson,
+  formatMembershipTable,
+  isMembershipPassed,
+} from '../../../drill/membership/membership-report.ts';
+import { steps } from '../../../drill/membership/steps.ts';
+import { longest, Watch } from '../../../drill/membership/watch.ts';
 
 void test('watch: a mailbox that takes no mail stands still from the first try to the 250, and no other does', async () => {
   const timesMax = 12;

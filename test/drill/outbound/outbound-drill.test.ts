@@ -1,11 +1,11 @@
 /** A small outbound drill of the real program; and that it would see a far end that was told otherwise. */
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeProgram } from '../../../bench/peers/child.ts';
-import { type CliResult, runCommand } from '../../support/process-command.ts';
+import { nodeProgram } from '../../../drill/harness/child.ts';
+import { type CliResult, runCommand } from '../../../drill/harness/process-command.ts';
 
 function drillOf(ledgerFault: string, kills: number): Promise<CliResult> {
-  const words = ['test/drill/main.ts', '--outbound', '--json', '--seed', '11', '--recipients', '3', '--sessions', '4'];
+  const words = ['drill/main.ts', '--outbound', '--json', '--seed', '11', '--recipients', '3', '--sessions', '4'];
   const options = { environment: { RINGPOST_DRILL_LEDGER: ledgerFault }, timeoutMs: 240_000 };
   return runCommand(nodeProgram(), [...words, '--kills', String(kills)], '', options);
 }

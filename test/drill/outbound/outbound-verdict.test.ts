@@ -1,10 +1,10 @@
 /** That every way in which an outbound path can be wrong has its own count. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Ledger, type LedgerMail } from '../../support/ledger.ts';
-import { fates } from './fates.ts';
-import { collectTraces, failedRecipients, type Found } from './outbound-reading.ts';
-import { isOutboundClean, judgeOutbound, type OutboundVerdict } from './outbound-verdict.ts';
+import { Ledger, type LedgerMail } from '../../../drill/harness/ledger.ts';
+import { fates } from '../../../drill/outbound/fates.ts';
+import { collectTraces, failedRecipients, type Found } from '../../../drill/outbound/outbound-reading.ts';
+import { isOutboundClean, judgeOutbound, type OutboundVerdict } from '../../../drill/outbound/outbound-verdict.ts';
 
 const mail = (number: number, ...addresses: readonly string[]): LedgerMail => ({
   number,

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { until } from '../../../bench/measure/wait.ts';
-import { MailProgram } from '../../drill/mail-program/mail-program.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { MailProgram } from '../../../drill/mail-program/mail-program.ts';
 import { account, type ClientWorld } from './world.ts';
 
 const runsMsMax = 120_000;

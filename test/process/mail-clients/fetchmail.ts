@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterNode } from '../../support/process-cluster-node.ts';
-import { expectDone } from '../../support/process-command.ts';
-import { listMailbox, testPassword } from '../../support/process-mailboxes.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { expectDone } from '../../../drill/harness/process-command.ts';
+import { listMailbox, testPassword } from '../../../drill/harness/process-mailboxes.ts';
 import { account, type ClientWorld, put, runClient } from './world.ts';
 
 /** The second node dies in it. */

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { ImapFlow, type ExpungeEvent } from 'imapflow';
-import { until } from '../../../bench/measure/wait.ts';
-import type { ClusterNode } from '../../support/process-cluster-node.ts';
-import { testPassword } from '../../support/process-mailboxes.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { testPassword } from '../../../drill/harness/process-mailboxes.ts';
 import { account, type ClientWorld, put } from './world.ts';
 
 /** The aim is a second; beside other tests it may take longer. */

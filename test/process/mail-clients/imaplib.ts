@@ -1,6 +1,6 @@
 /** Python's imaplib, which knows IMAP4rev1 and little else: what old programs do. */
-import { expectDone } from '../../support/process-command.ts';
-import { testPassword } from '../../support/process-mailboxes.ts';
+import { expectDone } from '../../../drill/harness/process-command.ts';
+import { testPassword } from '../../../drill/harness/process-mailboxes.ts';
 import { account, type ClientWorld, runClient } from './world.ts';
 
 const script = `

@@ -7,9 +7,9 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
-import type { ClusterNode } from '../../support/process-cluster-node.ts';
-import { expectDone } from '../../support/process-command.ts';
-import { listMailbox, testPassword } from '../../support/process-mailboxes.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { expectDone } from '../../../drill/harness/process-command.ts';
+import { listMailbox, testPassword } from '../../../drill/harness/process-mailboxes.ts';
 import { account, type ClientWorld, mailOf, runClient } from './world.ts';
 
 /** 5,000 is what people have; as many as make a quick test are tried in each run. */

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expectDone } from '../../support/process-command.ts';
-import { listMailbox, testPassword, untilListed } from '../../support/process-mailboxes.ts';
+import { expectDone } from '../../../drill/harness/process-command.ts';
+import { listMailbox, testPassword, untilListed } from '../../../drill/harness/process-mailboxes.ts';
 import { account, type ClientWorld, runClient } from './world.ts';
 
 export async function mutt(world: ClientWorld): Promise<void> {

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { until } from '../../../bench/measure/wait.ts';
+import { until } from '../../../drill/harness/wait.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { ImapClient } from '../../support/imap-client.ts';
-import type { ClusterNode } from '../../support/process-cluster-node.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
 import { account, type ClientWorld, testPassword } from './world.ts';
 
 /** Aim: a second. */

@@ -3,10 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { writeCertificate } from '../../support/process-certificate.ts';
-import { type LeaderRow, startCluster } from '../../support/process-cluster.ts';
-import type { ClusterNode } from '../../support/process-cluster-node.ts';
-import { type CliResult, expectDone, runCommand } from '../../support/process-command.ts';
-import { addAccount, testPassword } from '../../support/process-mailboxes.ts';
+import { type LeaderRow, startCluster } from '../../../drill/harness/process-cluster.ts';
+import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
+import { type CliResult, expectDone, runCommand } from '../../../drill/harness/process-command.ts';
+import { addAccount, testPassword } from '../../../drill/harness/process-mailboxes.ts';
 import { atEnd, tempDir } from '../../support/process-place.ts';
 
 export interface ClientWorld {

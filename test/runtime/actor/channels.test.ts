@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { listDeadLetters } from '../../../runtime/actor/dead-letters.ts';
-import { batchesKept, compactedEvery } from '../../../cluster/groups/compaction.ts';
+import { batchesKept, compactedEvery } from '../../../cluster/replication/log/compaction.ts';
 import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';

@@ -13,7 +13,7 @@ import { type JournaledStore, openJournaledStore } from '../../../runtime/store/
 import { type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
 import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
-import { requiresTool } from '../../support/tools.ts';
+import { requiresTool } from '../../../drill/harness/tools.ts';
 import { Child } from './child.ts';
 import { wholeBatches } from './numbered-batches.ts';
 import { directoryOf, temporaryDirectory } from './temporary-directory.ts';

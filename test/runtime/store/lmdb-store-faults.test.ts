@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
-import { requiresTool } from '../../support/tools.ts';
+import { requiresTool } from '../../../drill/harness/tools.ts';
 import { Child } from './child.ts';
 import { wholeBatches } from './numbered-batches.ts';
 import { directoryOf } from './temporary-directory.ts';

@@ -8,7 +8,7 @@ export const membershipMutants: readonly Mutant[] = [
     seenAs: /has purged its copy, and nobody had committed/,
     edits: [
       {
-        file: 'cluster/groups/purging.ts',
+        file: 'cluster/replication/recovery/purging.ts',
         find: '!raft.serves || raft.isChanging || group',
         put: '!raft.serves || group',
       },
@@ -20,7 +20,7 @@ export const membershipMutants: readonly Mutant[] = [
     seenAs: /has left, and shard \d+ counts on it/,
     edits: [
       {
-        file: 'cluster/operating/departure.ts',
+        file: 'cluster/placement/departure.ts',
         find: 'this.#isOff = this.#o.status().every((group) => this.#isOut(group));',
         put: 'this.#isOff = true;',
       },

@@ -71,7 +71,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: either(lostAnswer, committedTwice, /had acked/),
     edits: [
       {
-        file: 'cluster/groups/writer.ts',
+        file: 'cluster/replication/log/writer.ts',
         find: 'const told = tree.write(ops).then(() => {',
         // A copy, since a row's bytes may be used again for the next one.
         put: 'void tree.write(ops.map(({ key, value }) => ({ key, value: value && new Uint8Array(value) }))).catch(fatal);\n    const told = Promise.resolve().then(() => {',
@@ -96,7 +96,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /shown after one of|is not any more|the sum is/,
     edits: [
       {
-        file: 'cluster/groups/host.ts',
+        file: 'cluster/replication/host.ts',
         find: 'const payload = payloadOf(writeSet);',
         put: 'const payload = payloadOf(writeSet);\n    this.#o.store.apply(writeSet.rows);',
       },
@@ -108,7 +108,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: either(lostAnswer, /differ in|happened \d+ times|every|strictly|was given twice/),
     edits: [
       {
-        file: 'cluster/groups/checkpoints.ts',
+        file: 'cluster/replication/log/checkpoints.ts',
         find: 'return isLast ? [...ops, ...appliedRows(batch, positions)] : ops;',
         put: 'return [...ops, ...appliedRows(batch, positions)];',
       },
@@ -162,7 +162,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: / voted for .* and for /,
     edits: [
       {
-        file: 'cluster/groups/stepping.ts',
+        file: 'cluster/replication/stepping.ts',
         find: 'votedFor: hardState.votedFor };',
         put: 'votedFor: null };',
       },
@@ -220,7 +220,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /shown after one of|was there and is not any more|went back|has the flags/,
     edits: [
       {
-        file: 'cluster/groups/host.ts',
+        file: 'cluster/replication/host.ts',
         find: 'if (!isServed || group.isAlone) return done(isServed);',
         put: 'return done(isServed);',
       },
@@ -244,7 +244,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /every referenced body is present|body/,
     edits: [
       {
-        file: 'cluster/groups/append-intake.ts',
+        file: 'cluster/replication/wire/append-intake.ts',
         find: 'return this.#o.bodies.isExpected(hash) || this.#o.staging.isWhole(hash);',
         put: 'return hash.length > 0;',
       },
@@ -268,7 +268,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: either(committedTwice, /had acked|its log ends/),
     edits: [
       {
-        file: 'cluster/groups/restoring.ts',
+        file: 'cluster/replication/recovery/restoring.ts',
         find: 'return new HostedGroup({ ...from, raft: raftOf(damaged[0]) });',
         put: '(entries as KeptEntry[]).splice(entries.indexOf(damaged[0]!));\n  return new HostedGroup({ ...from, raft: raftOf(undefined) });',
       },
@@ -281,7 +281,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /have no leader for/,
     edits: [
       {
-        file: 'cluster/liveness/group.ts',
+        file: 'cluster/membership/liveness/group.ts',
         find: 'if (leader !== null && judge(leader))',
         put: 'if (leader !== null && peers.get(leader)?.isAlive === true)',
       },
@@ -311,7 +311,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /shown after one of|was there and is not any more|went back/,
     edits: [
       {
-        file: 'cluster/routing/serving.ts',
+        file: 'cluster/rpc/serving.ts',
         find: 'return this.#elsewhere(from, shard, of, onTo, leftMs, reply);\n    }',
         put: "if (of.is !== 'query') return this.#elsewhere(from, shard, of, onTo, leftMs, reply);\n      of = { is: 'query', request: { ...of.request, local: true } };\n    }",
       },
@@ -347,7 +347,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /was let in as/,
     edits: [
       {
-        file: 'cluster/metadata/cluster-rules.ts',
+        file: 'cluster/membership/metadata/cluster-rules.ts',
         find: 'if (known !== undefined) return known.keyHash === keyHash && known.started === null ? null : nodeIdTaken(node);',
         put: 'if (known !== undefined) return null;',
       },
@@ -378,7 +378,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /gets no answer of shard|not done/,
     edits: [
       {
-        file: 'cluster/heard-nodes.ts',
+        file: 'cluster/membership/heard-nodes.ts',
         find: '!members.includes(peer) && !this.#isRemoved(peer)',
         put: '!members.includes(peer) && this.#isRemoved(peer) && false',
       },

@@ -11,7 +11,7 @@ export const promotionMutants: readonly Mutant[] = [
     seenAs: /was accepted, .* and is not there/,
     edits: [
       {
-        file: 'cluster/promotion/division.ts',
+        file: 'cluster/admin/quorum-recovery/division.ts',
         find: 'if (isNewer(other.last, one.last)) return false;',
         put: 'return isNewer(other.last, one.last);',
       },
@@ -21,7 +21,9 @@ export const promotionMutants: readonly Mutant[] = [
     name: 'promotion prepared in memory only',
     given,
     seenAs: /belongs to a newer generation/,
-    edits: [{ file: 'cluster/promotion/agreement.ts', find: 'await this.#o.write(this.#prepared);', put: '' }],
+    edits: [
+      { file: 'cluster/admin/quorum-recovery/agreement.ts', find: 'await this.#o.write(this.#prepared);', put: '' },
+    ],
   },
   {
     name: 'promotion noted as done before it is',
@@ -29,7 +31,7 @@ export const promotionMutants: readonly Mutant[] = [
     seenAs: /not done|was given twice/,
     edits: [
       {
-        file: 'cluster/promotion/promotions.ts',
+        file: 'cluster/admin/quorum-recovery/promotions.ts',
         find: 'const standing = {',
         put: 'await files.writeMembers(identity());\n    const standing = {',
       },
@@ -39,6 +41,6 @@ export const promotionMutants: readonly Mutant[] = [
     name: 'promotion without mending channels',
     given,
     seenAs: /has work|notice from shard/,
-    edits: [{ file: 'cluster/promotion/carrying-out.ts', find: 'await commit(channels());', put: '' }],
+    edits: [{ file: 'cluster/admin/quorum-recovery/carrying-out.ts', find: 'await commit(channels());', put: '' }],
   },
 ];

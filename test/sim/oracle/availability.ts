@@ -9,7 +9,7 @@
 import { groupCount, shardOf } from '../../../runtime/actor/shard.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
-import { theCluster } from '../../../cluster/metadata/protocol.ts';
+import { theCluster } from '../../../cluster/membership/metadata/protocol.ts';
 import { probes } from '../clients/probe-actor.ts';
 import { probeNames } from '../clients/probe-reader.ts';
 import type { Life, Machine } from '../world/machine.ts';

@@ -5,7 +5,7 @@
  * configuration change at a time; a leader commits by entries of its own term, which most voters have acked; nobody votes who is being copied; a witness
  * is told only what the other full node has; a replica is purged only when a leader has committed that its node is no member.
  */
-import type { GroupStatus } from '../../../cluster/groups/status.ts';
+import type { GroupStatus } from '../../../cluster/replication/status.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 
 interface Promised {

@@ -1,7 +1,7 @@
-/** `ringpost promote` as an operator gives it (`cluster/cli/promote-row.ts`): the plan first, and then the word. */
-import { isLacking } from '../../../cluster/promotion/holdings.ts';
-import type { Promotions } from '../../../cluster/promotion/promotions.ts';
-import type { PromotionWish } from '../../../cluster/report.ts';
+/** `ringpost promote` as an operator gives it (`cluster/admin/cli/promote-row.ts`): the plan first, and then the word. */
+import { isLacking } from '../../../cluster/admin/quorum-recovery/holdings.ts';
+import type { Promotions } from '../../../cluster/admin/quorum-recovery/promotions.ts';
+import type { PromotionWish } from '../../../cluster/admin/status/report.ts';
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import type { Machine } from '../world/machine.ts';
 import type { SimWorld } from '../world/sim-world.ts';

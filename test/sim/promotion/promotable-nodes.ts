@@ -1,18 +1,18 @@
 /**
- * Nodes that can be promoted: the real `Promotions` and `Disowning` around each life, tied as `cluster/node-cluster.ts` ties them.
+ * Nodes that can be promoted: the real `Promotions` and `Disowning` around each life, tied as `cluster/node/node-cluster.ts` ties them.
  *
  * Leaves to others: when a node is cut off (`interruptions.ts`), who asks for it (`operator.ts`).
  */
 import { kinds } from '../../../actors/kinds.ts';
-import { Disowning } from '../../../cluster/disowning.ts';
+import { Disowning } from '../../../cluster/node/disowning.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { rememberedOf } from '../../../cluster/identity/remembered-map.ts';
 import type { PeerRefusal } from '../../../cluster/mesh/refusal-book.ts';
-import { formatGeneration } from '../../../cluster/metadata/generation.ts';
-import { OwnCommands } from '../../../cluster/own-commands.ts';
-import { readPromotionOf } from '../../../cluster/promotion/carrying-out.ts';
-import type { PromotionFiles } from '../../../cluster/promotion/promotion-files.ts';
-import { Promotions } from '../../../cluster/promotion/promotions.ts';
+import { formatGeneration } from '../../../cluster/membership/metadata/generation.ts';
+import { OwnCommands } from '../../../cluster/membership/own-commands.ts';
+import { readPromotionOf } from '../../../cluster/admin/quorum-recovery/carrying-out.ts';
+import type { PromotionFiles } from '../../../cluster/admin/quorum-recovery/promotion-files.ts';
+import { Promotions } from '../../../cluster/admin/quorum-recovery/promotions.ts';
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import { isWitness } from '../forming.ts';
 import { Oracle } from '../oracle/oracle.ts';

@@ -79,7 +79,7 @@ export class PromotionRun {
     world.count(`promotions of ${this.#heirs.length}`);
     await world.timeline.sleep(this.#dice.spread(300, 5_000));
     for (const machine of this.#heirs) this.#kept.lookAt(machine);
-    // Leaps keep new mail from old UIDs, and cannot help with these (`cluster/promotion/README.md`).
+    // Leaps keep new mail from old UIDs, and cannot help with these (`cluster/admin/quorum-recovery/README.md`).
     for (const mailboxId of world.oracle.boxes.keys()) {
       if (!this.#kept.isForked(mailboxId)) continue;
       world.oracle.boxes.delete(mailboxId);

@@ -1,6 +1,6 @@
 /** `promotion.json` and `mesh.json` of one machine. A change takes time, and is on the disk some time before the process hears so. */
 import type { Members, PromotionOrder } from '../../../cluster/identity/identity-files.ts';
-import type { PromotionFiles } from '../../../cluster/promotion/promotion-files.ts';
+import type { PromotionFiles } from '../../../cluster/admin/quorum-recovery/promotion-files.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { simClusterId } from '../world/greeter.ts';
 import type { Machine } from '../world/machine.ts';

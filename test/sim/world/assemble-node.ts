@@ -1,6 +1,6 @@
 /**
  * A node out of the real parts, on a disk, a clock and a network of the world's: what `runtime/node/core.ts` and
- * `cluster/node-cluster.ts` put together, around the same `Cluster`. A lone node is one whose network has nobody else.
+ * `cluster/node/node-cluster.ts` put together, around the same `Cluster`. A lone node is one whose network has nobody else.
  *
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */
@@ -10,7 +10,7 @@ import { addresses } from '../../../actors/address/protocol.ts';
 import { localDomains } from '../../../actors/local-domain/protocol.ts';
 import { clusterSettings } from '../../../actors/settings/protocol.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
-import { clusterActor } from '../../../cluster/metadata/cluster-actor.ts';
+import { clusterActor } from '../../../cluster/membership/metadata/cluster-actor.ts';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { LogParts } from '../../../runtime/actor/log.ts';

@@ -4,11 +4,11 @@
  * Leaves to others: connections (`network.ts`), what becomes of a node that is refused (`sim-world.ts`).
  */
 import { type Hello, judgeHello, ownProtocol } from '../../../cluster/mesh/hello.ts';
-import { ownFeatures } from '../../../cluster/metadata/features.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import type { LinkRefusal } from '../../../cluster/mesh/codes.ts';
 import { meshSettings } from '../../../cluster/mesh/settings.ts';
-import type { AboutNode } from '../../../cluster/about-node.ts';
-import type { ClusterMap, Mark } from '../../../cluster/metadata/protocol.ts';
+import type { AboutNode } from '../../../cluster/node/about-node.ts';
+import type { ClusterMap, Mark } from '../../../cluster/membership/metadata/protocol.ts';
 import type { Marks } from '../../../cluster/identity/marks.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 

@@ -2,7 +2,7 @@
  * Sees what becomes of the replicas of a host, for the oracle and the summary. It looks at a group whenever a frame of it
  * comes or goes: nothing that matters to others happens without one.
  */
-import type { GroupHost } from '../../../cluster/groups/host.ts';
+import type { GroupHost } from '../../../cluster/replication/host.ts';
 import { channel } from '../../../cluster/mesh/channels.ts';
 import type { Frame, Transport } from '../../../cluster/mesh/transport.ts';
 import type { ShardId, Term } from '../../../runtime/base/ids.ts';

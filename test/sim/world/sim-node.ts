@@ -1,16 +1,16 @@
 /** One life of a node, as the simulator holds it, and what it gets from the world. */
-import type { HostOptions } from '../../../cluster/groups/host-options.ts';
+import type { HostOptions } from '../../../cluster/replication/host-options.ts';
 import type { EngineStats } from '../../../runtime/actor/engine.ts';
 import type { CommandRequest, QueryRequest, Settle } from '../../../runtime/actor/request.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
-import type { GroupHost } from '../../../cluster/groups/host.ts';
-import type { GroupStatus } from '../../../cluster/groups/status.ts';
+import type { GroupHost } from '../../../cluster/replication/host.ts';
+import type { GroupStatus } from '../../../cluster/replication/status.ts';
 import type { Marks } from '../../../cluster/identity/marks.ts';
 import type { Desired } from '../../../cluster/placement/desired.ts';
-import type { ClusterMap } from '../../../cluster/metadata/protocol.ts';
-import type { AboutNode } from '../../../cluster/about-node.ts';
+import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
+import type { AboutNode } from '../../../cluster/node/about-node.ts';
 import type { Transport } from '../../../cluster/mesh/transport.ts';
-import type { OwnCommands } from '../../../cluster/own-commands.ts';
+import type { OwnCommands } from '../../../cluster/membership/own-commands.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
 import type { ShardLog } from '../../../runtime/actor/log.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';

@@ -8,7 +8,7 @@ import { z } from '@hono/zod-openapi';
 import type { Context } from 'hono';
 import type { AskOptions } from '../../../../runtime/actor/actor.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
-import { messageBytes } from '../../../admin/mailbox-admin.ts';
+import { messageBytes } from '../../../admin/mailbox/mailbox-admin.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../../mailbox/protocol.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { noSuchFolder, noSuchMessage } from './codes.ts';

@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import { join, relative } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
-import { type MailFormat, readMail } from '../../../../actors/admin/mail-files/mail-source.ts';
+import { type MailFormat, readMail } from '../../../../actors/admin/mailbox/mail-files/mail-source.ts';
 import { fileTree, savedForms } from './saved-files.ts';
 
 const mail = (subject: string): string => `From: bob@example.net\nSubject: ${subject}\n\nHello.\n`;

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { headerDateMs, withCrlf, withoutCrlf } from '../../../../actors/admin/mail-files/file-message.ts';
+import { headerDateMs, withCrlf, withoutCrlf } from '../../../../actors/admin/mailbox/mail-files/file-message.ts';
 import {
   folderOfMaildir,
   formatMaildirInfo,
   maildirFolder,
   parseMaildirFlags,
-} from '../../../../actors/admin/mail-files/maildir.ts';
-import { mboxEntry, readMbox } from '../../../../actors/admin/mail-files/mbox.ts';
+} from '../../../../actors/admin/mailbox/mail-files/maildir.ts';
+import { mboxEntry, readMbox } from '../../../../actors/admin/mailbox/mail-files/mbox.ts';
 
 const lines = fc.array(
   fc.oneof(

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { constants, createDeflateRaw, createInflateRaw, inflateRawSync } from 'node:zlib';
-import { pause, until } from '../../../../bench/measure/wait.ts';
+import { pause, until } from '../../../../drill/harness/wait.ts';
 import { Connection } from '../../../../actors/edge/door/connection.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 

@@ -1,7 +1,7 @@
 /** How sessions end: with answers that are whole or cut, and with nothing left of them. */
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
-import { until } from '../../../../bench/measure/wait.ts';
+import { until } from '../../../../drill/harness/wait.ts';
 import { accounts } from '../../../../actors/account/protocol.ts';
 import { SelectedFolder } from '../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { refused } from '../../../../runtime/base/errors.ts';

@@ -2,7 +2,7 @@
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { after, before, suite, test, type TestContext } from 'node:test';
-import { pause, until as untilSo } from '../../../../bench/measure/wait.ts';
+import { pause, until as untilSo } from '../../../../drill/harness/wait.ts';
 import { accounts } from '../../../../actors/account/protocol.ts';
 import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
 import { LoopClock } from '../../../support/fake-clock.ts';

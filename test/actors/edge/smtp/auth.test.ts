@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';
-import { type Answer, formatAnswer } from '../../../support/smtp-answers.ts';
+import { type Answer, formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
-import type { SmtpClient } from '../../../support/smtp-client.ts';
+import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { submissionListener, SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 
 const plain = (password: string, name = 'ann@example.org'): string =>

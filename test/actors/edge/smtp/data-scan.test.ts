@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { DataScan } from '../../../../actors/edge/smtp/data-scan.ts';
-import { dotStuffed } from '../../../support/smtp-delivery.ts';
+import { dotStuffed } from '../../../../drill/harness/smtp-delivery.ts';
 
 interface Scanned {
   readonly body: string;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { parsePathArgument } from '../../../../actors/edge/smtp/parameters.ts';
 import { routeLimits, Router } from '../../../../actors/routing/router.ts';
-import { expectReply } from '../../../support/smtp-answers.ts';
+import { expectReply } from '../../../../drill/harness/smtp-answers.ts';
 import { submissionListener, SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { FakeCore } from '../../../support/smtp-fake-core.ts';
 

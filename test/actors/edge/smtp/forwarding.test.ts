@@ -1,7 +1,7 @@
 /** Mail from strangers to an address here that leads elsewhere: it leaves in the same commit, as it came. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
-import { expectReply } from '../../../support/smtp-answers.ts';
+import { expectReply } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 let world: SmtpWorld;

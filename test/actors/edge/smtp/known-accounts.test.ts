@@ -4,8 +4,8 @@ import { afterEach, beforeEach, test } from 'node:test';
 import type { Account } from '../../../../actors/edge/smtp/dialogue.ts';
 import { accountChangedTopic, KnownAccounts } from '../../../../actors/edge/smtp/known-accounts.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { expectReply, formatAnswer } from '../../../support/smtp-answers.ts';
-import type { SmtpClient } from '../../../support/smtp-client.ts';
+import { expectReply, formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
+import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { submissionListener, SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 let world: SmtpWorld;

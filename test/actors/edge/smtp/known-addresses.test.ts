@@ -7,8 +7,8 @@ import {
   KnownAddresses,
 } from '../../../../actors/edge/smtp/known-addresses.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { formatAnswer } from '../../../support/smtp-answers.ts';
-import type { SmtpClient } from '../../../support/smtp-client.ts';
+import { formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
+import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 let world: SmtpWorld;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { defaultLimits, checkLimits } from '../../../../actors/edge/smtp/limits.ts';
-import { formatAnswer, isReply } from '../../../support/smtp-answers.ts';
+import { formatAnswer, isReply } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { loopTurns, until } from '../../../support/smtp-until.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import { formatAnswer } from '../../../support/smtp-answers.ts';
+import { formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 let world: SmtpWorld;

@@ -2,8 +2,8 @@
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatAnswer, isReply } from '../../../support/smtp-answers.ts';
-import type { SmtpClient } from '../../../support/smtp-client.ts';
+import { formatAnswer, isReply } from '../../../../drill/harness/smtp-answers.ts';
+import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { loopTurns, until } from '../../../support/smtp-until.ts';
 

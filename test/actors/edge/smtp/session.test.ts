@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { expectReply, formatAnswer, isReply } from '../../../support/smtp-answers.ts';
+import { expectReply, formatAnswer, isReply } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { until } from '../../../support/smtp-until.ts';
 

@@ -1,7 +1,7 @@
 /** SMTP smuggling: no spelling of a line end makes a second mail, neither here nor at whoever gets what we stored. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { expectReply } from '../../../support/smtp-answers.ts';
+import { expectReply } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 const forged = 'MAIL FROM:<forged@example.org>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\nSubject: forged\r\n\r\nhi';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';
-import { expectReply, formatAnswer } from '../../../support/smtp-answers.ts';
+import { expectReply, formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import { submissionListener, SmtpWorld } from '../../../support/smtp-edge-world.ts';
 
 let world: SmtpWorld;

@@ -1,0 +1,221 @@
+/**
+ * How an account comes into being and goes again, over four actors: its domain's list, its mailbox, itself, its
+ * address.
+ *
+ * Promises: each can be interrupted after any step and be repeated; a repetition finishes it. Of two additions of one
+ * address exactly one succeeds, and its password holds.
+ *
+ *      add:     reserve (gives the ids) > mailbox, which knows the address > account > CLAIM > password, if it was a rest
+ *      remove:  disable > release addresses, end copies > purge mailbox > remove account > FORGET the reservation
+ *
+ * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, since
+ * it alone knows the ids of what is still to be removed; a disabled account without a claim tells that a removal, not
+ * an addition, was interrupted.
+ *
+ * A promotion may lose any of the four. An addition then makes again what is missing, account and password first, as long as list or address knows the ids.
+ * A disabled account that lost its address looks just like an interrupted removal, and a new owner of the address must not get the
+ * mail of the old one: so the operator has to say which it is.
+ */
+import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
+import { type Credential, accounts } from '../../account/protocol.ts';
+import { addresses } from '../../address/protocol.ts';
+import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
+import { type Address, parseAddress } from '../../mail/address.ts';
+import { mailboxes } from '../../mailbox/protocol.ts';
+import { mapBounded } from '../bounded.ts';
+import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
+import { ask, query, domainEntries, domainPolicy, domainsOf, findEntry, targetOf } from '../directory.ts';
+
+export interface NewAccount {
+  readonly address: Address;
+  readonly displayName: string;
+  /** argon2id in PHC string form; null for an account that nobody can log in to yet. */
+  readonly passwordHash: string | null;
+  /** 0: no limit. */
+  readonly quotaBytes: number;
+  /** What looks like the rest of a removal is taken over with its mail, and stays disabled. */
+  readonly keepsOldMail?: boolean;
+}
+
+export interface MadeAccount {
+  readonly address: string;
+  readonly accountId: string;
+  readonly mailboxId: string;
+}
+
+/** Addresses that are looked at together when an account goes. */
+const addressesAtOnceMax = 32;
+/** For a mailbox of a million messages. Whoever asks waits for 300 s. */
+const purgeMsMax = 240_000;
+
+export const passwordCredential = (hash: string): Omit<Credential, 'id' | 'createdMs'> => ({
+  kind: 'password',
+  label: 'password',
+  scopes: ['all'],
+  hash,
+  expiresMs: null,
+});
+
+/**
+ * The domain must exist (`requireDomain`).
+ * @throws {OperationError} `accountExists`, `addressExists`, `removalUnfinished`
+ */
+export async function addAccount(context: AdminContext, account: NewAccount): Promise<MadeAccount> {
+  const { normalised: address, domain } = account.address;
+  const there = await targetOf(context, account.address);
+  if (there !== null && (there.type !== 'mailbox' || !there.primary)) throw addressTaken(address);
+  const known = there === null ? {} : { ids: { accountId: there.accountId, mailboxId: there.mailboxId } };
+  const reserve = { kind: 'reserve', address, type: 'account', ...known } as const;
+  const { entry, isNew } = await ask(context, localDomains.ref(domain), reserve);
+  if (entry.type !== 'account' || entry.accountId === null || entry.mailboxId === null) throw addressTaken(address);
+  const { accountId, mailboxId } = entry;
+  const isMending = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
+  if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
+
+  const { passwordHash, displayName } = account;
+  const credential = passwordHash === null ? null : passwordCredential(passwordHash);
+  const create = { kind: 'create', address, mailboxId, displayName, credential } as const;
+  const setPassword = async (): Promise<void> => {
+    if (credential === null) return;
+    await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
+  };
+  // First, since only what is missing tells a repetition that there is something to finish.
+  if (isMending && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
+  const box = await ask(context, mailboxes.ref(mailboxId), {
+    kind: 'create',
+    accountId,
+    quotaBytes: account.quotaBytes,
+    address,
+  });
+  const { created } = await ask(context, accounts.ref(accountId), create);
+  const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
+  const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
+  // Somebody else finished it meanwhile, and that one's password holds.
+  if (!claim.created && !isMending) throw accountExists(address);
+  // The account is a rest of an interrupted addition, so it still has that one's password.
+  if (!created && !isMending) await setPassword();
+  // A mailbox that was there may be full, and an address hears of that only once it leads there.
+  if (!box.created && claim.created) await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
+  return { address, accountId, mailboxId };
+}
+
+async function hasLostPart(
+  context: AdminContext,
+  address: Address,
+  ids: Omit<MadeAccount, 'address'>,
+): Promise<boolean> {
+  const facts = await query(context, accounts.ref(ids.accountId), { kind: 'facts' });
+  const summary = await query(context, mailboxes.ref(ids.mailboxId), { kind: 'summary' });
+  // The address once more: a removal that took them meanwhile has released it first.
+  return !(facts.exists && summary.exists) && (await targetOf(context, address)) !== null;
+}
+
+async function refuseUnlessUnfinished(context: AdminContext, account: NewAccount, accountId: string): Promise<void> {
+  const { address, keepsOldMail = false } = account;
+  if ((await targetOf(context, address)) !== null) throw accountExists(address.normalised);
+  const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
+  if (facts.exists && !facts.enabled && !keepsOldMail) throw removalUnfinished(address.normalised);
+}
+
+export interface RemovedAccount {
+  readonly address: string;
+  readonly removedMessages: number;
+  readonly releasedAddresses: readonly string[];
+  /** Aliases and forwards that still name one of the released addresses: mail to them now has one target less. */
+  readonly danglingAliases: readonly string[];
+  /** Domains whose catch-all or postmaster still is one of them. */
+  readonly danglingDomains: readonly string[];
+}
+
+/** @throws {OperationError} `noSuchAccount`, `isAccountAddress` when it is a further address of an account */
+export async function removeAccount(context: AdminContext, text: string): Promise<RemovedAccount> {
+  const address = parseAddress(text);
+  const entry = await findEntry(context, address);
+  if (entry?.accountId == null || entry.mailboxId === null) throw noSuchAccount(address.normalised);
+  if (entry.type !== 'account') throw notAccountAddress(address.normalised);
+  const { accountId, mailboxId } = entry;
+
+  const facts = await query(context, accounts.ref(accountId), { kind: 'facts' });
+  if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'setEnabled', enabled: false });
+  const leading = await addressesThatLeadTo(context, mailboxId, address.normalised);
+  const { further, strays, keeping, danglingAliases } = leading;
+  for (const one of further) {
+    await ask(context, addresses.ref(one.normalised), { kind: 'release' });
+    await ask(context, localDomains.ref(one.domain), { kind: 'forget', address: one.normalised });
+  }
+  for (const stray of strays) await forgetStray(context, stray);
+  for (const { address: one, target } of keeping) {
+    const without = { kind: 'retarget', target: { ...target, keepIn: null } } as const;
+    await ask(context, addresses.ref(one.normalised), without);
+  }
+  await ask(context, addresses.ref(address.normalised), { kind: 'release' });
+  const summary = await query(context, mailboxes.ref(mailboxId), { kind: 'summary' });
+  const purge = summary.exists
+    ? await ask(context, mailboxes.ref(mailboxId), { kind: 'purge' }, purgeMsMax)
+    : { removed: 0 };
+  if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
+  const releasedAddresses = [address, ...further].map((one) => one.normalised);
+  const danglingDomains = await domainsThatName(context, releasedAddresses, address);
+  await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
+  return {
+    address: address.normalised,
+    removedMessages: purge.removed,
+    releasedAddresses,
+    danglingAliases,
+    danglingDomains,
+  };
+}
+
+/** @param primary where it is postmaster of its own domain, that finds another one by itself */
+async function domainsThatName(
+  context: AdminContext,
+  gone: readonly string[],
+  primary: Address,
+): Promise<readonly string[]> {
+  const named = await mapBounded(await domainsOf(context, null), addressesAtOnceMax, async (domain) => {
+    const { catchAll = null, postmaster = null } = (await domainPolicy(context, domain)) ?? {};
+    const isMended = domain === primary.domain && postmaster === primary.normalised;
+    return gone.some((one) => one === catchAll || (one === postmaster && !isMended)) ? [domain] : [];
+  });
+  return named.flat();
+}
+
+/**
+ * Takes an entry out of its domain's list that leads nowhere. An addition that is under way looks the same until its claim: so
+ * nothing is released here, and what was claimed meanwhile is in the list afterwards. One that claims later enters itself again.
+ */
+async function forgetStray(context: AdminContext, { address: text, type }: DomainAddress): Promise<void> {
+  const address = parseAddress(text);
+  if ((await targetOf(context, address)) !== null) return;
+  const domain = localDomains.ref(address.domain);
+  await ask(context, domain, { kind: 'forget', address: address.normalised });
+  if ((await targetOf(context, address)) !== null) await ask(context, domain, { kind: 'reserve', address: text, type });
+}
+
+/**
+ * Reads every alias of the server: removals are rare, and no index has to be kept right for them. `strays` are entries
+ * that lead nowhere: what an interrupted removal, of this account or of an address, has left.
+ */
+async function addressesThatLeadTo(context: AdminContext, mailboxId: string, primary: string) {
+  const entries: DomainAddress[] = [];
+  for (const domain of await domainsOf(context, null)) {
+    for await (const entry of domainEntries(context, domain)) if (entry.type !== 'account') entries.push(entry);
+  }
+  const targets = await mapBounded(entries, addressesAtOnceMax, async (entry) => {
+    const address = parseAddress(entry.address);
+    return { entry, address, target: await targetOf(context, address) };
+  });
+  const further = targets
+    .filter(({ target }) => target?.type === 'mailbox' && target.mailboxId === mailboxId)
+    .map(({ address }) => address);
+  const strays = targets.filter(({ target }) => target === null).map(({ entry }) => entry);
+  const gone = new Set([primary, ...further.map((address) => address.normalised)]);
+  const danglingAliases = targets
+    .filter(({ target }) => target !== null && target.type !== 'mailbox' && target.targets.some((one) => gone.has(one)))
+    .map(({ address }) => address.normalised);
+  // Forwards that keep a copy there: they go on without it.
+  const keeping = targets.flatMap(({ address, target }) =>
+    target?.type === 'forward' && target.keepIn === mailboxId ? [{ address, target }] : [],
+  );
+  return { further, strays, keeping, danglingAliases };
+}

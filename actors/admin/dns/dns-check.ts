@@ -1,0 +1,157 @@
+/**
+ * Compares what a domain needs in the DNS with what is there.
+ *
+ * Promises: what an operator chose otherwise, and what does the same, counts as published: another policy of DMARC, an SPF
+ * that names this server in another way, further MX hosts.
+ */
+import { errorData } from '../../../runtime/base/errors.ts';
+import { type DnsRecord, mechanismOf, type RecordPurpose, relayHost, zoneLine } from './dns-records.ts';
+import type { Lookup } from './dns-lookup.ts';
+import { reverseRecords } from './dns-reverse.ts';
+import { isSpf, judgeSpf, type SpfSender, type SpfVerdict } from './dns-spf.ts';
+
+/** `unknown`: the name servers did not say, or what they said cannot be judged from here. */
+export type RecordState = 'published' | 'missing' | 'differs' | 'unknown';
+
+export interface CheckedRecord extends DnsRecord {
+  readonly state: RecordState;
+  /** As `value`: what is there for this purpose. */
+  readonly found: readonly string[];
+  readonly cure: string | null;
+}
+
+/** @param relay as the setting has it: `host:port`, or '' */
+export async function checkRecords(
+  records: readonly DnsRecord[],
+  lookUp: Lookup,
+  relay = '',
+): Promise<readonly CheckedRecord[]> {
+  const hosts = await Promise.all(records.filter(isOfHost).map((record) => check(record, lookUp)));
+  const others = records
+    .filter((record) => !isOfHost(record))
+    .map(async (record) => {
+      const checked = await check(record, lookUp);
+      if (checked.state !== 'published') return checked;
+      if (record.purpose === 'hostSpf') return checkHostSpf(checked, hosts, lookUp);
+      return record.purpose === 'spf' ? checkSpf(checked, hosts, relay, lookUp) : checked;
+    });
+  // Behind a relay, receivers never see the addresses of the nodes.
+  const reverse = relay === '' ? hosts.flatMap(({ name, found }) => reverseRecords(name, found)) : [];
+  return [...hosts, ...(await Promise.all([...others, ...reverse.map((record) => checkReverse(record, lookUp))]))];
+}
+
+async function checkReverse(record: DnsRecord, lookUp: Lookup): Promise<CheckedRecord> {
+  const checked = await check(record, lookUp);
+  const isWrong = checked.state === 'missing' || checked.state === 'differs';
+  return isWrong ? { ...checked, cure: `ask the provider of the address to publish: ${zoneLine(record)}` } : checked;
+}
+
+function checkHostSpf(record: CheckedRecord, hosts: readonly CheckedRecord[], lookUp: Lookup): Promise<CheckedRecord> {
+  const own = hosts.filter(({ name }) => name === record.name);
+  const node = { host: record.name, terms: ['a', `a:${record.name}`], addresses: own.flatMap(({ found }) => found) };
+  return judged(record, [node], '', lookUp);
+}
+
+/** Whether nothing that is needed is missing, wrong or unknown. */
+export const isComplete = (records: readonly CheckedRecord[]): boolean =>
+  records.every(({ state, isNeeded }) => state === 'published' || !isNeeded);
+
+const isOfHost = ({ purpose }: DnsRecord): boolean => purpose === 'host';
+
+async function check(record: DnsRecord, lookUp: Lookup): Promise<CheckedRecord> {
+  let found: readonly string[];
+  try {
+    const all = await lookUp(record.type, record.name);
+    found = all.filter((text) => purposes[record.purpose].is(text));
+  } catch (error) {
+    return { ...record, state: 'unknown', found: [], cure: errorData(error).text };
+  }
+  if (found.length === 0) return { ...record, state: 'missing', found, cure: `add: ${zoneLine(record)}` };
+  const isRight = purposes[record.purpose].isRight(record, found);
+  return isRight ? { ...record, state: 'published', found, cure: null } : differing(record, found);
+}
+
+const differing = (record: DnsRecord, found: readonly string[]): CheckedRecord => {
+  return { ...record, state: 'differs', found, cure: `put in its place: ${zoneLine(record)}` };
+};
+
+/** @param record the only one that is there */
+function checkSpf(
+  record: CheckedRecord,
+  hosts: readonly CheckedRecord[],
+  relay: string,
+  lookUp: Lookup,
+): Promise<CheckedRecord> {
+  const domain = record.name;
+  const nodes = [...new Set(hosts.map(({ name }) => name))].map((name): SpfSender => {
+    const isSendingOnly = record.value?.split(' ').includes(`a:${name}`) === true;
+    const addresses = hosts.filter((one) => one.name === name).flatMap(({ found }) => found);
+    return { host: name, terms: [`a:${name}`, ...(isSendingOnly ? [] : ['mx', `mx:${domain}`])], addresses };
+  });
+  return judged(record, nodes, relay, lookUp);
+}
+
+async function judged(
+  record: CheckedRecord,
+  nodes: readonly SpfSender[],
+  relay: string,
+  lookUp: Lookup,
+): Promise<CheckedRecord> {
+  const [text = ''] = record.found;
+  const through = relay === '' ? null : { host: relayHost(relay), terms: [mechanismOf(relay)] };
+  let verdict: SpfVerdict;
+  try {
+    verdict = await judgeSpf({ domain: record.name, text, nodes, relay: through }, lookUp);
+  } catch (error) {
+    return { ...record, state: 'unknown', cure: errorData(error).text };
+  }
+  if (verdict === 'passes') return record;
+  if (verdict === 'fails') return differing(record, record.found);
+  const senders = relay === '' ? 'all the addresses that mail leaves from' : `all that ${relay} sends from`;
+  const cure = `see whether it allows ${senders}, which cannot be told from here; this would: ${zoneLine(record)}`;
+  return { ...record, state: 'unknown', cure };
+}
+
+interface Purpose {
+  /** Whether a record of that name and type is for this purpose at all. */
+  is(text: string): boolean;
+  isRight(record: DnsRecord, found: readonly string[]): boolean;
+}
+
+const any = (): boolean => true;
+
+const purposes: Readonly<Record<RecordPurpose, Purpose>> = {
+  // Whose addresses they are, only the operator can tell.
+  host: { is: any, isRight: any },
+  mx: { is: any, isRight: ({ value }, found) => found.some((text) => host(text) === host(value ?? '')) },
+  // RFC 7208 §4.5: several records are an error. Whom the one allows: `checkSpf`.
+  spf: { is: isSpf, isRight: (_, found) => found.length === 1 },
+  hostSpf: { is: isSpf, isRight: (_, found) => found.length === 1 },
+  ptr: { is: any, isRight: ({ value }, found) => found.some((text) => host(text) === host(value ?? '')) },
+  // RFC 6376 §3.6.2.2: what several records mean is undefined.
+  dkim: {
+    is: any,
+    isRight: ({ value }, found) => found.length === 1 && tag(found[0] ?? '', 'p') === tag(value ?? '', 'p'),
+  },
+  dmarc: {
+    is: (text) => /^v=DMARC1\s*(?:;|$)/.test(text),
+    isRight: (_, found) => found.length === 1 && /^(?:none|quarantine|reject)$/i.test(tag(found[0] ?? '', 'p')),
+  },
+  client: {
+    is: any,
+    isRight: ({ value }, found) => found.some((text) => hostAndPort(text) === hostAndPort(value ?? '')),
+  },
+};
+
+/** The value of a tag (RFC 6376 §3.2), without white space; '' when it is not there. */
+function tag(text: string, name: string): string {
+  for (const part of text.split(';')) {
+    const [key = '', ...value] = part.split('=');
+    if (key.trim() === name) return value.join('=').replace(/\s+/g, '');
+  }
+  return '';
+}
+
+/** Last word of an MX or SRV. */
+const host = (text: string): string => (text.split(' ').at(-1) ?? '').toLowerCase();
+const hostAndPort = (text: string): string => text.toLowerCase().split(' ').slice(-2).join(' ');

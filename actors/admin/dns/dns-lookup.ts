@@ -1,0 +1,57 @@
+/**
+ * Asks the DNS what it has, in the words of a zone file.
+ *
+ * Promises: a name or a type that is not there is an empty list; whatever else goes wrong is `dnsUnreachable`; an answer or
+ * a failure comes within about `timeoutMs` times `tries`. Unlike the courier it remembers nothing: who has just changed a
+ * record wants to see it.
+ * Leaves to others: what ought to be there (`dns-records.ts`).
+ */
+import { type AskNameServers, nameServers, type Resolver } from '../../courier/name-servers.ts';
+import { badDnsServers, dnsUnreachable } from '../codes.ts';
+import type { RecordType } from './dns-records.ts';
+
+/** @throws {OperationError} `dnsUnreachable` */
+export type Lookup = (type: RecordType, name: string) => Promise<readonly string[]>;
+
+const timeoutMs = 2_500;
+const tries = 2;
+const notThere: ReadonlySet<string> = new Set(['ENOTFOUND', 'ENODATA']);
+
+/**
+ * @param servers `192.0.2.1` or `192.0.2.1:53`; none: those of the machine
+ * @throws {OperationError} `badDnsServers`
+ */
+export function dnsLookup(servers: readonly string[]): Lookup {
+  let ask: AskNameServers;
+  try {
+    ask = nameServers(servers, { timeout: timeoutMs, tries });
+  } catch {
+    throw badDnsServers(servers);
+  }
+  return async (type, name) => {
+    try {
+      return await ask((resolver) => readers[type](resolver, name));
+    } catch (error) {
+      const code = (error as { readonly code?: unknown }).code;
+      if (typeof code !== 'string') throw error;
+      if (notThere.has(code)) return [];
+      throw dnsUnreachable(`${type} of ${name}`, code, error);
+    }
+  };
+}
+
+type Reader = (resolver: Resolver, name: string) => Promise<readonly string[]>;
+
+const readers: Readonly<Record<RecordType, Reader>> = {
+  A: (resolver, name) => resolver.resolve4(name),
+  AAAA: (resolver, name) => resolver.resolve6(name),
+  CNAME: async (resolver, name) => (await resolver.resolveCname(name)).map((target) => `${target}.`),
+  MX: async (resolver, name) =>
+    (await resolver.resolveMx(name)).map(({ priority, exchange }) => `${priority} ${exchange}.`),
+  PTR: async (resolver, name) => (await resolver.resolvePtr(name)).map((target) => `${target}.`),
+  TXT: async (resolver, name) => (await resolver.resolveTxt(name)).map((strings) => strings.join('')),
+  SRV: async (resolver, name) =>
+    (await resolver.resolveSrv(name)).map(
+      ({ priority, weight, port, name: target }) => `${priority} ${weight} ${port} ${target}.`,
+    ),
+};

@@ -1,0 +1,173 @@
+/**
+ * What a domain needs in the DNS so that mail finds it and others trust its mail. Pure: facts in, records out.
+ *
+ * Leaves to others: whether they are there (`dns-check.ts`).
+ */
+import { isIPv4, isIPv6 } from 'node:net';
+import { dkimRecordName, dkimRecordText, txtStrings } from '../../dkim/record.ts';
+import { formatTime } from '../../../runtime/cli/units.ts';
+import { type ClientService, localHost } from '../../../runtime/config/client-services.ts';
+import type { DkimKeyFacts, DkimKeyState } from '../../local-domain/protocol.ts';
+
+export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'TXT' | 'SRV' | 'PTR';
+export type RecordPurpose = 'host' | 'mx' | 'spf' | 'dkim' | 'dmarc' | 'client' | 'hostSpf' | 'ptr';
+
+export interface DnsRecord {
+  readonly purpose: RecordPurpose;
+  readonly type: RecordType;
+  /** In A-labels, without a final dot. */
+  readonly name: string;
+  /** As in a zone file, but a text in one piece and without quotes; null when only the operator knows it. */
+  readonly value: string | null;
+  /** False: nice to have. */
+  readonly isNeeded: boolean;
+  readonly why: string;
+}
+
+export interface DomainFacts {
+  readonly domain: string;
+  /** Of this machine, as it names itself to others. */
+  readonly hostname: string;
+  /** Nodes of the cluster that other servers bring mail to; this one comes first if it is one of them. At least one. */
+  readonly mxHosts: readonly string[];
+  /** Those that only send. */
+  readonly sendingHosts: readonly string[];
+  /** `host:port` through which mail leaves; '' when it goes straight to the recipients' servers. */
+  readonly relay: string;
+  /** Names of further addresses that mail leaves from; which these are, each node has in its `courier.sources`. */
+  readonly sources: readonly string[];
+  readonly keys: readonly DkimKeyFacts[];
+  /** What mail programs can use at this node. */
+  readonly services: readonly ClientService[];
+  readonly nowMs: number;
+}
+
+const preference = 10;
+
+export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
+  const { mxHosts, sendingHosts } = facts;
+  return [
+    ...mxHosts.flatMap((host) => hostRecords(host, 'where the MX leads')),
+    ...sendingHosts.flatMap((host) => hostRecords(host, 'mail leaves from here, too')),
+    ...mxHosts.map((host) => mxRecord(facts, host)),
+    ...trustRecords(facts),
+    ...[...mxHosts, ...sendingHosts].filter((host) => host !== facts.domain).map(hostSpfRecord),
+    ...clientRecords(facts),
+  ];
+}
+
+function hostRecords(hostname: string, purpose: string): DnsRecord[] {
+  const why = `${purpose}; which addresses the world reaches a machine by, it does not know itself`;
+  return [
+    { purpose: 'host', type: 'A', name: hostname, value: null, isNeeded: true, why },
+    {
+      purpose: 'host',
+      type: 'AAAA',
+      name: hostname,
+      value: null,
+      isNeeded: false,
+      why: 'the same for IPv6, if it has any',
+    },
+  ];
+}
+
+/** All alike: any node takes mail for all. */
+function mxRecord({ domain }: DomainFacts, hostname: string): DnsRecord {
+  const why = 'mail for the domain comes to this server';
+  return { purpose: 'mx', type: 'MX', name: domain, value: `${preference} ${hostname}.`, isNeeded: true, why };
+}
+
+function trustRecords({ domain, relay, keys, sendingHosts, nowMs }: DomainFacts): DnsRecord[] {
+  const own = ['v=spf1 mx', ...sendingHosts.map((host) => `a:${host}`)].join(' ');
+  const spf = relay === '' ? `${own} -all` : `${own} ${mechanismOf(relay)} ~all`;
+  const spfWhy =
+    relay === ''
+      ? `only the servers of the MX${sendingHosts.length === 0 ? '' : ', and those named,'} send mail of the domain`
+      : `mail leaves through ${relay}: its provider says what to put in place of ${mechanismOf(relay)}`;
+  return [
+    { purpose: 'spf', type: 'TXT', name: domain, value: spf, isNeeded: true, why: spfWhy },
+    ...keys.filter((key) => key.state !== 'retired' || nowMs < leftUntilMs(key)).map((key) => dkimRecord(domain, key)),
+    {
+      purpose: 'dmarc',
+      type: 'TXT',
+      name: `_dmarc.${domain}`,
+      value: `v=DMARC1; p=none; rua=mailto:postmaster@${domain}`,
+      isNeeded: true,
+      why: 'reports come to postmaster; when they show nothing but your own mail passing, raise p to quarantine, then reject',
+    },
+  ];
+}
+
+/** RFC 7208 §2.3, §2.4: receivers check the HELO name, and for a bounce it is the only name that SPF has. */
+function hostSpfRecord(host: string): DnsRecord {
+  const why = 'receivers check SPF for the host name too, above all for bounces';
+  return { purpose: 'hostSpf', type: 'TXT', name: host, value: 'v=spf1 a -all', isNeeded: false, why };
+}
+
+/** Mail is on its way for up to a week, and is checked where it arrives. */
+const onTheWayMs = 7 * 24 * 3_600_000;
+
+/** Until when the record of a retired key has to stay in the DNS; 0 for a key that is not retired. */
+export const leftUntilMs = ({ state, sinceMs }: DkimKeyFacts): number =>
+  state === 'retired' ? sinceMs + onTheWayMs : 0;
+
+const reasons: Readonly<Record<DkimKeyState, (key: DkimKeyFacts) => string>> = {
+  active: () => 'mail is signed with this key',
+  published: () => 'this key will sign once it is activated',
+  retired: (key) =>
+    `mail on the way is signed with this key, which is retired: leave it until ${formatTime(leftUntilMs(key))}`,
+};
+
+export function dkimRecord(domain: string, key: DkimKeyFacts): DnsRecord {
+  return {
+    purpose: 'dkim',
+    type: 'TXT',
+    name: dkimRecordName(domain, key.selector),
+    value: dkimRecordText(key),
+    isNeeded: true,
+    why: reasons[key.state](key),
+  };
+}
+
+/** By which mail programs find everything from an address alone. */
+function clientRecords({ domain, hostname, services }: DomainFacts): DnsRecord[] {
+  const open = services.filter(({ host }) => host !== localHost);
+  if (open.length === 0) return [];
+  const record = (type: RecordType, name: string, value: string, why: string): DnsRecord => {
+    return { purpose: 'client', type, name: `${name}.${domain}`, value, isNeeded: false, why };
+  };
+  const web = 'http.listen, or a proxy in front of it, has to answer there on port';
+  return [
+    record('CNAME', 'autoconfig', `${hostname}.`, `Thunderbird asks there how to set itself up; ${web} 80 or 443`),
+    record('SRV', '_autodiscover._tcp', `0 1 443 ${hostname}.`, `Outlook asks there how to set itself up; ${web} 443`),
+    // RFC 6186 §3, RFC 8314 §5.1.
+    ...open.map(({ protocol, tls, host, port }) => {
+      const what = protocol === 'submission' ? 'where to hand in mail' : 'their mailbox';
+      const how = tls === 'starttls' ? ' (STARTTLS)' : '';
+      const name = `_${protocol}${tls === 'implicit' ? 's' : ''}._tcp`;
+      return record('SRV', name, `0 1 ${port} ${host}.`, `mail programs find ${what}${how}`);
+    }),
+  ];
+}
+
+export const relayHost = (relay: string): string =>
+  relay
+    .replace(/:\d+$/, '')
+    .replace(/^\[|\]$/g, '')
+    .toLowerCase();
+
+/** RFC 7208 §5.3, §5.6. */
+export function mechanismOf(relay: string): string {
+  const host = relayHost(relay);
+  return isIPv4(host) ? `ip4:${host}` : isIPv6(host) ? `ip6:${host}` : `a:${host}`;
+}
+
+/** A line of a zone file, with a gap to fill in where the value is not known. */
+export function zoneLine({ type, name, value }: DnsRecord): string {
+  if (value === null) return `${name}. IN ${type} <its ${type === 'A' ? 'IPv4' : 'IPv6'} address>`;
+  const data = type === 'TXT' ? txtStrings(value).map(quoted).join(' ') : value;
+  return `${name}. IN ${type} ${data}`;
+}
+
+/** RFC 1035 §5.1. */
+const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;

@@ -1,0 +1,171 @@
+/**
+ * `ringpost mailbox import`: mail from files into a mailbox.
+ *
+ * Promises: flags and dates are kept; when it breaks off, repeating it within a day doubles nothing, since each mail
+ * carries a fingerprint of its bytes, its folder and how many equal ones came before it. It succeeds only
+ * when mail was found and none was skipped.
+ */
+import { hash } from 'node:crypto';
+import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
+import { encodeFrameHead } from './frames.ts';
+import { type MailFormat, mailFormats, readMail, type SourceItem } from './mail-files/mail-source.ts';
+import { importFolders, type SourceFolders } from './mailbox-import-folders.ts';
+import { ImportReport } from './mailbox-import-report.ts';
+import { mailboxImport, type ImportOutcome } from './mailbox-transfer.ts';
+import { unknownFormat } from '../codes.ts';
+
+const batchBytesMax = 4 * 1024 * 1024;
+const batchMessagesMax = 500;
+/** Seconds 1, 2, 4, 8: a node that restarts is back within them. */
+const attemptsMax = 5;
+const firstWaitMs = 1_000;
+
+export function formatOption(text: string | null): MailFormat | null {
+  if (text === null) return null;
+  const format = mailFormats.find((known) => known === text.toLowerCase());
+  if (format === undefined) throw wrongUsage(`--format is one of ${mailFormats.join(', ')}, not "${text}"`);
+  return format;
+}
+
+interface Batch {
+  readonly parts: Uint8Array[];
+  /** Where each message came from, for the report. */
+  readonly sources: { readonly path: string; readonly number: number | null }[];
+  sizeBytes: number;
+  share: number;
+}
+
+const newBatch = (): Batch => ({ parts: [], sources: [], sizeBytes: 0, share: 0 });
+
+export const mailboxImportCli: readonly CliRow[] = [
+  {
+    name: 'mailbox import',
+    permission: mailboxImport.permission,
+    summary: 'Put the mails of an mbox, a Maildir or .eml files into a mailbox',
+    details:
+      'Reads mbox files, Maildirs, .eml files, Thunderbird and Apple Mail directories, and Google Takeout. Folders, flags,\n' +
+      'keywords, dates and subscriptions are kept. Skipped files are listed. The exit status is 1 when mail was skipped or\n' +
+      'none was found. Repeating the command within a day imports nothing twice.',
+    args: [
+      { name: '<address>', summary: 'an address that leads to the mailbox' },
+      { name: '<path>', summary: 'an mbox or .eml file, a Maildir, or a directory tree of them' },
+    ],
+    options: [
+      { flags: '--folder <name>', summary: 'folder for all of it; made when it is not there (INBOX)' },
+      { flags: '--format <name>', summary: `${mailFormats.join(', ')}; otherwise it is found out` },
+      { flags: '--again', summary: 'also what an import of the last days brought, and was deleted or moved since' },
+      { flags: '--progress', summary: 'say how far it is, also when standard error is no terminal' },
+    ],
+    examples: [
+      'ringpost mailbox import ann@example.org old-mail.mbox --folder Archive/2019',
+      'ringpost mailbox import ann@example.org ~/Maildir',
+    ],
+    needs: 'node',
+    async run(cli, input) {
+      const [address, path] = [input.argument('address'), input.argument('path')];
+      const format = formatOption(input.option('format'));
+      const report = new ImportReport();
+      const progress = startProgress(cli.io, cli.clock, 'mails', input.flag('progress'));
+      const target = { address, again: input.flag('again') };
+      const send = async (batch: Batch): Promise<void> => {
+        if (batch.sources.length === 0) return;
+        const outcomes = await sendBatch(cli, target, batch);
+        for (const [i, { path: file, number }] of batch.sources.entries()) {
+          report.count(outcomes[i] as ImportOutcome, file, number);
+        }
+        progress.report(report.sent, batch.share);
+      };
+      const { folders, isRecognised } = await sendAll(readMail(path, format), input.option('folder'), report, send);
+      progress.end();
+      await importFolders(cli, { address, path }, folders, report);
+      await report.print(cli);
+      report.requireComplete();
+      if (report.sent > 0) return;
+      if (!isRecognised && format === null) throw unknownFormat(path);
+      throw refused('nothingImported', `${path} holds no messages to import. Fix: check the path and --format`);
+    },
+  },
+];
+
+/**
+ * Sends all messages in batches, and collects the folders.
+ * @param onlyFolder the folder for all messages; the folders of the source are then ignored
+ */
+async function sendAll(
+  items: AsyncIterable<SourceItem>,
+  onlyFolder: string | null,
+  report: ImportReport,
+  send: (batch: Batch) => Promise<void>,
+): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean }> {
+  const folders: SourceFolders = { names: new Set(), subscriptions: null };
+  const occurrences = new Map<string, number>();
+  let isRecognised = false;
+  let batch = newBatch();
+  for await (const item of items) {
+    isRecognised ||= item.kind !== 'skipped';
+    if (item.kind === 'skipped') report.skip(item.skipped);
+    if (item.kind === 'folder' && onlyFolder === null && item.folder !== null) folders.names.add(item.folder);
+    if (item.kind === 'subscriptions' && onlyFolder === null) folders.subscriptions = item.folders;
+    if (item.kind !== 'message') continue;
+    const { bytes, isExpunged, labelFolders } = item.message;
+    if (isExpunged === true) {
+      report.total.expunged++;
+      continue;
+    }
+    const digest = hash('sha256', bytes, 'base64url').slice(0, 22);
+    const labels = onlyFolder === null ? labelFolders : undefined;
+    for (const folder of labels ?? [onlyFolder ?? item.folder ?? 'INBOX']) {
+      folders.names.add(folder);
+      const key = `${folder}/${digest}`;
+      const occurrence = occurrences.get(key) ?? 0;
+      // A Takeout with one file per label repeats a message in each file, with all of its labels.
+      if (labels !== undefined && occurrence > 0) continue;
+      occurrences.set(key, occurrence + 1);
+      addToBatch(batch, { folder, occurrence }, item);
+      if (batch.sizeBytes < batchBytesMax && batch.sources.length < batchMessagesMax) continue;
+      await send(batch);
+      batch = newBatch();
+    }
+  }
+  await send(batch);
+  return { folders, isRecognised };
+}
+
+function addToBatch(
+  batch: Batch,
+  label: { readonly folder: string; readonly occurrence: number },
+  { message, path, number, share }: SourceItem & { readonly kind: 'message' },
+): void {
+  const { bytes, flags, dateMs } = message;
+  const head = encodeFrameHead({ ...label, flags, dateMs }, bytes.byteLength);
+  batch.parts.push(head, bytes);
+  batch.sizeBytes += head.byteLength + bytes.byteLength;
+  batch.sources.push({ path, number });
+  batch.share = share;
+}
+
+/** Sends it, and again while something in it may yet succeed; what an earlier attempt put there counts as imported. */
+async function sendBatch(
+  cli: Cli,
+  target: { readonly address: string; readonly again: boolean },
+  { parts }: Batch,
+): Promise<readonly ImportOutcome[]> {
+  const upload = Buffer.concat(parts);
+  let merged: readonly ImportOutcome[] = [];
+  for (let attempt = 1; ; attempt++) {
+    const isLast = attempt === attemptsMax;
+    try {
+      const { outcomes } = await cli.node.upload(mailboxImport, target, upload);
+      merged = outcomes.map((outcome, i) =>
+        typeof outcome === 'string' && merged[i] === 'imported' ? 'imported' : outcome,
+      );
+      if (isLast || !merged.some((outcome) => typeof outcome !== 'string' && outcome.transient)) return merged;
+    } catch (error) {
+      if (isLast || !(error instanceof OperationError) || !error.transient) throw error;
+    }
+    await new Promise<void>((wake) => cli.clock.after(firstWaitMs * 2 ** (attempt - 1), wake));
+  }
+}

@@ -1,0 +1,27 @@
+/** The table of the cluster's subcommands, in the order in which help shows them, and what their nouns are. */
+import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { clusterRows } from './cluster-rows.ts';
+import { drillRow, type StartDrill } from './drill-row.ts';
+import { type FormingCommands, formingRows } from './forming-rows.ts';
+import { memberRows } from './member-rows.ts';
+import { promoteRow } from './promote-row.ts';
+import { type UpgradeRowOptions, upgradeRow } from './upgrade-row.ts';
+
+export { clusterNouns } from './cluster-rows.ts';
+export { withJoinTokens } from './token-row.ts';
+
+/** What they need of the whole program. */
+export interface ClusterCommands extends FormingCommands, UpgradeRowOptions {
+  readonly startDrill: StartDrill;
+}
+
+export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
+  return [
+    ...formingRows(commands),
+    ...clusterRows,
+    ...memberRows,
+    promoteRow,
+    upgradeRow(commands),
+    drillRow(commands.startDrill),
+  ];
+}

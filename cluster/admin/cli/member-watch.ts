@@ -1,0 +1,97 @@
+/**
+ * Watches what an order has set going, until it is done. The nodes do it by themselves, so this may be interrupted at any time.
+ *
+ *     order answered ─> report, again and again ─> what is left of it ─> 0: done
+ *                                      └─ of a node that leaves: it goes away, and its directory says so
+ */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
+import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
+import type { ClusterReport } from '../status/report.ts';
+import { leaveUnfinished } from './codes.ts';
+import { awayCodes } from './watch.ts';
+import { type ClusterFacts, factsOf, isAtGoal, type ShardFact } from '../status/facts.ts';
+
+export const lookMs = 300;
+/** Leaders go, and are elected, within a second: what is left after so long stays. */
+const stuckMsMax = 5_000;
+/** From the last copy to the end of the process: sessions get some seconds. */
+const goneMsMax = 15_000;
+
+/** @returns what is left of it: more than 0 only of leaders that nobody takes, and of shards that wait for the dead behind `--force` */
+export async function watchOrder(
+  cli: Cli,
+  order: MemberOrder,
+  answer: MemberAnswer,
+  read: () => Promise<ClusterReport>,
+): Promise<number> {
+  const isDrain = order.kind === 'drain';
+  const progress = startProgress(cli.io, cli.clock, isDrain ? 'leaders moved' : 'shards done', false);
+  let hopedMs = cli.clock.monotonicMs();
+  let most = 0;
+  for (;;) {
+    const report = await readOrGone(cli, order, read);
+    if (report === null) break;
+    const facts = factsOf(report);
+    const left = leftOf(order, answer, facts);
+    most = Math.max(most, left ?? 0);
+    if (left !== null) progress.report(most - left, most === 0 ? 1 : (most - left) / most);
+    const nowMs = cli.clock.monotonicMs();
+    if (!isDrain && !isStuck(order, facts)) hopedMs = nowMs;
+    const isOver = nowMs - hopedMs > stuckMsMax;
+    if (order.kind !== 'leave' && left !== null && (left === 0 || isOver)) {
+      progress.end();
+      return left;
+    }
+    await pause(cli, lookMs);
+  }
+  progress.end();
+  return 0;
+}
+
+/** Null: this node does not know yet what was ordered. */
+function leftOf(order: MemberOrder, { node, mapVersion }: MemberAnswer, facts: ClusterFacts): number | null {
+  const { report, members, sum } = facts;
+  if (mapVersion !== null && (report.map?.version ?? 0) < mapVersion) return null;
+  const own = members.find(({ id }) => id === node);
+  if (order.kind === 'drain') return own?.leads ?? 0;
+  if (order.kind === 'leave') return own?.replicas ?? 0;
+  return sum.total - sum.atGoal;
+}
+
+/** All that a forced removal has still to do is in shards that nobody leads, or that wait for a node that is dead. */
+function isStuck(order: MemberOrder, { shards, members }: ClusterFacts): boolean {
+  if (!('isForced' in order && order.isForced) || shards.every(({ isServed }) => isServed)) return false;
+  const waitsForDead = ({ desired, voters }: ShardFact): boolean =>
+    members.some(({ id, alive }) => !alive && desired?.includes(id) === true && voters?.includes(id) === false);
+  return shards.every((shard) => isAtGoal(shard) || !shard.isServed || waitsForDead(shard));
+}
+
+/** Null: the node that leaves has gone. */
+async function readOrGone(
+  cli: Cli,
+  { kind }: MemberOrder,
+  read: () => Promise<ClusterReport>,
+): Promise<ClusterReport | null> {
+  try {
+    return await read();
+  } catch (error) {
+    // It stops: whether it had come to the end its directory says.
+    if (kind !== 'leave' || !(error instanceof OperationError) || !awayCodes.has(error.code)) throw error;
+    for (let waitedMs = 0; waitedMs < goneMsMax; waitedMs += lookMs) {
+      if ((await whoLeft(cli)) !== null) return null;
+      await pause(cli, lookMs);
+    }
+    throw leaveUnfinished(cli.dataDirectory);
+  }
+}
+
+/** The node whose directory this is, once it has left the cluster. Loaded when it is needed: certificates come along. */
+export async function whoLeft({ dataDirectory }: Cli): Promise<string | null> {
+  const { readLeft } = await import('../../identity/identity-files.ts');
+  return (await readLeft(dataDirectory))?.node ?? null;
+}
+
+export const pause = (cli: Cli, forMs: number): Promise<void> =>
+  new Promise((resolve) => void cli.clock.after(forMs, resolve));

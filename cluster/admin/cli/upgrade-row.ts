@@ -1,0 +1,76 @@
+/** `ringpost upgrade check`: typed with the new program, while the old one runs. */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { clusterReport } from '../../../runtime/cli/core-rows.ts';
+import { readDataHeader } from '../../../runtime/store/data-directory.ts';
+import { readIdentity } from '../../identity/identity-files.ts';
+import { ownProtocol } from '../../mesh/hello.ts';
+import type { ClusterReport } from '../status/report.ts';
+import { upgradeRefused } from './codes.ts';
+import { judgeUpgrade, type ProgramFacts, type UpgradePlace } from './upgrade.ts';
+
+export interface UpgradeRowOptions {
+  readonly version: string;
+  /** Loaded when it is needed: it knows all actors. */
+  readonly features: () => Promise<readonly string[]>;
+}
+
+export function upgradeRow({ version, features }: UpgradeRowOptions): CliRow {
+  return {
+    name: 'upgrade check',
+    permission: clusterReport.permission,
+    summary: 'Say whether this program can take the place of the one that runs here',
+    details:
+      'Run it with the new program before the old one is stopped. It reads the data directory and asks the node that runs there ' +
+      'about the others; it changes nothing.',
+    examples: ['ringpost upgrade check', 'ringpost upgrade check --data /var/lib/ringpost --json'],
+    needs: 'node',
+    run: async (cli) => check(cli, { version, features: await features(), protocol: ownProtocol }),
+  };
+}
+
+async function check(cli: Cli, own: ProgramFacts): Promise<void> {
+  const { formatVersion } = readDataHeader(cli.dataDirectory);
+  const report = await reportOf(cli);
+  const identity = await readIdentity(cli.dataDirectory);
+  const place: UpgradePlace = {
+    dataFormat: formatVersion,
+    features: report?.map?.features ?? identity?.features ?? [],
+    others: report === null ? null : othersOf(report),
+  };
+  const { refusals, changes } = judgeUpgrade(own, place);
+  if (refusals.length > 0) throw upgradeRefused(refusals);
+  const running = report?.self.version ?? null;
+  const { others } = place;
+  await cli.print({ version: own.version, running, others, changes }, () =>
+    [
+      running === own.version && changes.length === 0
+        ? `Version ${own.version} runs here already, and could be started again.`
+        : `Version ${own.version} can take the place of ${running ?? 'the one that ran here'}.`,
+      others === null
+        ? '  no node runs here, so the others were not asked: repeat this on one that runs'
+        : `  other nodes: ${others.map(({ id, version }) => `${id} ${version}`).join(' · ') || 'none'}`,
+      ...changes.map((change) => `  ${change}`),
+      'One node after another: stop it, start the new version, wait until ringpost cluster status says that all is well.',
+    ].join('\n'),
+  );
+}
+
+async function reportOf(cli: Cli): Promise<ClusterReport | null> {
+  try {
+    return (await cli.node.call(clusterReport, {})) as ClusterReport;
+  } catch (error) {
+    // Files say enough to refuse a program that is too old.
+    if (error instanceof OperationError && error.code === 'notRunning') return null;
+    throw error;
+  }
+}
+
+function othersOf({ map, self }: ClusterReport): UpgradePlace['others'] {
+  const started = (map?.nodes ?? []).filter(({ id, state }) => id !== self.id && state !== 'removed');
+  return started.flatMap(({ id, started: last }) => {
+    if (last === null) return [];
+    const { version, features = [], protocol = [1, 1] } = last;
+    return [{ id, version, features, protocol }];
+  });
+}

@@ -1,0 +1,77 @@
+/**
+ * What an order would set going: copies, their bytes, a guess of the time, leaders that change.
+ *
+ * Promises: pure; by the very rules that the movers follow (`cluster/placement/desired.ts`), so what is forecast is what happens.
+ */
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { ShardFact } from '../status/facts.ts';
+import { asPlaced, keepsMail } from '../../membership/metadata/duties.ts';
+import { type ClusterMap, isWitness, type NodeRecord, type NodeRole } from '../../membership/metadata/protocol.ts';
+import { Desired } from '../../placement/desired.ts';
+import type { MemberPlan } from './orders.ts';
+
+export interface Measures {
+  /** Mean size of a shard's copy on this node. */
+  readonly shardBytes: number;
+  /** The throttle of each node that gives copies; 0: none. */
+  readonly copyBytesPerSecond: number;
+}
+
+/** As much of a node that wants to join as decides what it gets. */
+export interface Newcomer extends Pick<NodeRecord, 'id' | 'zone' | 'host'> {
+  readonly role: NodeRole;
+  readonly keepsMail: boolean;
+}
+
+type PlacedShard = Pick<ShardFact, 'shard' | 'voters' | 'leader'>;
+
+/** Of a disk and a network that also serve mail. */
+const commonBytesPerSecond = 20_000_000;
+/** Learner, copy, promotion, removal: each a round trip and a look of the mover. */
+const msOfCopy = 150;
+
+export function forecast(
+  shards: readonly PlacedShard[],
+  next: ClusterMap,
+  measures: Measures,
+): Omit<MemberPlan, 'warnings'> {
+  const desired = new Desired(next);
+  let copies = 0;
+  let leaders = 0;
+  const givers = new Set<NodeId>();
+  for (const { shard, voters, leader } of shards) {
+    const { voters: wanted, witness, assigned } = desired.goals[shard]!;
+    const lacking = wanted.filter((node) => node !== witness && voters?.includes(node) !== true);
+    copies += lacking.length;
+    if (lacking.length > 0 && leader !== null) givers.add(leader);
+    if (assigned !== null && leader !== null && assigned !== leader) leaders++;
+  }
+  const { shardBytes, copyBytesPerSecond } = measures;
+  const bytes = copies * shardBytes;
+  const rate = Math.max(1, givers.size) * (copyBytesPerSecond || commonBytesPerSecond);
+  return {
+    copies,
+    bytes,
+    leaders,
+    tookMs: Math.round((copies * msOfCopy) / Math.max(1, givers.size) + (1_000 * bytes) / rate),
+  };
+}
+
+/** What its first start adds to whatever is under way. @param asked whose measures these are */
+export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId, measures: Measures): MemberPlan {
+  const goals = new Desired(asPlaced(map)).goals.slice(0, map.shardCount);
+  const shards = goals.map(({ voters, assigned }, shard) => ({ shard, voters, leader: assigned }));
+  const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
+  nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
+  const isEmpty = map.nodes.some((node) => node.id === asked && (isWitness(node) || !keepsMail(node)));
+  const warnings = isEmpty ? [`${asked} keeps no mail and does not know its size: bytes and time will be more`] : [];
+  return { ...forecast(shards, asPlaced({ ...map, nodes }), measures), warnings };
+}
+
+/** Blank in all that placement does not look at. */
+const asStarted = ({ keepsMail: keeps, ...labels }: Newcomer): NodeRecord => ({
+  ...{ ...labels, address: '', keyHash: '', certificate: '', admittedMs: 0 },
+  state: 'member',
+  started: { incarnation: 1, mark: { number: 1, nonce: '' }, atMs: 0, version: '' },
+  duties: { keepsMail: keeps, takesMail: false, hostname: '' },
+});

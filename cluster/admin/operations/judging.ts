@@ -1,0 +1,182 @@
+/**
+ * Whether an order about members can be carried out now without losing mail, and what the operator should know before.
+ *
+ * Promises: pure; what is refused names its cure. It looks at what is seen now: that holds only for a moment, so the rules of
+ * the map (`cluster/membership/metadata/member-rules.ts`) and of each shard's log hold beside it.
+ */
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import type { ClusterFacts, MemberFact, ShardFact } from '../status/facts.ts';
+import { livesHere } from '../status/facts.ts';
+import { rangesOf } from '../status/problems.ts';
+import { nodeUnknown } from '../../membership/metadata/codes.ts';
+import {
+  belowQuorum,
+  copyThere,
+  majorityLost,
+  metadataStopped,
+  neededForMajority,
+  nodeDead,
+  nodeLives,
+  nodeStarting,
+  noSuchCopy,
+  removeSelf,
+} from './codes.ts';
+import type { MemberOrder } from './orders.ts';
+
+/** @returns warnings @throws {OperationError} what is in its way */
+export function judgeOrder(order: MemberOrder, facts: ClusterFacts): readonly string[] {
+  const { metadata } = facts;
+  switch (order.kind) {
+    case 'drain':
+      return ofDrain(facts);
+    case 'undrain':
+      return [];
+    default:
+      if (isStopped(metadata, facts)) throw metadataStopped(listOf(metadata.voters ?? []));
+  }
+  switch (order.kind) {
+    case 'stay':
+      return [];
+    case 'leave':
+      requireServed(facts);
+      return ofLeave(facts);
+    case 'remove':
+    case 'replace':
+      return ofRemoval(order, facts);
+    case 'rebalance':
+      requireServed(facts);
+      return [];
+    case 'move':
+      return ofMove(order, facts);
+  }
+}
+
+/**
+ * A new node is ready a moment before the map has its start, and the rules of the map would take it for one that never ran.
+ * @throws {OperationError} `nodeStarting`, which is worth waiting for; `metadataStopped` where nobody can note the start
+ */
+export function refuseWhileStarting(order: MemberOrder, facts: ClusterFacts): void {
+  const { members, metadata, report } = facts;
+  if (order.kind !== 'replace' && order.kind !== 'move') return;
+  const taker = order.kind === 'replace' ? order.by : order.to;
+  const isUnnoted = report.map?.nodes.find(({ id }) => id === taker)?.started === null;
+  if (!isUnnoted || !members.some(({ id, alive }) => id === taker && alive)) return;
+  throw isStopped(metadata, facts) ? metadataStopped(listOf(metadata.voters ?? [])) : nodeStarting(taker);
+}
+
+function ofDrain({ members, report }: ClusterFacts): string[] {
+  const others = members.filter((member) => !member.isSelf && member.alive && livesHere(member));
+  return others.length > 0 ? [] : [`nobody else lives to lead what ${report.self.id} leads: it goes on leading it`];
+}
+
+function ofLeave(facts: ClusterFacts): string[] {
+  const others = facts.members.filter((member) => !member.isSelf && holdsMail(member));
+  const isEdge = facts.members.some(({ isSelf, keepsMail }) => isSelf && !keepsMail);
+  const dead = others.filter(({ alive }) => !alive);
+  const found = dead.map(
+    ({ id }) =>
+      `${id} is dead, and shards that are to go there wait for it. If it is gone for good: ringpost remove ${id}`,
+  );
+  return isEdge ? [] : [...found, ...ofNumber(others.length, facts)];
+}
+
+const holdsMail = ({ state, isWitness, keepsMail }: MemberFact): boolean =>
+  state === 'member' && !isWitness && keepsMail;
+
+/** @param left nodes that hold mail */
+function ofNumber(left: number, { members }: ClusterFacts): string[] {
+  if (left === 1) return ['one node will be left, and each mail on one disk'];
+  if (left > 2 || members.some(({ isWitness, state }) => isWitness && state === 'member')) return [];
+  return ['two nodes will be left: each mail on both disks, and neither goes on without the other'];
+}
+
+type Removal = Extract<MemberOrder, { kind: 'remove' | 'replace' }>;
+
+function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): string[] {
+  const member = memberOf(facts, node);
+  const others = facts.members.filter((other) => other.id !== node && holdsMail(other));
+  const isFewer = kind === 'remove' && member.state !== 'removed' && member.keepsMail;
+  const found = isFewer ? ofNumber(others.length, facts) : [];
+  if (member.isSelf) throw removeSelf(node);
+  const after = member.alive ? onceCutOff(member.id, facts) : facts;
+  // No order could undo that, so no word of the operator's lets it pass.
+  if (isStopped(after.metadata, after)) throw neededForMajority(node);
+  if (member.alive && member.state !== 'removed' && !isForced) throw nodeLives(node);
+  // Of one that nobody leads, and that the node asked has no copy of, nobody knows the voters.
+  const stopped = after.shards.filter((shard) => shard.voters?.includes(node) !== false && isLost(shard, after));
+  if (stopped.length === 0) return found;
+  const dead = stopped.flatMap(({ voters }) => voters ?? []).filter((id) => !memberOf(after, id).alive);
+  const what = lossOf(stopped);
+  if (!isForced) throw majorityLost(node, what, listOf(dead));
+  const awaited = dead.filter((id) => id !== node);
+  const back = awaited.length === 0 ? '' : `${listOf(awaited)} is back, or until `;
+  return [...found, `${what}: they stay stopped until ${back}ringpost promote`];
+}
+
+/** A node that lives is cut off in the moment in which it is removed: what it votes in has to do without it. */
+function onceCutOff(node: NodeId, facts: ClusterFacts): ClusterFacts {
+  const without = (shard: ShardFact): ShardFact => {
+    const { voters, witness, catchingUp, copies } = shard;
+    if (voters?.includes(node) !== true) return shard;
+    const hasCopy = copies !== null && node !== witness && !catchingUp.includes(node);
+    return { ...shard, isServed: false, copies: hasCopy ? copies - 1 : copies };
+  };
+  const members = facts.members.map((member) => (member.id === node ? { ...member, alive: false } : member));
+  return { ...facts, members, shards: facts.shards.map(without), metadata: without(facts.metadata) };
+}
+
+/** Also with a majority, where that is a witness and a node that lacks mail. */
+const isLost = (shard: ShardFact, facts: ClusterFacts): boolean =>
+  isStopped(shard, facts) || (!shard.isServed && shard.copies === 0);
+
+/** What goes with a node: shards that nobody else has a living copy of, and those that have one that cannot go on alone. */
+function lossOf(stopped: readonly ShardFact[]): string {
+  const say = (shards: readonly ShardFact[], lack: string): string[] => {
+    const which = rangesOf(shards.map(({ shard }) => shard));
+    return shards.length === 0 ? [] : [`${formatPlural(shards.length, 'shard')} (${which}) would have no ${lack}`];
+  };
+  const gone = stopped.filter(({ copies }) => copies === 0);
+  const alone = stopped.filter(({ copies }) => copies !== 0);
+  return [...say(gone, 'living copy'), ...say(alone, 'majority of copies')].join(' and ');
+}
+
+function ofMove({ shard, from, to }: Extract<MemberOrder, { kind: 'move' }>, facts: ClusterFacts): string[] {
+  const fact = facts.shards[shard];
+  for (const id of [from, to]) memberOf(facts, id);
+  // What it is about is looked at by the rules of the map, too: a shard that there is not, a node that was removed.
+  if (fact === undefined) return [];
+  requireServed({ ...facts, shards: [fact] });
+  const holders = fact.voters ?? fact.desired ?? [];
+  // Ordered before, and done by now or under way.
+  const isRepeated = facts.report.map?.moves?.some((move) => move.shard === shard && move.to === to) === true;
+  if (isRepeated) return [];
+  if (!holders.some((id) => id === from)) throw noSuchCopy(shard, from, listOf(holders));
+  if (holders.some((id) => id === to)) throw copyThere(shard, to);
+  if (!memberOf(facts, to).alive) throw nodeDead(to);
+  return [];
+}
+
+/** Too few of its voters live. One that nobody leads just now has a leader in a moment, as when one hands over to another. */
+function isStopped({ isServed, voters }: ShardFact, { members }: ClusterFacts): boolean {
+  if (isServed || voters === null) return !isServed;
+  const living = voters.filter((node) => members.some(({ id, alive }) => id === node && alive));
+  return living.length * 2 <= voters.length;
+}
+
+function requireServed(facts: ClusterFacts): void {
+  const stopped = facts.shards.filter((shard) => isStopped(shard, facts));
+  if (stopped.length === 0) return;
+  const voters = [...new Set(stopped.flatMap(({ voters: of }) => of ?? []))];
+  const are = stopped.length === 1 ? 'has' : 'have';
+  const cure = voters.length === 0 ? 'start the nodes that are dead' : `bring back enough of ${listOf(voters)}`;
+  throw belowQuorum(`${formatPlural(stopped.length, 'shard')} ${are} no majority of copies`, cure);
+}
+
+function memberOf({ members }: ClusterFacts, node: string): MemberFact {
+  const member = members.find(({ id }) => id === node);
+  if (member === undefined || member.state === 'unknown') throw nodeUnknown(node);
+  return member;
+}
+
+const listOf = (nodes: readonly string[]): string => [...new Set(nodes)].sort().join(', ') || 'the other nodes';

@@ -1,0 +1,164 @@
+/**
+ * How the nodes that are left come to one order: a commit in two phases, led by the node that the operator asked.
+ *
+ *     running ── halt ──> halted ── prepare ──> prepared ── the one that was asked: all are prepared ──> ordered ─> begins anew
+ *        ^─── restart ──────┘                   (on disk)   the others: they meet that generation        (on disk)
+ *
+ * Promises: no copy is changed before a node is ordered, and none is ordered before all are prepared. A prepared node is halted in
+ * each of its lives, so what it has told stays true. Until one is ordered another attempt may take the place of this one, from any node.
+ * Leaves to others: whether it may be done (`plan.ts`), doing it (`carrying-out.ts`).
+ */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
+import type { GroupHost } from '../../replication/host.ts';
+import type { PromotionOrder } from '../../identity/identity-files.ts';
+import type { LinkRefusal } from '../../mesh/codes.ts';
+import { formatGeneration } from '../../membership/metadata/generation.ts';
+import { Fields } from '../../rpc/fields.ts';
+import { type PeerCalls, refusal } from '../../rpc/peer-calls.ts';
+import { kind } from '../../rpc/wire.ts';
+import { isOvertaken, noAnswer } from './codes.ts';
+import { divisionOf } from './division.ts';
+import { type CopiesView, copiesOf, type Holdings, withChannels } from './holdings.ts';
+import { decodeDivision, decodeHoldings, decodeNodes, encodeDivision, encodeHoldings, step } from './wire.ts';
+
+export interface AgreementOptions extends CopiesView {
+  readonly host: CopiesView['host'] & Pick<GroupHost, 'halt' | 'drained' | 'waitingRows'>;
+  readonly store: ReadableStore;
+  readonly shardCount: number;
+  readonly calls: Pick<PeerCalls, 'call' | 'serve'>;
+  /** The others that live and may have mail. */
+  readonly living: () => readonly NodeId[];
+  /** By an earlier life. */
+  readonly prepared: PromotionOrder | null;
+  /** Settles when it is on disk; one after another. */
+  readonly write: (order: PromotionOrder) => Promise<void>;
+  readonly halted: () => void;
+  readonly restart: () => void;
+}
+
+/** A node that halts writes a checkpoint first. */
+const answerMsMax = 8_000;
+
+export class Agreement {
+  readonly #o: AgreementOptions;
+  /** The attempt for which this node was halted last. */
+  #attempt: { readonly generation: number; readonly survivors: readonly NodeId[] } | null = null;
+  #prepared: PromotionOrder | null;
+  #ordered: PromotionOrder | null = null;
+
+  constructor(options: AgreementOptions) {
+    this.#o = options;
+    const { calls, prepared, shardCount } = options;
+    this.#prepared = prepared;
+    if (prepared !== null) this.#halt(prepared.generation, decodeDivision(prepared.division, shardCount).survivors);
+    calls.serve(kind.promotion, ({ fields, reply }) => {
+      this.#answer(fields).then(
+        (answer) => reply({ outcome: { ok: true, answer }, hint: null, doubt: 'none' }, 'bulk'),
+        (error: unknown) => {
+          // A bug must not pass unseen.
+          if (!(error instanceof OperationError)) throw error;
+          reply(refusal(error));
+        },
+      );
+    });
+  }
+
+  /** In this life, which is about to end. */
+  get ordered(): PromotionOrder | null {
+    return this.#ordered;
+  }
+
+  /** Of this node, and then of the others that live. Changes nothing. @throws {OperationError} `promotionCutOff` */
+  survey(): Promise<readonly Holdings[]> {
+    return this.#holdingsOf([this.#o.self, ...this.#o.living()], [step.survey]);
+  }
+
+  /**
+   * @param survivors this node first
+   * @param judge throws if it is not to be done with what they have in the end
+   * @throws {OperationError} `promotionCutOff`
+   */
+  async reach(
+    generation: number,
+    survivors: readonly NodeId[],
+    judge: (all: readonly Holdings[]) => void,
+  ): Promise<void> {
+    const all = await this.#holdingsOf(survivors, [step.halt, generation, survivors]);
+    judge(all);
+    const division = encodeDivision(divisionOf(all));
+    // This node first: an attempt that was overtaken ends here, before it replaces what the other one has prepared elsewhere.
+    for (const node of survivors) await this.#ask(node, [step.prepare, generation, division]);
+    this.#requireAttempt(generation);
+    await this.order({ generation, division });
+  }
+
+  /** From here on there is no way back, also if it fails: the order may be on disk all the same, which the next start sees. */
+  async order(order: PromotionOrder): Promise<void> {
+    if (this.#ordered !== null) return;
+    this.#ordered = order;
+    await this.#o.write(order).finally(this.#o.restart);
+  }
+
+  /** What this node is prepared for, if a link was refused because the other end is of that very generation. */
+  decidedBy({ code, text }: LinkRefusal): PromotionOrder | null {
+    if (this.#prepared === null || (code !== 'otherGeneration' && code !== 'generationOver')) return null;
+    const { generation, division } = this.#prepared;
+    // Of a refusal only code and text cross the wire.
+    return text.includes(` ${formatGeneration(generation)}`) ? { generation, division } : null;
+  }
+
+  #holdingsOf(nodes: readonly NodeId[], asked: readonly unknown[]): Promise<readonly Holdings[]> {
+    const { shardCount } = this.#o;
+    return Promise.all(nodes.map(async (node) => decodeHoldings(node, await this.#ask(node, asked), shardCount)));
+  }
+
+  #ask(node: NodeId, asked: readonly unknown[]): Promise<unknown> {
+    if (node === this.#o.self) return this.#answer(new Fields(asked));
+    return new Promise((resolve, reject) => {
+      this.#o.calls.call(node, kind.promotion, asked, { timeoutMs: answerMsMax, isPatient: true }, (ending) => {
+        if (ending.kind !== 'answered') return reject(noAnswer(node));
+        const { outcome } = ending.value;
+        return outcome.ok ? resolve(outcome.answer) : reject(new OperationError(outcome.error));
+      });
+    });
+  }
+
+  async #answer(fields: Fields): Promise<unknown> {
+    const { host, store } = this.#o;
+    const asked = fields.count('step', step.prepare);
+    if (asked === step.survey) return encodeHoldings(this.#holdings());
+    const generation = fields.count('generation');
+    if (asked === step.prepare) return await this.#prepare(generation, fields.next());
+    this.#halt(generation, decodeNodes(fields));
+    await host.drained();
+    const holdings = this.#holdings();
+    return encodeHoldings({ ...holdings, copies: withChannels(holdings.copies, host, store) });
+  }
+
+  #holdings(): Holdings {
+    const { self, living } = this.#o;
+    const fellows = [...living(), ...(this.#attempt?.survivors ?? [])];
+    return { node: self, fellows, isHalted: this.#attempt !== null, copies: copiesOf(this.#o) };
+  }
+
+  #halt(generation: number, survivors: readonly NodeId[]): void {
+    if (this.#ordered !== null) throw isOvertaken(this.#o.self);
+    this.#attempt = { generation, survivors };
+    this.#o.host.halt();
+    this.#o.halted();
+  }
+
+  async #prepare(generation: number, told: unknown): Promise<null> {
+    this.#requireAttempt(generation);
+    const division = encodeDivision(decodeDivision(told, this.#o.shardCount));
+    this.#prepared = { generation, division, isPrepared: true };
+    await this.#o.write(this.#prepared);
+    return null;
+  }
+
+  #requireAttempt(generation: number): void {
+    if (this.#ordered !== null || this.#attempt?.generation !== generation) throw isOvertaken(this.#o.self);
+  }
+}

@@ -1,0 +1,90 @@
+/** What a node that is left says of itself, so that the best copy of each shard can be found. */
+import { type ChannelEnds, channelEndsOf } from '../../../runtime/actor/channel-mending.ts';
+import { type NodeId, shardId } from '../../../runtime/base/ids.ts';
+import { LayeredStore, type ReadableStore } from '../../../runtime/store/layered-store.ts';
+import type { GroupHost } from '../../replication/host.ts';
+import type { GroupStatus } from '../../replication/status.ts';
+import type { Position } from '../../raft/protocol.ts';
+
+/**
+ * The worst first. `none`: there is no whole state here. `older`: later entries are rotten, or never came. `newest`: what others accepted
+ * in this node's last moments, or without it, is lost. `led`: this node led it last, as far as it knows, so only the latter is. `all`:
+ * nothing that was accepted can be missing here.
+ */
+export const keptKinds = ['none', 'older', 'newest', 'led', 'all'] as const;
+
+export type Kept = (typeof keptKinds)[number];
+
+export const isLacking = ({ kept }: { readonly kept: Kept }): boolean => kept === 'none' || kept === 'older';
+
+export interface Copy {
+  readonly kept: Kept;
+  /** The last entry that can be read. */
+  readonly last: Position;
+  /** The end of the log, and the latest term that was heard of. */
+  readonly reached: Position;
+  /** Time of the last change; 0: there was none. */
+  readonly newestMs: number;
+  /** Too few of its voters live. While a cluster grows, or above three nodes, that may be so although most nodes do. */
+  readonly isStopped: boolean;
+  /** As they are with `last` applied. Only a halted node tells any. */
+  readonly channels: ChannelEnds;
+}
+
+export interface Holdings {
+  readonly node: NodeId;
+  /** Without them it cannot go on: the others with mail that it hears, and those of a promotion for which it is halted. */
+  readonly fellows: readonly NodeId[];
+  readonly isHalted: boolean;
+  /** By shard; the metadata's last. */
+  readonly copies: readonly Copy[];
+}
+
+export interface CopiesView {
+  readonly self: NodeId;
+  readonly host: Pick<GroupHost, 'status' | 'appliedTimeMs' | 'readableEnd' | 'isWitness'>;
+  readonly isAlive: (node: NodeId) => boolean;
+}
+
+export function copiesOf({ self, host, isAlive }: CopiesView): readonly Copy[] {
+  return host.status().map((group) => {
+    const { voters, learners } = group.configuration;
+    const alive = voters.filter((node) => node === self || isAlive(node));
+    return {
+      // Who asks by an old map may not know it for one.
+      kept: host.isWitness(group.shard) ? 'none' : keptOf(group, self),
+      last: host.readableEnd(group.shard),
+      reached: { index: group.last, term: group.term },
+      newestMs: host.appliedTimeMs(group.shard),
+      isStopped: [...voters, ...learners].includes(self) && alive.length * 2 <= voters.length,
+      channels: { letGo: [], taken: [] },
+    };
+  });
+}
+
+/** Entries that wait are laid over the store and not applied: until all have agreed, no copy is changed. */
+export function withChannels(
+  copies: readonly Copy[],
+  host: Pick<GroupHost, 'waitingRows'>,
+  store: ReadableStore,
+): readonly Copy[] {
+  return copies.map((copy, shard) => {
+    if (copy.kept === 'none') return copy;
+    const ahead = new LayeredStore(store);
+    ahead.apply(host.waitingRows(shardId(shard)));
+    return { ...copy, channels: channelEndsOf(ahead, shardId(shard), copies.length - 1) };
+  });
+}
+
+export function keptOf(group: GroupStatus, self: NodeId): Kept {
+  const { configuration, isInstalling, isPurged, damagedFrom, ledHere, last } = group;
+  const { voters, learners, witness } = configuration;
+  const isMember = [...voters, ...learners].includes(self);
+  if (isInstalling || isPurged || (!isMember && last === 0)) return 'none';
+  // Who is no member has the log up to some entry, on his way in or out: better than nothing, and no more than that.
+  if (damagedFrom !== null || !isMember) return 'older';
+  if (!voters.includes(self)) return 'newest';
+  // Of two voters both had to have it. A learner may have become the third without this node.
+  if (voters.length <= 2 && learners.length === 0 && witness === null) return 'all';
+  return ledHere ? 'led' : 'newest';
+}

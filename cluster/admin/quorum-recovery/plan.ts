@@ -1,0 +1,124 @@
+/**
+ * What a promotion would keep and what it may lose, and why it is refused: seen from the node that the operator asks.
+ *
+ * Promises: pure; nothing that may be lost is left out, as far as this node can know.
+ * Leaves to others: asking the operator (`cluster/admin/cli/promote-row.ts`), doing it (`carrying-out.ts`).
+ */
+import type { OperationError } from '../../../runtime/base/errors.ts';
+import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';
+import { type ClusterMap, isWitness } from '../../membership/metadata/protocol.ts';
+import type { PromotionWish } from '../status/report.ts';
+import {
+  fellowsMissing,
+  isLone,
+  isWitnessHere,
+  majorityByWitness,
+  majorityLives,
+  noMapYet,
+  nothingLacks,
+  notWhole,
+} from './codes.ts';
+import { bestCopyOf } from './division.ts';
+import { type Holdings, isLacking, type Kept } from './holdings.ts';
+
+export interface PromotedShard {
+  readonly shard: ShardId;
+  /** Whose copy it goes on from. */
+  readonly node: NodeId;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  /** Time of the last change; 0: there was none. */
+  readonly newestMs: number;
+  readonly kept: Kept;
+}
+
+export interface PromotionPlan {
+  readonly node: NodeId;
+  /** Of the cluster, now. */
+  readonly generation: number;
+  /** The other nodes that go on. */
+  readonly fellows: readonly NodeId[];
+  /** Who is left behind. `lostMs`: when it was heard last; null: not in this node's life. */
+  readonly others: readonly { readonly id: NodeId; readonly isWitness: boolean; readonly lostMs: number | null }[];
+  /** The metadata's last. */
+  readonly shards: readonly PromotedShard[];
+  /** Null: it may be done. */
+  readonly refusal: { readonly code: string; readonly text: string } | null;
+}
+
+/** In place of a plan: it was ordered already, and only has to be waited for. */
+export interface PromotionUnderWay extends Pick<PromotionPlan, 'node' | 'fellows'> {
+  readonly toGeneration: number;
+}
+
+export interface PromotionView {
+  readonly self: NodeId;
+  readonly map: ClusterMap | null;
+  /** Of the nodes with mail that live, this one first. */
+  readonly holdings: readonly Holdings[];
+  readonly wish: Pick<PromotionWish, 'lacking'>;
+  readonly isAlive: (node: NodeId) => boolean;
+  readonly lostMs: (node: NodeId) => number | null;
+}
+
+const shardsNamedMax = 12;
+
+export function planOf(view: PromotionView): PromotionPlan {
+  const { self, map, holdings, lostMs } = view;
+  const survivors = holdings.map(({ node }) => node);
+  const others = (map?.nodes ?? []).filter(({ id, state }) => !survivors.includes(id) && state !== 'removed');
+  const shards = holdings[0]!.copies.map((_, shard) => {
+    const { node, copy } = bestCopyOf(holdings, shard);
+    const { last, newestMs } = copy;
+    // What is newer than a whole copy lacks no more than that does.
+    const isWholeElsewhere = isLacking(copy) && holdings.some(({ copies }) => !isLacking(copies[shard]!));
+    const kept = isWholeElsewhere ? 'newest' : copy.kept;
+    return { shard: shardId(shard), node, lastIndex: last.index, lastTerm: last.term, newestMs, kept };
+  });
+  const refusal = refusalOf(view, shards);
+  return {
+    node: self,
+    generation: map?.generation ?? 1,
+    fellows: survivors.slice(1),
+    others: others.map((node) => ({ id: node.id, isWitness: isWitness(node), lostMs: lostMs(node.id) })),
+    shards,
+    refusal: refusal === null ? null : { code: refusal.code, text: refusal.data.text },
+  };
+}
+
+function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): OperationError | null {
+  const { self, map, holdings, wish, isAlive } = view;
+  if (map === null) return noMapYet();
+  const members = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
+  const own = members.find(({ id }) => id === self);
+  if (own !== undefined && isWitness(own)) return isWitnessHere(self);
+  const others = members.filter(({ id }) => id !== self);
+  const alive = others.filter(({ id }) => isAlive(id)).length + 1;
+  const isAnyStopped =
+    holdings.some(({ isHalted }) => isHalted) ||
+    shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
+  // A node may have been removed that shards still count on: an heir before they were copied, or one that died as it left.
+  if (others.length === 0 && !isAnyStopped) return isLone(self);
+  if (alive * 2 > members.length && !isAnyStopped) {
+    // A witness that is ahead refuses its vote for ever. From here that looks the same as a cut behind which the missing node serves
+    // with it, so it has to be stopped: that ends both.
+    const witnesses = others.filter((node) => isWitness(node) && isAlive(node.id)).map(({ id }) => id);
+    const restsOnWitness = (alive - witnesses.length) * 2 <= members.length;
+    return restsOnWitness ? majorityByWitness(alive, members.length, witnesses) : majorityLives(alive, members.length);
+  }
+  const missing = new Set(holdings.flatMap(({ fellows }) => fellows));
+  for (const { node } of holdings) missing.delete(node);
+  if (missing.size > 0) return fellowsMissing([...missing]);
+  const lacking = shards.filter(isLacking).map(({ shard }) => shard);
+  // The map in memory may have outlived its copy, and nobody could make it anew.
+  if (shards[map.shardCount]?.kept === 'none') return noMapYet();
+  // By their number: the same command, repeated while one more node is down, must not give up more.
+  if (lacking.length === (wish.lacking ?? 0)) return null;
+  return lacking.length === 0 ? nothingLacks() : notWhole(lacking.length, namedShards(lacking));
+}
+
+/** The first dozen. */
+export function namedShards(shards: readonly ShardId[]): string {
+  const named = shards.slice(0, shardsNamedMax).join(' ');
+  return shards.length > shardsNamedMax ? `${named} …` : named;
+}

@@ -1,0 +1,74 @@
+/**
+ * What the nodes that are left tell each other (`cluster/mesh/contract.md`). A division is on disk as it is on the wire.
+ *
+ * Promises: what `decode…` gives is of the right shape in every field; anything else is refused with `frameRefused`.
+ */
+import { groupCount } from '../../../runtime/actor/shard.ts';
+import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
+import type { Position } from '../../raft/protocol.ts';
+import { frameRefused } from '../../rpc/codes.ts';
+import { Fields } from '../../rpc/fields.ts';
+import type { Division } from './division.ts';
+import { type Holdings, keptKinds } from './holdings.ts';
+
+export const step = { survey: 0, halt: 1, prepare: 2 } as const;
+
+const nodesMax = 1_000;
+
+export function encodeHoldings({ fellows, isHalted, copies }: Holdings): unknown {
+  const each = copies.map(({ kept, last, reached, newestMs, isStopped, channels }) => [
+    ...[keptKinds.indexOf(kept), last.index, last.term, reached.index, reached.term],
+    ...[newestMs, isStopped, channels.letGo, channels.taken],
+  ]);
+  return [fellows, isHalted, each];
+}
+
+export function decodeHoldings(node: NodeId, value: unknown, shardCount: number): Holdings {
+  const fields = new Fields(value);
+  const fellows = decodeNodes(fields);
+  const isHalted = fields.flag('isHalted');
+  const copies = ofEachGroup(fields, shardCount).map((copy) => ({
+    kept: keptKinds[copy.count('kept', keptKinds.length - 1)]!,
+    last: decodePosition(copy),
+    reached: decodePosition(copy),
+    newestMs: copy.number('newestMs'),
+    isStopped: copy.flag('isStopped'),
+    channels: { letGo: decodeSequences(copy, shardCount), taken: decodeSequences(copy, shardCount) },
+  }));
+  return { node, fellows, isHalted, copies };
+}
+
+export function encodeDivision({ survivors, heirs, floors }: Division): unknown {
+  const each = heirs.map(({ node, behind, isEmpty }) => [survivors.indexOf(node), behind.index, behind.term, isEmpty]);
+  return [survivors, each, floors];
+}
+
+export function decodeDivision(value: unknown, shardCount: number): Division {
+  const fields = new Fields(value);
+  const survivors = decodeNodes(fields);
+  const heirs = ofEachGroup(fields, shardCount).map((heir) => ({
+    node: survivors[heir.count('heir', survivors.length - 1)]!,
+    behind: decodePosition(heir),
+    isEmpty: heir.flag('isEmpty'),
+  }));
+  const floors = fields.list('floors', shardCount).map((each) => decodeSequences(new Fields([each]), shardCount));
+  return { survivors, heirs, floors };
+}
+
+export function decodeNodes(fields: Fields): readonly NodeId[] {
+  return fields.list('nodes', nodesMax).flatMap((each) => new Fields([each]).nodeOrNull('node') ?? []);
+}
+
+function ofEachGroup(fields: Fields, shardCount: number): readonly Fields[] {
+  const all = fields.list('shards', groupCount(shardCount));
+  if (all.length < groupCount(shardCount)) throw frameRefused('some shards are left out');
+  return all.map((each) => new Fields(each));
+}
+
+const decodePosition = (fields: Fields): Position => ({
+  index: logIndex(fields.count('index')),
+  term: term(fields.count('term')),
+});
+
+const decodeSequences = (fields: Fields, shardCount: number): readonly number[] =>
+  fields.list('sequences', shardCount).map((each) => new Fields([each]).count('sequence'));

@@ -1,0 +1,66 @@
+/**
+ * Shards that would stop with the next node that dies, though they are meant to survive one: counted for the metrics, and said in
+ * the log when it begins and when it is over. Leaders move when a node dies, and only they know who has copies: so it is looked at now
+ * and then, not at each change.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { GroupStatus } from '../../replication/status.ts';
+import { keepsUp } from '../../placement/next-move.ts';
+import { moverSettings } from '../../placement/settings.ts';
+import { RepeatedLook } from '../../placement/repeated-look.ts';
+
+export interface SpareCopiesOptions {
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'info' | 'warn'>;
+  readonly status: () => readonly Pick<GroupStatus, 'role' | 'configuration' | 'committed' | 'followers'>[];
+  readonly isAlive: (node: NodeId) => boolean;
+}
+
+export class SpareCopies {
+  readonly #o: SpareCopiesOptions;
+  readonly #looks: RepeatedLook;
+  #isLacking = false;
+
+  constructor(options: SpareCopiesOptions) {
+    this.#o = options;
+    this.#looks = new RepeatedLook(options.clock, () => this.#look());
+  }
+
+  start(): void {
+    this.#looks.start();
+  }
+
+  stop(): void {
+    this.#looks.stop();
+  }
+
+  /** Of those led here; two copies never have one to spare, and are not counted. */
+  get shardsWithout(): number {
+    const { status, isAlive } = this.#o;
+    return status().filter((group) => {
+      const { voters, witness } = group.configuration;
+      if (group.role !== 'leader' || voters.length < 3) return false;
+      // Who is back and lacks mail could not go on with it. This leader itself is no follower.
+      const lacks = ({ node }: { readonly node: NodeId }): boolean =>
+        node !== witness && !keepsUp(group, node, moverSettings.lagEntriesMax);
+      const lacking = group.followers.filter(lacks).map(({ node }) => node);
+      const sound = voters.filter((node) => isAlive(node) && !lacking.includes(node));
+      return sound.length <= Math.floor(voters.length / 2) + 1;
+    }).length;
+  }
+
+  #look(): void {
+    const { log } = this.#o;
+    const shards = this.shardsWithout;
+    if (shards > 0 && !this.#isLacking) {
+      log.warn(
+        { shards },
+        `no copy to spare of ${formatPlural(shards, 'shard')} led here: the next node that dies stops them`,
+      );
+    } else if (shards === 0 && this.#isLacking) log.info({}, 'all shards led here have a copy to spare again');
+    this.#isLacking = shards > 0;
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * What nodes of this version can do and older ones cannot, as far as it shows to others: in rows of the map, or on the wire.
+ *
+ * A feature is switched on when every node that has started can do it, and stays on: from then on a node without it is
+ * refused at its start, with the cure. So a rolling upgrade needs no order, and a downgrade that would misread what the
+ * others have written is found out before it harms.
+ *
+ * To add one: a name here, a look at `isOn` before its rows or frames are written, a line in `cluster/mesh/contract.md`.
+ */
+import type { OperationError } from '../../../runtime/base/errors.ts';
+import { featureMissing, featureOff } from './codes.ts';
+import type { ClusterMap, NodeRecord } from './protocol.ts';
+
+export const feature = {
+  /** The CA's key is sealed for each node, and the CA can be changed (`authority.ts`). */
+  sealedCa: 'sealedCa',
+  /** Records of commands lie in slots that are used again (`runtime/actor/dedup.ts`). */
+  dedupSlots: 'dedupSlots',
+  /** Hosts tell each other who is a member no more (`cluster/replication/recovery/purging.ts`); others refuse frames with that. */
+  purging: 'purging',
+  /** A node may be let in as a witness; others would give it mail and count on it. */
+  witness: 'witness',
+} as const;
+
+export type Feature = (typeof feature)[keyof typeof feature];
+
+export const ownFeatures: readonly Feature[] = Object.values(feature);
+
+/**
+ * With the rows that actors write: a kind whose rows have a new version is a feature by itself, `mailbox.2`, so that nobody has
+ * to remember it here.
+ */
+export function featuresOfProgram(kinds: Iterable<{ readonly kind: string; readonly rowVersion: number }>): string[] {
+  const rows = [...kinds].flatMap(({ kind, rowVersion }) =>
+    Array.from({ length: rowVersion - 1 }, (_, below) => `${kind}${rowsMark}${below + 2}`),
+  );
+  return [...ownFeatures, ...rows].sort();
+}
+
+const rowsMark = '.';
+/** Whether it is about rows that a node writes as soon as it starts, rather than when all can read them. */
+export const isOfRows = (name: string): boolean => name.includes(rowsMark);
+
+export const featuresMax = 64;
+
+export const isOn = (map: Pick<ClusterMap, 'features'> | null, name: Feature): boolean =>
+  map?.features?.includes(name) === true;
+
+/** @throws {OperationError} `featureOff` */
+export function requireFeature(map: ClusterMap, name: Feature): void {
+  if (isOn(map, name)) return;
+  const behind = map.nodes.filter((node) => node.state !== 'removed' && !featuresOfNode(node).includes(name));
+  throw featureOff(
+    name,
+    behind.map(({ id }) => id),
+  );
+}
+
+/** Those that were on, and those that all can by now. A node that never started is judged when it does. */
+export function featuresOf({ nodes, features = [] }: Pick<ClusterMap, 'nodes' | 'features'>): readonly string[] {
+  const started = nodes.filter((node) => node.state !== 'removed' && node.started !== null);
+  const [first, ...others] = started.map(featuresOfNode);
+  const common = (first ?? []).filter((name) => others.every((names) => names.includes(name)));
+  return [...new Set([...features, ...common])].sort();
+}
+
+const featuresOfNode = ({ started }: Pick<NodeRecord, 'started'>): readonly string[] => started?.features ?? [];
+
+/** Whether a node that can do so much may start in this cluster. */
+export function judgeFeatures(
+  on: readonly string[],
+  {
+    node,
+    version,
+    features,
+  }: { readonly node: string; readonly version: string; readonly features: readonly string[] },
+): OperationError | null {
+  const missing = on.filter((name) => !features.includes(name));
+  return missing.length === 0 ? null : featureMissing(node, version, missing);
+}

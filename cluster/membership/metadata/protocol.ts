@@ -1,0 +1,239 @@
+/**
+ * All that the metadata group can be asked: who is in the cluster, and who may come in (plan §8).
+ *
+ * It is an actor like any other, with one instance, on a shard of its own behind all others (`metadataShard`). Its copies
+ * are on every node: a few vote, the others learn, so that each node reads the map from its own disk.
+ */
+import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { Duties } from './duties.ts';
+
+/**
+ * `member`: holds shards, as soon as it has started once. `leaving`: gives them away. `removed`: for ever; its name is not
+ * given again.
+ */
+export type NodeState = 'member' | 'leaving' | 'removed';
+
+/**
+ * `full`: holds mail and may lead. `witness`: votes and remembers how far logs are, and holds no mail (plan §8). It is what a
+ * node was let in as, for ever.
+ */
+export type NodeRole = 'full' | 'witness';
+
+/** The newest mark of a node's disk (`identity/marks.ts`). */
+export interface Mark {
+  /** 1, 2, 3 …: grows with each start, and now and then between. */
+  readonly number: number;
+  readonly nonce: string;
+}
+
+export interface NodeRecord {
+  readonly id: NodeId;
+  readonly state: NodeState;
+  /** Left out, as in all records of before there were witnesses: `full`. */
+  readonly role?: NodeRole;
+  /** Where its mesh listens, `host:port`. */
+  readonly address: string;
+  /** Labels: copies of a shard are spread over zones, then hosts. */
+  readonly zone: string;
+  readonly host: string;
+  /** SHA-256 of its public key (SPKI), base64url: the name is bound to it for ever. */
+  readonly keyHash: string;
+  /** PEM, of the cluster's own CA; given again to the same key. */
+  readonly certificate: string;
+  readonly admittedMs: number;
+  /** Null: it was admitted and has not started yet. */
+  readonly started: {
+    readonly incarnation: number;
+    readonly mark: Mark;
+    readonly atMs: number;
+    readonly version: string;
+    /** What it can do (`features.ts`); absent: a version that did not say. */
+    readonly features?: readonly string[];
+    /** Versions of the wire that it speaks; absent: the first. */
+    readonly protocol?: readonly [min: number, max: number];
+  } | null;
+  /** It has been dead for so long that its copies are made elsewhere. Left out: it is waited for. */
+  readonly absentSinceMs?: number;
+  /** Its disk has too little room for mail: others lead, where any can. Left out: it has enough. */
+  readonly isRoomLow?: boolean;
+  /** Whose place in the ring it took when it replaced that node. Left out: it has its own. */
+  readonly place?: string;
+  /** Absent: as a version that did not say; it does all. */
+  readonly duties?: Duties;
+  /** What its files had when it said so last, as `authorityName`s; absent: it was never asked. */
+  readonly authorities?: Authorities;
+}
+
+export interface Authorities {
+  readonly trusts: readonly string[];
+  /** Whose certificate it shows. */
+  readonly shows: string;
+}
+
+/** Node -> the key of an authority, sealed for it (`cluster/identity/sealing.ts`). */
+export type SealedKeys = Readonly<Record<string, string>>;
+
+/** An operator's word against the ring: the copy of the shard that `from` should have is to be at `to`. */
+export interface MovedCopy {
+  readonly shard: ShardId;
+  readonly from: NodeId;
+  readonly to: NodeId;
+}
+
+export const isWitness = ({ role }: Pick<NodeRecord, 'role'>): boolean => role === 'witness';
+
+/** What every node knows. Nothing of it is secret. */
+export interface ClusterMap {
+  readonly clusterId: string;
+  /** 1; grows with unsafe recovery. */
+  readonly generation: number;
+  /** When this generation began. Left out: it is the first, or a version that did not say began it. */
+  readonly promotedMs?: number;
+  readonly shardCount: number;
+  /** Copies of a shard that are wanted, where there are nodes enough. */
+  readonly replicas: number;
+  /** PEM of the certificate of the cluster's CA: the one that signs. */
+  readonly caCertificate: string;
+  /** While the CA is changed (`authority.ts`): the one that will sign, then the one that did. */
+  readonly nextCa?: string;
+  readonly formerCa?: string;
+  /** Switched on for good (`features.ts`). */
+  readonly features?: readonly string[];
+  /** Grows with each change. */
+  readonly version: number;
+  /** Sorted by id. */
+  readonly nodes: readonly NodeRecord[];
+  /** In the order in which they were asked for. Left out: none. */
+  readonly moves?: readonly MovedCopy[];
+}
+
+/**
+ * Who goes, who is waited for, and where copies are against the ring. By nodes only, which have looked before whether it can be
+ * done; repeated they change nothing.
+ */
+export type MemberCommand =
+  /** It gives its shards away and goes then. @throws `nodeUnknown`, `nodeRemoved`, `lastMember` */
+  | { readonly kind: 'leave'; readonly node: NodeId }
+  /** It stays after all. @throws `nodeUnknown`, `nodeRemoved` */
+  | { readonly kind: 'stay'; readonly node: NodeId }
+  /** It has gone for ever. @throws `nodeUnknown`, `lastMember` */
+  | { readonly kind: 'remove'; readonly node: NodeId }
+  /** `node` has gone for ever, and `by` takes its place in the ring. @throws as `remove`, of either; `notStarted`, `keepsNoMail` of `by` */
+  | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId }
+  /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
+  | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }
+  /** What a node says of its own disk. @throws `nodeUnknown` */
+  | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean }
+  /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */
+  | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
+  /** All copies go back to where the ring wants them. */
+  | { readonly kind: 'rebalance' };
+
+export type ClusterCommand =
+  | MemberCommand
+  /** The first node makes the cluster. Repeated by the same node it changes nothing. */
+  | {
+      readonly kind: 'found';
+      readonly clusterId: string;
+      readonly shardCount: number;
+      readonly replicas: number;
+      readonly caCertificate: string;
+      /** Sealed for the founder; a text: in clear. */
+      readonly caKey: string | SealedKeys;
+      readonly node: Omit<NodeRecord, 'state' | 'admittedMs' | 'started'>;
+    }
+  /**
+   * `lifeMs` from the entry's time on, at most 30 days. Before there was that: `expiresMs` since 1970; null: an hour. Entries may be
+   * ahead of the clock of whoever asks. Repeated it changes nothing.
+   * @throws `tooManyTokens`, `tokenExpired` when it would be expired at once
+   */
+  | {
+      readonly kind: 'createToken';
+      readonly secretHash: string;
+      readonly expiresMs: number | null;
+      readonly lifeMs?: number;
+    }
+  /**
+   * The same key under the same name gets the same certificate again, until it has started.
+   * @throws `tokenUnknown`, `tokenExpired`, `tokenUsed`, `nodeIdTaken`, `nodeRemoved`, `keyTaken`, `tooManyNodes`
+   */
+  | {
+      readonly kind: 'admit';
+      readonly secretHash: string;
+      readonly node: Omit<NodeRecord, 'state' | 'admittedMs' | 'started'>;
+      /** The CA's key for it, which nodes sign by. */
+      readonly sealedCa?: { readonly authority: string; readonly sealed: SealedKeys };
+    }
+  /** A node has started, or made a new mark. @throws `nodeUnknown`, `nodeRemoved`, `diskOlder`, `featureMissing` */
+  | {
+      readonly kind: 'started';
+      readonly node: NodeId;
+      readonly address: string;
+      readonly zone: string;
+      readonly host: string;
+      readonly incarnation: number;
+      readonly mark: Mark;
+      /**
+       * The marks before it, newest first, at most 256: an older disk that was put back and started until its number was
+       * high enough is known by the nonces in between.
+       */
+      readonly marksBefore: readonly Mark[];
+      readonly version: string;
+      readonly features?: readonly string[];
+      readonly protocol?: readonly [min: number, max: number];
+      readonly duties?: Duties;
+    }
+  /**
+   * Unsafe recovery: the node that asks goes on, with `survivors`, and all others are removed. A generation that is there already changes
+   * nothing. @throws `nodeUnknown`
+   */
+  | { readonly kind: 'promote'; readonly generation: number; readonly survivors?: readonly NodeId[] }
+  /** A node has a new certificate for the same key. By the node itself only. @throws `nodeUnknown`, `nodeRemoved` */
+  | { readonly kind: 'renew'; readonly node: NodeId; readonly keyHash: string; readonly certificate: string }
+  /** The key of the authority that signs, for nodes that lack it. */
+  | { readonly kind: 'sealCa'; readonly authority: string; readonly sealed: SealedKeys }
+  /** Another authority is to take the place of this one. While that is under way it changes nothing. @throws `featureOff` */
+  | { readonly kind: 'changeCa'; readonly caCertificate: string; readonly sealed: SealedKeys }
+  /** What a node's files have by now. By the node itself only. */
+  | { readonly kind: 'authorities'; readonly node: NodeId; readonly authorities: Authorities };
+
+export type ClusterQuery =
+  /** Null before `found`. */
+  | { readonly kind: 'map' }
+  /** Nodes only. */
+  | { readonly kind: 'ca' }
+  /** Whether the token would be taken now by that node with that key; nodes only. @throws as `admit` */
+  | { readonly kind: 'mayAdmit'; readonly secretHash: string; readonly node: NodeId; readonly keyHash: string };
+
+export interface ClusterAnswers extends Readonly<Record<MemberCommand['kind'], ClusterMap>> {
+  readonly found: ClusterMap;
+  readonly createToken: { readonly expiresMs: number };
+  readonly admit: { readonly map: ClusterMap; readonly certificate: string };
+  readonly started: ClusterMap;
+  readonly map: ClusterMap | null;
+  /** `key`: sealed for whoever asks, unless `isClear`. `sealedFor`: nodes. */
+  readonly ca: {
+    readonly certificate: string;
+    readonly key: string;
+    readonly isClear: boolean;
+    readonly sealedFor: readonly string[];
+  };
+  readonly promote: ClusterMap;
+  readonly renew: ClusterMap;
+  readonly sealCa: null;
+  readonly changeCa: ClusterMap;
+  readonly authorities: ClusterMap;
+  /** The certificate that this key has already, to be given again. */
+  readonly mayAdmit: { readonly certificate: string | null };
+}
+
+export interface ClusterProtocol {
+  readonly command: ClusterCommand;
+  readonly query: ClusterQuery;
+  readonly notice: never;
+  readonly answers: ClusterAnswers;
+}
+
+const clusters = defineActor<ClusterProtocol>('cluster');
+export const theCluster: ActorRef<ClusterProtocol> = clusters.ref('cluster');

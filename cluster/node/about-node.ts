@@ -1,0 +1,29 @@
+/** What a node says of itself at each start, from its configuration and its program. */
+import { meshAddress } from '../../runtime/config/mesh-address.ts';
+import type { Config } from '../../runtime/config/schema.ts';
+import type { Duties } from '../membership/metadata/duties.ts';
+
+export interface AboutNode {
+  /** '' when nobody can dial it. Asked for anew each time: a machine may get another address while the node runs. */
+  readonly address: string;
+  readonly zone: string;
+  readonly host: string;
+  readonly version: string;
+  /** `cluster/membership/metadata/features.ts` */
+  readonly features: readonly string[];
+  readonly duties: Duties;
+}
+
+export function aboutNode(
+  { node, mesh, smtp, hostname }: Pick<Config, 'mesh' | 'node' | 'smtp' | 'hostname'>,
+  program: Pick<AboutNode, 'version' | 'features'>,
+  ownAddress?: () => string,
+): AboutNode {
+  const duties = { keepsMail: node.keepsMail, takesMail: smtp.listen.length > 0, hostname: hostname.toLowerCase() };
+  return {
+    get address() {
+      return meshAddress({ mesh }, ownAddress) ?? '';
+    },
+    ...{ zone: node.zone, host: node.host, ...program, duties },
+  };
+}

@@ -1,0 +1,63 @@
+/**
+ * A node that starts opens its doors when it knows whom to ask. A client that came sooner would wait for the links, some tenths of a
+ * second, where any other node takes its mail at once. And one that loses all whom it could ask says so, so that a load balancer sends
+ * its clients to the others.
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+
+export interface LeaderView {
+  readonly host: { serves(shard: ShardId): boolean; status(): readonly { readonly shard: ShardId }[] };
+  readonly liveness: { peers(): readonly { readonly node: NodeId; readonly status: string }[] };
+  leaderOf(shard: ShardId): NodeId | null;
+}
+
+/** The others may be down, and an operator needs the node's admin API to find that out. */
+const waitMsMax = 1_000;
+const lookMs = 20;
+
+/** Settles when each shard is served here or led by a node that answers, or after a second. At once for a lone node. */
+export async function leadersFound(cluster: LeaderView, clock: Clock): Promise<void> {
+  const shards = cluster.host.status().map(({ shard }) => shard);
+  const endMs = clock.monotonicMs() + waitMsMax;
+  while (!areFound(cluster, shards) && clock.monotonicMs() < endMs) {
+    await new Promise<void>((resolve) => void clock.after(lookMs, resolve));
+  }
+}
+
+function areFound(cluster: LeaderView, shards: readonly ShardId[]): boolean {
+  return cluster.liveness.peers().length === 0 || shards.every(isReachedIn(cluster));
+}
+
+const watchMs = 1_000;
+/** An election takes less, and so does a stall of this node's own. */
+const cutOffLooks = 3;
+const cutOffText = 'this node reaches the leader of no shard, and can take no mail; see ringpost cluster status';
+
+/**
+ * Tells why this node is of no use once it has reached no leader for some seconds, and null when it reaches one again.
+ * Not before it has reached one at all: where all nodes are down, whoever starts them one after another waits for each to be ready.
+ * @returns what ends it
+ */
+export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: string | null) => void): () => void {
+  const shards = cluster.host.status().map(({ shard }) => shard);
+  let looksWithout: number | null = null;
+  let cancel: () => void;
+  const look = (): void => {
+    cancel = clock.after(watchMs, look);
+    if (shards.some(isReachedIn(cluster))) {
+      if (looksWithout !== null && looksWithout >= cutOffLooks) tell(null);
+      looksWithout = 0;
+    } else if (looksWithout !== null && ++looksWithout === cutOffLooks) tell(cutOffText);
+  };
+  look();
+  return () => cancel();
+}
+
+/** Whether a shard is served here, or led by a node that answers. */
+function isReachedIn(cluster: LeaderView): (shard: ShardId) => boolean {
+  const peers = cluster.liveness.peers();
+  const answers = (leader: NodeId | null): boolean =>
+    peers.some(({ node, status }) => node === leader && status === 'alive');
+  return (shard) => cluster.host.serves(shard) || answers(cluster.leaderOf(shard));
+}

@@ -1,0 +1,393 @@
+/**
+ * The cluster as a running node has it: who the node is (files, marks), the mesh, and the `Cluster` over it.
+ *
+ *     identity files, marks ─> WebSocketTransport <─ addresses ─ map, gossip, configuration
+ *                                   │ links                        ^
+ *                                   v                              │
+ *                                Cluster ── map changed ───────────┴─> mesh.json; certificates renewed; tokens taken over
+ *
+ * Promises: a lone node serves all its shards when this settles; one of several may have to hear of others first, and
+ * routes what it is asked meanwhile.
+ * Leaves to others: the parts; what is shown of it (`cluster/admin/status/reporting.ts`).
+ */
+import { OperationError } from '../../runtime/base/errors.ts';
+import { formatTime } from '../../runtime/cli/units.ts';
+import { dnsServersOf } from '../../runtime/config/host-ports.ts';
+import { meshAddress } from '../../runtime/config/mesh-address.ts';
+import type { CoreParts } from '../../runtime/node/core.ts';
+import type { Inspection } from '../../runtime/node/core-target.ts';
+import type { Readings } from '../../runtime/observe/metric-table.ts';
+import { type AboutNode, aboutNode } from './about-node.ts';
+import { Cluster } from '../cluster.ts';
+import { linkCut } from '../membership/codes.ts';
+import { dialled } from './dialled.ts';
+import { Disowning } from './disowning.ts';
+import { Gossip } from '../membership/gossip/gossip.ts';
+import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
+import { seedLookup } from '../membership/gossip/seed-lookup.ts';
+import { servedAlone } from './served-alone.ts';
+import { Seeds } from '../membership/gossip/seeds.ts';
+import { AuthorityKeeper } from '../identity/authority-keeper.ts';
+import { foundCluster, openIdentity, settleFounding } from '../identity/founding.ts';
+import { type Identity, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
+import { type Marks, openMarks } from '../identity/marks.ts';
+import { rememberedOf } from '../identity/remembered-map.ts';
+import { Joining } from './joining.ts';
+import { channel } from '../mesh/channels.ts';
+import { WebSocketTransport } from '../mesh/websocket-transport.ts';
+import type { CopySettings, NodeClusterOptions } from './node-cluster-options.ts';
+import { mailHostsOf } from '../membership/metadata/duties.ts';
+import { judgeFeatures } from '../membership/metadata/features.ts';
+import type { ClusterMap } from '../membership/metadata/protocol.ts';
+import { Operating, type AskedOrder } from '../admin/operations/operating.ts';
+import { hasLeft } from '../admin/operations/codes.ts';
+import { memberOrderTopic } from '../admin/operations/orders.ts';
+import { RoomWatch } from '../placement/room.ts';
+import { SpareCopies } from '../admin/status/spare-copies.ts';
+import { OwnCommands } from '../membership/own-commands.ts';
+import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/carrying-out.ts';
+import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
+import { Promotions } from '../admin/quorum-recovery/promotions.ts';
+import { readingsOf } from './readings.ts';
+import type { JoinTokenOrder, PromotionWish } from '../admin/status/report.ts';
+import { Reporting } from '../admin/status/reporting.ts';
+import { toldEvents } from './told-events.ts';
+import { lackingOnly, ledTopic, reportTopic } from '../admin/status/whole-report.ts';
+
+/** As long as the settings are not known. */
+const repairAfterMsDefault = 15 * 60_000;
+/** Copies of a shard in a new cluster. */
+const replicasOfNewCluster = 3;
+/** A disk that was copied while its node ran is found out by the marks made since. */
+const markEveryMs = 10 * 60_000;
+
+export class NodeCluster {
+  readonly cluster: Cluster;
+  readonly #o: NodeClusterOptions;
+  readonly #parts: CoreParts;
+  readonly #about: AboutNode;
+  readonly #marks: Marks;
+  readonly #transport: WebSocketTransport;
+  readonly #gossip: Gossip;
+  readonly #commands: OwnCommands;
+  readonly #reporting: Reporting;
+  readonly #operating: Operating;
+  readonly #spares: SpareCopies;
+  readonly #room: RoomWatch;
+  readonly #keeper: AuthorityKeeper;
+  readonly #joining: Joining;
+  readonly #seeds: Seeds;
+  readonly #cancels = new Map<string, () => void>();
+  readonly #promotions: Promotions;
+  #identity: Identity;
+  #map: ClusterMap | null = null;
+  readonly #disowning: Disowning;
+  #writing: Promise<void> = Promise.resolve();
+  #copySettings: CopySettings = { repairAfterMs: repairAfterMsDefault, copyBytesPerSecond: 0 };
+
+  private constructor(
+    o: NodeClusterOptions,
+    parts: CoreParts,
+    identity: Identity,
+    marks: Marks,
+    promotion: Promotion | null,
+  ) {
+    this.#o = o;
+    this.#parts = parts;
+    this.#identity = identity;
+    this.#marks = marks;
+    this.#about = aboutNode(o.config, { version: o.version, features: o.features });
+    const address = (): string | null => this.#about.address || null;
+    const { clock, self, shardCount, directory } = parts;
+    const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
+    this.#reporting = new Reporting({ ...own, shardCount, clusterId: directory.header.clusterId });
+    this.#disowning = new Disowning({
+      ...{ self, fatal: parts.fatal, turnedAway: () => this.cluster.turnedAway() },
+      ...{ map: () => this.#map, remembered: () => this.#identity.nodes },
+    });
+    this.#seeds = this.#newSeeds();
+    this.#transport = this.#newTransport();
+    this.cluster = this.#newCluster();
+    this.#gossip = this.#newGossip();
+    this.#commands = new OwnCommands(this.cluster.router, self, parts.random);
+    this.#reporting.of(this.cluster, this.#transport, this.#gossip);
+    this.#keeper = this.#newKeeper();
+    this.#joining = new Joining({
+      ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
+      identity: () => this.#identity,
+      staleToken: (refusal) => void this.#reporting.refused('a joiner', refusal),
+      planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
+    });
+    this.#spares = new SpareCopies({
+      ...{ clock, log: o.log, status: () => this.cluster.host.status() },
+      isAlive: (node) => this.cluster.liveness.isAlive(node),
+    });
+    const isLow = (): boolean => parts.isRoomLow?.(false) === true;
+    this.#room = new RoomWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
+    this.#promotions = new Promotions({
+      ...{ parts, order: promotion, cluster: this.cluster, log: o.log, restart: o.restart, kinds: o.kinds },
+      lostMs: (peer) => this.#reporting.lostMs(peer),
+      ...{ generation: () => this.#generation, identity: () => this.#identity, files: promotionFiles(directory.path) },
+    });
+    this.#operating = new Operating({
+      ...{ self, clock, commands: this.#commands, stepAside: (reason) => this.stepAside(reason) },
+      measures: () => ({ ...this.#copySettings, shardBytes: this.#shardBytes() }),
+    });
+  }
+
+  /** @throws {OperationError} what is wrong with the identity, the marks, the log, or the address to listen on */
+  static async open(o: NodeClusterOptions, parts: CoreParts): Promise<NodeCluster> {
+    const { self, clock, random, tree, directory } = parts;
+    const place = { dataDirectory: directory.path, clusterId: directory.header.clusterId, node: self, clock };
+    const left = await readLeft(directory.path);
+    if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
+    const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
+    const { promotion, identity } = await readPromotionOf(promotionFiles(directory.path), there, parts);
+    const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
+    if (unfit !== null) throw unfit;
+    const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
+    try {
+      await node.#promotions.carryOut();
+      await node.#listen();
+    } catch (error) {
+      // Its timers would keep alive a process that serves nobody, and whoever watches over it would see no end of it.
+      await node.cluster.stop();
+      throw error;
+    }
+    node.#findPeers();
+    node.#seeds.start();
+    await servedAlone(node.cluster.host, parts);
+    return node;
+  }
+
+  /** What is asked of the core and is the cluster's to answer. */
+  get inspections(): ReadonlyMap<string, Inspection> {
+    return new Map<string, Inspection>([
+      [reportTopic, () => this.#reporting.report(this.#map)],
+      [ledTopic, (which) => this.#reporting.ledHere(which === lackingOnly)],
+      ['createJoinToken', (order) => this.#joining.create(order as JoinTokenOrder)],
+      ['mailHosts', () => (this.#map === null ? [] : mailHostsOf(this.#map))],
+      ['changeAuthority', () => this.#keeper.change(this.#map)],
+      [memberOrderTopic, (order) => this.#operating.take(order as AskedOrder)],
+      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish)],
+    ]);
+  }
+
+  set copySettings(settings: CopySettings) {
+    this.#copySettings = settings;
+  }
+
+  /** This node leads nothing and takes no new sessions until null is said. @param reason with its cure behind a semicolon */
+  stepAside(reason: string | null): void {
+    this.#o.closeFor(reason);
+    this.cluster.liveness.stepAside(reason);
+  }
+
+  /** Mean size of a shard here. */
+  #shardBytes(): number {
+    const held = this.cluster.host.status().filter(({ last, isPurged }) => last > 0 && !isPurged).length;
+    return Math.round(this.#parts.store.stats().sizeBytes / Math.max(1, held));
+  }
+
+  readings(): Readings {
+    return readingsOf(this.#transport, this.cluster.host, this.#spares);
+  }
+
+  async #listen(): Promise<void> {
+    const { log, isDefaultListen } = this.#o;
+    try {
+      await this.#transport.open();
+    } catch (error) {
+      if (!isDefaultListen || !(error instanceof OperationError)) throw error;
+      this.#reporting.meshProblem = error.data.text;
+      log.warn({ code: error.data.code }, `no other node can join here: ${error.data.text}`);
+    }
+  }
+
+  #connected(): void {
+    const load = openLoadMeter();
+    const say = () => this.#gossip.say({ address: this.#about.address, version: this.#about.version, load: load() });
+    say();
+    this.#every('gossip', loadEveryMs, async () => say());
+    this.#keeper.start();
+    this.#every('mark', markEveryMs, async () => {
+      await this.#marks.next();
+      this.cluster.membership.say();
+    });
+    void this.#joining.takeOver();
+    this.#spares.start();
+    this.#room.start();
+    void this.#promotions.close(this.#commands);
+  }
+
+  async #stop(): Promise<void> {
+    for (const cancel of this.#cancels.values()) cancel();
+    const parts = [this.#promotions, this.#spares, this.#room, this.#keeper, this.#joining, this.#seeds, this.#gossip];
+    for (const part of parts) part.stop();
+    await this.#transport.close();
+    await this.#writing;
+  }
+
+  /** Again and again; what fails is tried again the next time. */
+  #every(name: string, everyMs: number, act: () => Promise<void>): void {
+    const { clock } = this.#parts;
+    this.#cancels.set(
+      name,
+      clock.after(everyMs, () => {
+        this.#every(name, everyMs, act);
+        act().catch((err: unknown) => this.#o.log.warn({ err }, `${name} failed, and is tried again`));
+      }),
+    );
+  }
+
+  #mapChanged(map: ClusterMap): void {
+    if (this.#map === null && this.#identity.role === 'founder') void this.#settleFounding(map);
+    this.#map = map;
+    this.#reporting.mapChanged(map);
+    this.#keeper.mapChanged(map);
+    const members = rememberedOf(map, this.#identity, this.#generation);
+    this.#gossip.membersAre(members.nodes.map(({ id }) => id));
+    this.#findPeers();
+    const { path } = this.#parts.directory;
+    this.#writing = this.#writing
+      .then(() => writeMembers(path, members))
+      // The map is in the store; this file is for a start without one.
+      .catch((err: unknown) => this.#o.log.error({ err }, 'mesh.json could not be written; it is, at the next change'));
+  }
+
+  /** A crash may have come between the commit of the first map and the end of founding. */
+  async #settleFounding(map: ClusterMap): Promise<void> {
+    const { directory, self, fatal } = this.#parts;
+    try {
+      const settled = await settleFounding(directory.path, this.#identity, map, self);
+      if (settled === this.#identity) return;
+      this.#identity = settled;
+      this.#transport.identityChanged();
+    } catch (error) {
+      // The key is not the one that the cluster knows this node by: no link would come up.
+      fatal(error);
+    }
+  }
+
+  /** Where each member may be: what the operator says, else what the map, gossip and the last life say. */
+  #findPeers(): void {
+    const { mesh } = this.#o.config;
+    const mapped = this.#map?.nodes.filter(({ state }) => state !== 'removed');
+    const others = (mapped ?? this.#identity.nodes).filter(({ id }) => id !== this.#parts.self);
+    const found = { dial: mesh.dial, seeds: this.#seeds.addresses };
+    this.#transport.peersAre(others.map((node) => dialled(node, found, this.#gossip.addressesOf(node.id))));
+  }
+
+  #newSeeds(): Seeds {
+    const { config, log } = this.#o;
+    return new Seeds({
+      ...{ entries: config.mesh.seeds, clock: this.#parts.clock, lookUp: seedLookup(dnsServersOf(config)) },
+      isAlone: () => this.#transport.links().length > 0 && this.#transport.stats().links === 0,
+      changed: () => this.#findPeers(),
+      failed: (seed, err) => log.warn({ seed, err }, `the seed ${seed} leads to no node`),
+    });
+  }
+
+  #newKeeper(): AuthorityKeeper {
+    const { clock, self: node, directory } = this.#parts;
+    return new AuthorityKeeper({
+      ...{ node, dataDirectory: directory.path, commands: this.#commands, clock },
+      identity: () => this.#identity,
+      changed: (identity) => {
+        this.#identity = identity;
+        this.#transport.identityChanged();
+      },
+      failed: (err) => this.#o.log.warn({ err }, 'a look at the certificates of this node failed, and is repeated'),
+    });
+  }
+
+  /** After a promotion the map learns it last. */
+  get #generation(): number {
+    return Math.max(this.#map?.generation ?? 0, this.#identity.generation);
+  }
+
+  #newTransport(): WebSocketTransport {
+    const { clock, random, self, directory } = this.#parts;
+    const { clusterId } = directory.header;
+    const { log, config } = this.#o;
+    return new WebSocketTransport({
+      ...{ clock, random, log },
+      listen: config.mesh.listen,
+      own: () => ({
+        ...{ clusterId, generation: this.#generation, node: self },
+        ...{ incarnation: this.#marks.incarnation, marks: this.#marks.marks() },
+        ...{ address: this.#about.address, version: this.#about.version },
+      }),
+      identity: () => {
+        const { certificate, key, caCertificate } = this.#identity;
+        return { certificatePem: certificate, keyPem: key, caPem: caCertificate };
+      },
+      known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
+      // One that is let in by a map of the older generation would be refused by this very node.
+      join: () => (this.#map?.generation === this.#generation ? this.#joining.door : null),
+      misbehaved: (peer, reason) => void this.#reporting.refused(peer, linkCut(reason)),
+      refused: (refusal) => {
+        if (!this.#promotions.follows(refusal)) this.#disowning.refused(refusal);
+      },
+    });
+  }
+
+  #newCluster(): Cluster {
+    const { directory, ...parts } = this.#parts;
+    const { log, hintedKinds } = this.#o;
+    const { self, clock, shardCount } = parts;
+    const { role, isWitness = false, nodes } = this.#identity;
+    return new Cluster({
+      // What a witness takes of copies is small, and its disk may be.
+      parts: isWitness ? { ...parts, isRoomLow: () => false } : parts,
+      ...{ transport: this.#transport, about: this.#about, hintedKinds },
+      ...{ incarnation: this.#marks.incarnation, marks: () => this.#marks.marks() },
+      known: nodes.map(({ id }) => id),
+      repairAfterMs: () => this.#copySettings.repairAfterMs,
+      host: { copyBytesPerSecond: () => this.#copySettings.copyBytesPerSecond },
+      isWitness,
+      found:
+        role === 'joined'
+          ? undefined
+          : async (commands) => {
+              const { clusterId } = directory.header;
+              const { address, zone, host } = this.#about;
+              const place = { dataDirectory: directory.path, clusterId, node: self, address, clock };
+              const made = { commands, shardCount, replicas: replicasOfNewCluster, zone, host };
+              this.#identity = (await foundCluster({ ...place, ...made })).identity;
+              this.#transport.identityChanged();
+            },
+      events: {
+        ...toldEvents(log, this.#reporting),
+        mapChanged: (map) => this.#mapChanged(map),
+        movedOff: () => this.#o.movedOff(),
+        gone: (isKnown) => this.#gone(isKnown),
+        connected: () => this.#connected(),
+        stopped: () => this.#stop(),
+      },
+    });
+  }
+
+  /** The last word of a node that leaves: its directory remembers, so that nobody starts it by mistake. */
+  async #gone(isKnown: boolean): Promise<void> {
+    const { log } = this.#o;
+    const { directory, clock, self } = this.#parts;
+    if (!isKnown)
+      return log.warn({}, 'the cluster could not be told that this node has gone: start it once more for that');
+    await writeLeft(directory.path, { node: self, atMs: clock.nowMs() });
+    log.info({}, 'this node has left the cluster');
+  }
+
+  #newGossip(): Gossip {
+    const { self, clock } = this.#parts;
+    const transport = this.cluster.channel(channel.gossip);
+    const gossip = new Gossip({
+      ...{ self, clock, transport, incarnation: this.#marks.incarnation },
+      helloOf: (peer) => this.#transport.helloOf(peer),
+      changed: () => this.#findPeers(),
+      refused: (from, reason) => toldEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),
+    });
+    transport.listen(gossip);
+    return gossip;
+  }
+}

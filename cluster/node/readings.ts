@@ -1,0 +1,17 @@
+/** What the metrics show of a node's part in the cluster. */
+import type { Readings } from '../../runtime/observe/metric-table.ts';
+import type { GroupHost } from '../replication/host.ts';
+import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
+import type { SpareCopies } from '../admin/status/spare-copies.ts';
+
+export function readingsOf(transport: WebSocketTransport, host: GroupHost, spares: SpareCopies): Readings {
+  const { lanes, links } = transport.stats();
+  const all = Object.entries(lanes);
+  return {
+    ringpost_mesh_in_bytes: all.map(([lane, { bytesIn }]) => [lane, bytesIn]),
+    ringpost_mesh_out_bytes: all.map(([lane, { bytesOut }]) => [lane, bytesOut]),
+    ringpost_mesh_links: links,
+    ringpost_shards_led: host.claims().length,
+    ringpost_shards_without_spare: spares.shardsWithout,
+  };
+}

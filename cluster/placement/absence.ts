@@ -1,0 +1,81 @@
+/**
+ * Who has been dead for so long that nobody waits for him: his copies are made elsewhere, until he is back.
+ *
+ * Whoever leads the metadata says it, by how long he himself has not heard the node; after a change of leader the time that the new
+ * one has seen counts, since every node listens to every other.
+ *
+ * Promises: while this node hears fewer than half of the members it says nothing of any: it may be what is cut off.
+ * Leaves to others: what follows from it (`./desired.ts`).
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import type { ClusterMap, MemberCommand } from '../membership/metadata/protocol.ts';
+import { RepeatedLook } from './repeated-look.ts';
+
+export interface AbsenceOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly isAlive: (node: NodeId) => boolean;
+  readonly leadsMetadata: () => boolean;
+  readonly map: () => ClusterMap | null;
+  readonly say: (command: MemberCommand) => Promise<unknown>;
+  /** 0: only `remove` ends waiting. */
+  readonly repairAfterMs: () => number;
+}
+
+export class AbsenceWatch {
+  readonly #o: AbsenceOptions;
+  readonly #looks: RepeatedLook;
+  readonly #silentSinceMs = new Map<NodeId, number>();
+  #isSaying = false;
+
+  constructor(options: AbsenceOptions) {
+    this.#o = options;
+    this.#looks = new RepeatedLook(options.clock, () => this.#look());
+  }
+
+  start(): void {
+    this.#looks.start();
+  }
+
+  stop(): void {
+    this.#looks.stop();
+  }
+
+  /** When copies of a silent node are made elsewhere, in ms from now; null: it is heard, or is waited for always. */
+  dueInMs(node: NodeId): number | null {
+    const sinceMs = this.#silentSinceMs.get(node);
+    const afterMs = this.#o.repairAfterMs();
+    if (sinceMs === undefined || afterMs === 0) return null;
+    return Math.max(0, sinceMs + afterMs - this.#o.clock.monotonicMs());
+  }
+
+  #look(): void {
+    const { self, clock, isAlive, leadsMetadata, map } = this.#o;
+    const members = map()?.nodes.filter(
+      ({ id, state, started }) => id !== self && state !== 'removed' && started !== null,
+    );
+    if (members === undefined) return;
+    for (const { id } of members) {
+      if (isAlive(id)) this.#silentSinceMs.delete(id);
+      else if (!this.#silentSinceMs.has(id)) this.#silentSinceMs.set(id, clock.monotonicMs());
+    }
+    const heard = members.filter(({ id }) => isAlive(id)).length;
+    if (!leadsMetadata() || 2 * heard < members.length) return;
+    const wrong = members.find(({ id, absentSinceMs }) => {
+      // Silent and absent by an earlier leader's word: it stays so, however long this node has listened.
+      return absentSinceMs === undefined ? this.dueInMs(id) === 0 : isAlive(id);
+    });
+    if (wrong === undefined) return;
+    const isAbsent = wrong.absentSinceMs === undefined;
+    void this.#say({ kind: 'absent', node: wrong.id, isAbsent });
+  }
+
+  async #say(command: MemberCommand): Promise<void> {
+    if (this.#isSaying) return;
+    this.#isSaying = true;
+    // Said again at the next look, where it did not come through.
+    await this.#o.say(command).catch(() => undefined);
+    this.#isSaying = false;
+  }
+}

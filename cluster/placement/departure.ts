@@ -1,0 +1,99 @@
+/**
+ * The way out of a node that leaves: others take what it holds, then it says that it has gone.
+ *
+ *     map: leaving ─> (movers of the leaders) ─> no shard has it as a member ─> `movedOff` ─> sessions end ─> `finish` ─> map: removed
+ *
+ * Promises: it has gone only when every shard's leader has committed that this node is no member; cut off anywhere, the next
+ * start goes on.
+ * Leaves to others: moving (`../placement/`), ending the process.
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
+import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import type { GroupStatus } from '../replication/status.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { OwnCommands } from '../membership/own-commands.ts';
+
+export interface DepartureOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly metadataShard: ShardId;
+  readonly status: () => readonly GroupStatus[];
+  readonly commands: Pick<OwnCommands, 'ask'>;
+  /** Nothing of the cluster is here any more. Told once. */
+  readonly movedOff: () => void;
+}
+
+const lookMs = 250;
+const sayMsMax = 3_000;
+const sayTimeoutMs = 1_000;
+const againMs = 50;
+
+export class Departure {
+  readonly #o: DepartureOptions;
+  #isLeaving = false;
+  #isOff = false;
+  #isKnownToHaveGone = false;
+  #cancel: () => void = () => undefined;
+
+  constructor(options: DepartureOptions) {
+    this.#o = options;
+  }
+
+  /** It was told that it may go: what is left is to say so. */
+  get isOff(): boolean {
+    return this.#isOff;
+  }
+
+  mapChanged(map: Pick<ClusterMap, 'nodes'>): void {
+    const isLeaving = map.nodes.some(({ id, state }) => id === this.#o.self && state === 'leaving');
+    if (isLeaving === this.#isLeaving || this.#isOff) return;
+    this.#isLeaving = isLeaving;
+    this.#cancel();
+    if (isLeaving) this.#lookLater();
+  }
+
+  /**
+   * The others take this node for gone: their word may come before the answer does, which is lost then with the link.
+   * @returns whether that is as it should be
+   */
+  turnedAway(): boolean {
+    this.#isKnownToHaveGone = this.#isOff;
+    return this.#isOff;
+  }
+
+  stop(): void {
+    this.#cancel();
+  }
+
+  /** @returns whether the cluster knows that it has gone; else it is still leaving, and its next start says it again */
+  async finish(): Promise<boolean> {
+    const { self: node, clock, commands } = this.#o;
+    const endMs = clock.monotonicMs() + sayMsMax;
+    while (!this.#isKnownToHaveGone && clock.monotonicMs() < endMs) {
+      try {
+        await commands.ask(theCluster, { kind: 'remove', node }, sayTimeoutMs);
+        return true;
+      } catch (error) {
+        // Whoever leads the metadata may be changing just now.
+        if (!(error instanceof OperationError) || !error.data.transient) throw error;
+        await new Promise<void>((resolve) => void clock.after(againMs, resolve));
+      }
+    }
+    return this.#isKnownToHaveGone;
+  }
+
+  #lookLater(): void {
+    this.#cancel = this.#o.clock.after(lookMs, () => {
+      this.#isOff = this.#o.status().every((group) => this.#isOut(group));
+      if (this.#isOff) this.#o.movedOff();
+      else this.#lookLater();
+    });
+  }
+
+  /** It learns the metadata until the end, to see when that has come. */
+  #isOut({ shard, configuration: { voters, learners } }: GroupStatus): boolean {
+    const { self, metadataShard } = this.#o;
+    return !voters.includes(self) && (shard === metadataShard || !learners.includes(self));
+  }
+}

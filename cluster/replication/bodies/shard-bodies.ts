@@ -1,0 +1,181 @@
+/**
+ * Where the references of each shard to bodies lie.
+ *
+ * They are in the order of the bodies' hashes, those of one shard among all others'. A node that was away for long takes copies of
+ * hundreds of shards at once, and with a pass over all of them for each copy it is never done under load. So there is one pass for
+ * all, in short reads, and what comes later is noted as it comes; all is forgotten when no copy asks for a while.
+ *
+ * Promises: no reference of a shard is left out that was there when its copy, or its end, began; 8 bytes a reference.
+ * Leaves to others: reading them (`cluster/replication/snapshot/copy-parts.ts`), which may find that they are gone by now.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { ShardId } from '../../../runtime/base/ids.ts';
+import { invariant } from '../../../runtime/base/invariant.ts';
+import { bodyHash } from '../../../runtime/store/body-rows.ts';
+import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
+import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
+import type { Gathering } from '../log/gathering.ts';
+
+export interface ShardBodiesOptions {
+  readonly store: Pick<LayeredStore, 'knownKeys'>;
+  readonly gathering: Pick<Gathering, 'whenDurable'>;
+  readonly clock: Clock;
+  /** Runs something as one event of the host. */
+  readonly event: (act: () => void) => void;
+}
+
+interface Places {
+  /** Ascending. */
+  sorted: Float64Array;
+  added: number[];
+}
+
+const all = below(rowKey([keyspace.bodyReference]));
+/** In one turn: some milliseconds. */
+const readAtOnce = 1_000;
+const keptMs = 60_000;
+
+export class ShardBodies {
+  readonly #o: ShardBodiesOptions;
+  #shards: Map<number, Places> | null = null;
+  #isKnown = false;
+  #waiting: (() => void)[] = [];
+  #forget: () => void = () => undefined;
+
+  constructor(options: ShardBodiesOptions) {
+    this.#o = options;
+  }
+
+  /** Calls `then` at once, or when the pass is over. */
+  whenKnown(then: () => void): void {
+    const { gathering, clock } = this.#o;
+    this.#forget();
+    if (this.#isKnown) {
+      this.#forget = clock.after(keptMs, () => this.stop());
+      then();
+      return;
+    }
+    this.#waiting.push(then);
+    if (this.#shards !== null) return;
+    this.#shards = new Map();
+    // What is gathered is not in the store yet, and was not noted.
+    gathering.whenDurable(() => this.#read(this.#shards, all.start));
+  }
+
+  /** A shard needs a body from now on. */
+  held(hash: string, [shard]: readonly KeyPart[]): void {
+    if (this.#shards !== null) placesOf(this.#shards, shard as number).added.push(numberOf(hash));
+  }
+
+  /**
+   * Keys between which the next reference of the shard lies, if it is still there, and maybe those of a few other bodies.
+   * Only once all is known.
+   * @param from key; what was added since the first was asked for is left out: whoever copies hears of it from the log
+   */
+  next(shard: ShardId, from: RowKey): { readonly start: RowKey; readonly end: RowKey } | null {
+    invariant(this.#shards !== null && this.#isKnown, 'references are asked for when all are known');
+    const places = placesOf(this.#shards, shard);
+    // All is forgotten when nobody asks for a minute: a copy that goes on after that finds its shard as the new pass left it.
+    const isUnsorted = from <= all.start || places.sorted.length === 0;
+    if (isUnsorted && places.added.length > 0) {
+      places.sorted = Float64Array.from([...places.sorted, ...places.added]).sort();
+      places.added = [];
+    }
+    const wanted = numberOf(from.slice(all.start.length));
+    return rangeAt(places.sorted, wanted, from) ?? rangeAt(places.sorted, wanted + 1, from);
+  }
+
+  stop(): void {
+    this.#forget();
+    this.#shards = null;
+    this.#isKnown = false;
+    this.#waiting = [];
+  }
+
+  #read(shards: Map<number, Places> | null, start: RowKey): void {
+    // It was stopped meanwhile.
+    if (shards === null || shards !== this.#shards) return;
+    const { store, clock, event } = this.#o;
+    const keys = store.knownKeys({ start, end: all.end, limit: readAtOnce });
+    for (const key of keys) {
+      const shard = shardIn(key);
+      if (shard !== null) placesOf(shards, shard).added.push(numberOf(key.slice(all.start.length)));
+    }
+    const last = keys.at(-1);
+    if (last !== undefined && keys.length === readAtOnce) {
+      clock.soon(() => event(() => this.#read(shards, after(last))));
+      return;
+    }
+    this.#isKnown = true;
+    for (const then of this.#waiting.splice(0)) this.whenKnown(then);
+  }
+}
+
+function placesOf(shards: Map<number, Places>, shard: number): Places {
+  let places = shards.get(shard);
+  if (places === undefined) {
+    places = { sorted: new Float64Array(0), added: [] };
+    shards.set(shard, places);
+  }
+  return places;
+}
+
+/** Null: there is none from `wanted` on, or it lies before `from`. */
+function rangeAt(sorted: Float64Array, wanted: number, from: RowKey): { start: RowKey; end: RowKey } | null {
+  const number = sorted[firstFrom(sorted, wanted)];
+  if (number === undefined) return null;
+  const start = `${all.start}${textOf(number)}` as RowKey;
+  const end = `${start}\xff` as RowKey;
+  return from >= end ? null : { start: start > from ? start : from, end };
+}
+
+/** Where the first number of `sorted` is that is not below `wanted`. */
+function firstFrom(sorted: Float64Array, wanted: number): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! < wanted) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Who needs the body, if the key says that. */
+export function shardIn(key: RowKey): number | null {
+  if (key.length <= ownerFrom) return null;
+  const text = key.slice(ownerFrom, ownerFrom + numberLength);
+  let shard = shardsKnown.get(text);
+  if (shard === undefined) {
+    shard = keyParts(key)[2] as number;
+    shardsKnown.set(text, shard);
+  }
+  return shard;
+}
+
+/** A number in a key. Taking a key apart costs more than reading it. */
+const shardsKnown = new Map<string, number>();
+const numberLength = rowKey([0]).length;
+const ownerFrom = all.start.length + bodyHash(new Uint8Array(0)).length + 1;
+
+/** The letters of a hash in the order of their codes. */
+const letters = '-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz';
+const ranks = new Map(Array.from(letters, (letter, rank) => [letter.charCodeAt(0), rank]));
+/** Of a hash: 48 bits. Two bodies that share them are both looked at. */
+const lettersKept = 8;
+
+/** Of what is no letter of a hash, since a place in the order of keys may be none: the lowest or the highest. */
+const rankOf = (code: number): number => ranks.get(code) ?? (code > 0x7a ? letters.length - 1 : 0);
+
+/** In the order of the texts. */
+function numberOf(hash: string): number {
+  let number = 0;
+  for (let at = 0; at < lettersKept; at++) number = number * 64 + rankOf(hash.charCodeAt(at));
+  return number;
+}
+
+function textOf(number: number): string {
+  let text = '';
+  for (let rest = number; text.length < lettersKept; rest = Math.floor(rest / 64))
+    text = letters.charAt(rest % 64) + text;
+  return text;
+}

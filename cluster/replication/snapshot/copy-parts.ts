@@ -1,0 +1,135 @@
+/**
+ * A shard's state as parts that are read one by one, each from where the one before ended: nothing is held between them.
+ *
+ * A cursor is the number of a keyspace and the last key read of it. References of bodies come last, since they lie by hash, among
+ * those of all shards: `cluster/replication/bodies/shard-bodies.ts` knows where, and has to be asked first whether it does.
+ */
+import type { ShardId } from '../../../runtime/base/ids.ts';
+import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
+import type { LayeredStore, ReadableStore } from '../../../runtime/store/layered-store.ts';
+import type { RangeOptions, StoredRow } from '../../../runtime/store/store.ts';
+import { entryKeyspaces } from '../log/payload.ts';
+import { shardIn, type ShardBodies } from '../bodies/shard-bodies.ts';
+
+/** One letter each, behind those of `entryKeyspaces`. */
+const letters = 'abcdefghij';
+const referencePhase = entryKeyspaces.length;
+const partBytesMax = 512 * 1024;
+/** They are read in the loop, from pages that nobody has read for long: 500 kept it for 10 to 25 ms in a store of 10 GB. */
+export const partRowsMax = 100;
+/** References of a body that are read at once: most have a few. */
+const ownersAtOnce = 64;
+
+/** Whether it may be where a copy stands; from a peer. */
+export const isCursor = (cursor: string): boolean => cursor !== '' && letters.includes(cursor.charAt(0));
+
+const at = (phase: number, key: RowKey): string => letters.charAt(phase) + key;
+
+interface Row {
+  readonly key: RowKey;
+  readonly value: Uint8Array | null;
+}
+
+export interface StatePart<R extends Row> {
+  readonly rows: readonly R[];
+  readonly next: string;
+  readonly isLast: boolean;
+}
+
+type Read<R extends Row> = (options: RangeOptions) => readonly R[];
+
+export interface StateSource {
+  readonly store: LayeredStore;
+  readonly shardBodies: Pick<ShardBodies, 'next'>;
+}
+
+/** What is there, to be given. */
+export const readPart = (
+  { store, shardBodies }: { readonly store: ReadableStore; readonly shardBodies: Pick<ShardBodies, 'next'> },
+  shard: ShardId,
+  cursor: string | null,
+): StatePart<StoredRow> => partOf((options) => store.range(options), shardBodies, shard, cursor);
+
+/** All keys that may come to light again, to be taken away. */
+export const readKnown = ({ store, shardBodies }: StateSource, shard: ShardId, cursor: string | null): StatePart<Row> =>
+  partOf((options) => store.knownKeys(options).map((key) => ({ key, value: null })), shardBodies, shard, cursor);
+
+function partOf<R extends Row>(
+  read: Read<R>,
+  shardBodies: Pick<ShardBodies, 'next'>,
+  shard: ShardId,
+  cursor: string | null,
+): StatePart<R> {
+  let [phase, last] = placeOf(shard, cursor);
+  const rows: R[] = [];
+  let bytes = 0;
+  for (; phase < referencePhase; phase++) {
+    const all = below(rowKey([entryKeyspaces[phase]!, shard]));
+    const start = last === '' ? all.start : after(last);
+    // The longest rows are megabytes: few at a time.
+    for (const row of read({ start, end: all.end, limit: partRowsMax })) {
+      rows.push(row);
+      bytes += row.key.length + (row.value?.byteLength ?? 0);
+      last = row.key;
+      if (bytes >= partBytesMax || rows.length >= partRowsMax) return { rows, next: at(phase, last), isLast: false };
+    }
+    last = '' as RowKey;
+  }
+  if (rows.length > 0) return { rows, next: at(referencePhase, last), isLast: false };
+  return referencesOf(read, shardBodies, shard, last);
+}
+
+/** Where a cursor stands. That of another shard says nothing of this one: what lies between them is of neither. */
+function placeOf(shard: ShardId, cursor: string | null): [phase: number, last: RowKey] {
+  const phase = letters.indexOf(cursor?.charAt(0) ?? '');
+  const last = (cursor?.slice(1) ?? '') as RowKey;
+  const isOwn =
+    last === '' || phase >= referencePhase || last.startsWith(`${rowKey([entryKeyspaces[phase]!, shard])}\0`);
+  return isOwn ? [phase, last] : [0, '' as RowKey];
+}
+
+const references = below(rowKey([keyspace.bodyReference]));
+
+function referencesOf<R extends Row>(
+  read: Read<R>,
+  shardBodies: Pick<ShardBodies, 'next'>,
+  shard: ShardId,
+  last: RowKey,
+): StatePart<R> {
+  const rows: R[] = [];
+  let from = last === '' ? references.start : after(last);
+  for (let looks = 0; looks < partRowsMax && rows.length < partRowsMax; looks++) {
+    const place = shardBodies.next(shard, from);
+    if (place === null) return { rows, next: at(referencePhase, from), isLast: true };
+    const found = read({ ...place, limit: ownersAtOnce });
+    for (const row of found) if (shardIn(row.key) === shard) rows.push(row);
+    from = found.length < ownersAtOnce ? place.end : behind(found.at(-1)!.key, shard);
+  }
+  return { rows, next: at(referencePhase, from), isLast: false };
+}
+
+/** A body that many need: on to those of the shard, or past the rest. */
+function behind(key: RowKey, shard: ShardId): RowKey {
+  const hash = keyParts(key)[1]!;
+  const own = below(rowKey([keyspace.bodyReference, hash, shard]));
+  if (key < own.start) return own.start;
+  return key < own.end ? after(key) : below(rowKey([keyspace.bodyReference, hash])).end;
+}
+
+/** Behind the last row of any state: what is read from here on is empty, and says where the leader is. */
+export const behindAll = at(referencePhase, `${references.start}\xff` as RowKey);
+
+/** Who needs which body, if that is what the row says; a body's head is in the same keyspace. */
+export function referenceOf(key: RowKey): { readonly hash: string; readonly owner: readonly KeyPart[] } | null {
+  if (!key.startsWith(`${keyspace.bodyReference}\0`)) return null;
+  const [, hash, ...owner] = keyParts(key);
+  return owner.length === 0 ? null : { hash: hash as string, owner };
+}
+
+/** Whether a row from a peer may be one of this shard's state. */
+export function isRowOf(shard: ShardId, key: RowKey): boolean {
+  return (
+    entryKeyspaces.some((space) => key.startsWith(`${rowKey([space, shard])}\0`)) ||
+    referenceOf(key)?.owner[0] === shard
+  );
+}

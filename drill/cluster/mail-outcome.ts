@@ -1,0 +1,106 @@
+/** What became of all mail of a drill with several nodes: the verdict, its rows in the table, and its part of the JSON. */
+import { isClean, type Verdict } from '../harness/ledger.ts';
+import { isOutboundClean, type OutboundVerdict } from '../outbound/outbound-verdict.ts';
+
+export interface MailOutcome {
+  readonly inbound: Verdict;
+  /** Null: no mail was sent out. */
+  readonly outbound: OutboundVerdict | null;
+  /** All queues ran empty in time. */
+  readonly isSettled: boolean;
+  /** Recipients that the in-doubt ledger names. */
+  readonly inDoubt: number;
+  readonly wrongBytes: number;
+  /** Mails that a list had shown and that are gone or have another UID. */
+  readonly vanished: number;
+  /** Mailboxes that look different through another node. */
+  readonly differing: number;
+  /** Answers that no fault excuses. */
+  readonly wrongAnswers: number;
+  /** Faults of the mail, in words. */
+  readonly faults: readonly string[];
+  /** What was put off, by its answer. */
+  readonly putOff: ReadonlyMap<string, number>;
+}
+
+export function isMailRight(outcome: MailOutcome): boolean {
+  const { inbound, outbound, isSettled, wrongBytes, vanished, differing, wrongAnswers } = outcome;
+  const isRight = isClean(inbound) && (outbound === null || isOutboundClean(outbound)) && isSettled;
+  return isRight && wrongBytes + vanished + differing + wrongAnswers === 0;
+}
+
+/** Mails in and out together; a lost or doubled outbound mail is counted by its recipients. */
+function totals({ inbound, outbound }: MailOutcome) {
+  const out = outbound ?? { accepted: 0, lost: 0, doubled: 0, refused: 0, unknown: 0 };
+  return {
+    accepted: inbound.accepted + out.accepted,
+    found: inbound.found + Math.max(0, out.accepted - out.lost),
+    lost: inbound.lost + out.lost,
+    doubled: inbound.doubled + out.doubled,
+    refused: inbound.refused + out.refused,
+    unknown: inbound.unknown + out.unknown,
+  };
+}
+
+export function mailJson(outcome: MailOutcome) {
+  const { inbound, outbound, putOff, faults, ...counts } = outcome;
+  return {
+    ...totals(outcome),
+    ...{ inDoubt: counts.inDoubt, isSettled: counts.isSettled, wrongBytes: counts.wrongBytes },
+    ...{ vanished: counts.vanished, differing: counts.differing, wrongAnswers: counts.wrongAnswers },
+    ...{ wrong: faults, putOff: Object.fromEntries(putOff) },
+    inbound: countsOf(inbound),
+    outbound: outbound === null ? null : countsOf(outbound),
+  };
+}
+
+function countsOf(verdict: Verdict | OutboundVerdict): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(verdict).filter(([name]) => name !== 'faults'));
+}
+
+export type Row = readonly [name: string, count: number, meaning: string];
+
+export const formatRows = (rows: readonly Row[]): string[] =>
+  rows.map(([name, count, meaning]) => `${name.padEnd(12)}${String(count).padStart(8)}  ${meaning}`);
+
+export function mailRows(outcome: MailOutcome): Row[] {
+  const { inbound, outbound } = outcome;
+  const total = totals(outcome);
+  return [
+    [
+      'accepted',
+      total.accepted,
+      `mails that were answered with 250: ${inbound.accepted} in, ${outbound?.accepted ?? 0} out`,
+    ],
+    ['found', total.found, 'of these'],
+    ['lost', total.lost, 'must be 0'],
+    ['doubled', total.doubled, 'must be 0'],
+    [
+      'in doubt',
+      outcome.inDoubt,
+      `recipients in the in-doubt ledger; doubled at the far end: ${outbound?.doubledInDoubt ?? 0}`,
+    ],
+    ['refused', total.refused, `of these found: ${inbound.refusedFound + (outbound?.refusedFound ?? 0)}, must be 0`],
+    [
+      'unknown',
+      total.unknown,
+      `no reply or 4xx, not sent again; of these found: ${inbound.unknownFound}, in part: ${inbound.torn}`,
+    ],
+    ['resent', inbound.resent + (outbound?.resent ?? 0), 'sent again after 4xx or a lost reply'],
+    ['strays', inbound.strays + (outbound?.strays ?? 0), 'copies where they do not belong; must be 0'],
+    ['UID faults', inbound.uidFaults + outcome.vanished, 'not growing, or changed after they were seen; must be 0'],
+    ['differing', outcome.differing, 'mailboxes that two nodes show differently; must be 0'],
+    ['wrong bytes', outcome.wrongBytes, 'in the sample that was read; must be 0'],
+    ['wrong words', outcome.wrongAnswers, '5xx to a known recipient, 250 to an unknown one; must be 0'],
+  ];
+}
+
+/** What clients heard most often in place of 250. */
+export function putOffLines({ putOff, isSettled }: MailOutcome): string[] {
+  const most = [...putOff].sort(([, a], [, b]) => b - a).slice(0, 8);
+  return [
+    ...(isSettled ? [] : ['  the queues did not run empty in time']),
+    ...(most.length === 0 ? [] : ['', 'put off, by answer']),
+    ...most.map(([text, count]) => `${String(count).padStart(8)}  ${text}`),
+  ];
+}

@@ -1,0 +1,44 @@
+/** Where the nodes of a drill live, and which program they run. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { repositoryRoot } from '../harness/child.ts';
+import type { ClusterNode } from '../harness/process-cluster-node.ts';
+import type { ClusterSpec } from '../harness/process-cluster.ts';
+import { programPath } from '../harness/process-node.ts';
+import type { DrillOptions } from '../options.ts';
+
+export interface Sandbox {
+  readonly options: DrillOptions;
+  readonly directory: string;
+  /** Where clients go, as the DNS would tell them: asked before each connection. */
+  readonly open: () => readonly ClusterNode[];
+}
+
+/** A directory that is gone afterwards, also when the drill is interrupted; with `--keep` it stays, and is named. */
+export async function inSandbox<Result>(
+  { keep }: DrillOptions,
+  progress: (line: string) => void,
+  run: (directory: string) => Promise<Result>,
+): Promise<Result> {
+  const directory = mkdtempSync(join(tmpdir(), 'ringpost-drill-'));
+  const remove = (): void => {
+    if (!keep) rmSync(directory, { recursive: true, force: true });
+  };
+  process.once('exit', remove);
+  if (keep) progress(`data, logs and the timeline are kept in ${directory}`);
+  try {
+    return await run(directory);
+  } finally {
+    remove();
+  }
+}
+
+/** This program, another one, or this one with a bug in it. */
+export function programSpec({ mutant, program }: DrillOptions): NonNullable<ClusterSpec['spec']> {
+  const plant = ['--import', join(repositoryRoot, 'test/sim/mutants/plant.ts')];
+  return {
+    program: program ?? programPath,
+    ...(mutant === null ? {} : { nodeOptions: plant, environment: { SIM_MUTANT: mutant } }),
+  };
+}
