@@ -26,37 +26,37 @@ import type { ClusterOptions } from './node/cluster-options.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
 import { handOver } from './placement/hand-over.ts';
-import { HeardNodes } from './membership/heard-nodes.ts';
+import { KnownPeers } from './membership/known-peers.ts';
 import { LeaderHints } from './rpc/leader-hints.ts';
 import { Liveness } from './membership/liveness/liveness.ts';
 import { Membership } from './membership/membership.ts';
 import { feature, isOn } from './membership/metadata/features.ts';
 import { type ClusterMap, theCluster } from './membership/metadata/protocol.ts';
-import { type Channel, Channels, channel } from './mesh/channels.ts';
+import { type Channel, ChannelMultiplexer, channel } from './mesh/channel-multiplexer.ts';
 import type { Transport } from './mesh/transport.ts';
 import { AbsenceWatch } from './placement/absence.ts';
 import { Departure } from './placement/departure.ts';
-import { OwnCommands } from './membership/own-commands.ts';
+import { MetadataClient } from './membership/metadata-client.ts';
 import { asPlaced } from './membership/metadata/duties.ts';
 import { candidatesOf } from './placement/candidates.ts';
-import { type Desired, desiredOf } from './placement/desired.ts';
+import { type DesiredPlacement, desiredOf } from './placement/desired-placement.ts';
 import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
 import type { Configuration } from './raft/protocol.ts';
-import { HintSpread } from './rpc/hints.ts';
-import { NoticeMail } from './rpc/notice-mail.ts';
+import { ChangeHints } from './rpc/change-hints.ts';
+import { NoticeTransport } from './rpc/notice-transport.ts';
 import { PeerCalls } from './rpc/peer-calls.ts';
-import { Router } from './rpc/router.ts';
-import { wholeTarget } from './rpc/whole-target.ts';
+import { ShardRouter } from './rpc/shard-router.ts';
+import { wholeTarget } from './rpc/edge-target.ts';
 
 export class Cluster implements CoreCluster {
   readonly host: GroupHost;
   readonly liveness: Liveness;
-  readonly router: Router;
-  readonly route: NoticeMail;
+  readonly router: ShardRouter;
+  readonly route: NoticeTransport;
   readonly membership: Membership;
   readonly mover: Mover;
-  readonly hints: HintSpread;
+  readonly hints: ChangeHints;
   readonly absence: AbsenceWatch;
   /** Else an older node that leads a shard next would not find what had its effect. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
@@ -64,22 +64,22 @@ export class Cluster implements CoreCluster {
   readonly #departure: Departure;
   readonly #o: ClusterOptions;
   readonly #leaders: LeaderHints;
-  readonly #heard: HeardNodes;
-  readonly #channels: Channels;
-  #desired: Desired | null = null;
+  readonly #heard: KnownPeers;
+  readonly #channels: ChannelMultiplexer;
+  #desired: DesiredPlacement | null = null;
   readonly #stops: (() => void)[] = [];
   #engine: Engine | undefined;
 
   constructor(options: ClusterOptions) {
     this.#o = options;
     const { transport, events } = options;
-    this.#channels = new Channels(transport, (from, what) => events.refused(from, what, null));
+    this.#channels = new ChannelMultiplexer(transport, (from, what) => events.refused(from, what, null));
     this.#leaders = new LeaderHints((shard) => {
       this.router.leaderChanged(shard);
       events.led?.(shard);
     });
     this.liveness = this.#newLiveness();
-    this.#heard = new HeardNodes({
+    this.#heard = new KnownPeers({
       ...{ self: options.parts.self, known: options.known, map: () => this.membership.map },
       changed: (nodes) => this.liveness.members(nodes),
     });
@@ -101,9 +101,9 @@ export class Cluster implements CoreCluster {
     this.route = this.#newNoticeMail();
     const { clock } = options.parts;
     const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
-    this.hints = new HintSpread({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
+    this.hints = new ChangeHints({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
     this.mover = this.#newMover();
-    const commands = new OwnCommands(this.router, options.parts.self, options.parts.random);
+    const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
     this.absence = this.#newAbsence(commands);
     this.#departure = this.#newDeparture(commands);
@@ -139,7 +139,7 @@ export class Cluster implements CoreCluster {
     return this.host;
   }
 
-  get desired(): Desired | null {
+  get desired(): DesiredPlacement | null {
     return this.#desired;
   }
 
@@ -310,9 +310,9 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newRouter(): Router {
+  #newRouter(): ShardRouter {
     const { self, clock, random, shardCount, limits } = this.#o.parts;
-    return new Router({
+    return new ShardRouter({
       ...{ self, clock, random, limits, calls: this.calls },
       engine: {
         ask: (request, settle) => this.#engine!.ask(request, settle),
@@ -327,10 +327,10 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newNoticeMail(): NoticeMail {
+  #newNoticeMail(): NoticeTransport {
     const { parts, events } = this.#o;
     const { self, clock, store, shardCount } = parts;
-    return new NoticeMail({
+    return new NoticeTransport({
       ...{ self, clock, valueBounds: this.calls.valueBounds },
       transport: this.#channels.of(channel.notices),
       shards: groupCount(shardCount),
@@ -359,7 +359,7 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newAbsence(commands: OwnCommands): AbsenceWatch {
+  #newAbsence(commands: MetadataClient): AbsenceWatch {
     const { self, clock, shardCount } = this.#o.parts;
     return new AbsenceWatch({
       ...{ self, clock, repairAfterMs: this.#o.repairAfterMs ?? (() => 0) },
@@ -370,7 +370,7 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newDeparture(commands: OwnCommands): Departure {
+  #newDeparture(commands: MetadataClient): Departure {
     const { self, clock, shardCount } = this.#o.parts;
     return new Departure({
       ...{ self, clock, commands, metadataShard: metadataShard(shardCount) },
@@ -379,7 +379,7 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newMembership(commands: OwnCommands): Membership {
+  #newMembership(commands: MetadataClient): Membership {
     const { parts, about, incarnation, marks, found, events } = this.#o;
     const { self, clock, fatal } = parts;
     return new Membership({

@@ -41,7 +41,7 @@ import { isDefaultMeshListen } from './config/mesh-address.ts';
 import { isNodeFileOwn, keepInNodeFile } from './config/node-file.ts';
 import { quickstartAddresses, quickstartDefaults } from './config/quickstart-defaults.ts';
 import type { Config } from './config/schema.ts';
-import { OwnEnd } from './lifecycle/own-end.ts';
+import { ShutdownRequest } from './lifecycle/shutdown-request.ts';
 import { withoutAddresses } from './node/listening.ts';
 import type { Core } from './node/core.ts';
 import type { Topic } from './node/core-target.ts';
@@ -160,7 +160,7 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
   const allKinds = new Map([...kinds, [clusterActor.kind, clusterActor]]);
   assertLimits();
   let opened: NodeCluster | undefined;
-  const end = new OwnEnd();
+  const end = new ShutdownRequest();
   let endSettings = (): void => undefined;
   const node = new Node({
     config,

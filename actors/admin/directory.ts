@@ -9,7 +9,7 @@ import { type AddressTarget, addresses } from '../address/protocol.ts';
 import { type DomainAddress, type DomainPolicy, localDomains } from '../local-domain/protocol.ts';
 import { type Address, hasRoute, parseAddress, parseDomain, parseSender } from '../mail/address.ts';
 import { addressRoute } from '../mail/refusals.ts';
-import { remoteAddress } from '../routing/router.ts';
+import { remoteAddress } from '../routing/recipient-router.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { noSuchAccount, noSuchAddress, noSuchDomain, notAMailbox } from './codes.ts';
 

@@ -22,16 +22,16 @@ import { Dialogue, type DialogueContext } from './dialogue.ts';
 import { type CourierLimits, courierLimits } from './limits.ts';
 import type { OwnNames } from './next-hops.ts';
 import { isLoopback } from './open-session.ts';
-import { type Begun, QueueDesk } from './queue-desk.ts';
+import { type Begun, QueueClient } from './queue-client.ts';
 import { noReply } from './reply.ts';
-import { ReportDesk, type SubmitReport } from './report-desk.ts';
+import { ReportClient, type SubmitReport } from './report-client.ts';
 import { dnsResolver, type Resolver } from './resolver.ts';
 import { followSettings } from './settings-feed.ts';
 import { Sources } from './sources.ts';
 import { CourierCounts, type CourierStats } from './stats.ts';
 import { opportunisticTls, type TlsPolicy } from './tls-policy.ts';
 import { stopping } from './verdicts.ts';
-import { WaitingLine } from './waiting-line.ts';
+import { DomainScheduler } from './domain-scheduler.ts';
 
 export interface CourierOptions {
   readonly core: CoreApi;
@@ -78,9 +78,9 @@ class Courier implements CourierHandle {
   readonly #o: CourierOptions;
   readonly #limits: CourierLimits;
   readonly #principal: Principal;
-  readonly #line: WaitingLine;
-  readonly #reports: ReportDesk;
-  readonly #desk: QueueDesk;
+  readonly #line: DomainScheduler;
+  readonly #reports: ReportClient;
+  readonly #desk: QueueClient;
   readonly #context: DialogueContext;
   readonly #dialogues = new Map<Dialogue, { readonly domain: string; readonly sinceMs: number }>();
   readonly #counts = new CourierCounts();
@@ -98,14 +98,14 @@ class Courier implements CourierHandle {
     this.#o = options;
     this.#limits = limits;
     this.#principal = { kind: 'node', id: options.courier.node };
-    this.#line = new WaitingLine(limits.domainsWaitingMax);
-    this.#reports = new ReportDesk({
+    this.#line = new DomainScheduler(limits.domainsWaitingMax);
+    this.#reports = new ReportClient({
       ...{ core, clock, limits, hostname, log: options.log, submit: options.submit },
       principal: this.#principal,
       settled: (domain) => this.#due(domain),
       count: (fate) => void this.#counts.reports[fate]++,
     });
-    this.#desk = new QueueDesk({
+    this.#desk = new QueueClient({
       ...{ core, clock, limits, principal: this.#principal, courier: options.courier, log: options.log },
       settings: () => this.#settings!,
       isStopping: () => this.#isStopping,

@@ -47,7 +47,7 @@ export interface DnsOptions {
 export function dnsResolver({ servers, clock, limits }: DnsOptions): Resolver {
   // Two tries of half the time.
   const ask = nameServers(servers, { timeout: Math.ceil(limits.dnsMsMax / 4), tries: 2 });
-  const memory = new Memory(clock, limits);
+  const memory = new DnsCache(clock, limits);
   return {
     mx: (domain) =>
       memory.ask(`mx ${domain}`, async () => {
@@ -75,7 +75,7 @@ interface Kept {
   untilMs: number;
 }
 
-class Memory {
+class DnsCache {
   readonly #clock: Clock;
   readonly #limits: CourierLimits;
   /** In the order of their last use. */

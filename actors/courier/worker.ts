@@ -9,7 +9,7 @@ import { runEdgeWorker } from '../../runtime/threads/worker-main.ts';
 import { submit } from '../routing/submit.ts';
 import { startCourier } from './courier.ts';
 import { doorsOf, type Listening } from './next-hops.ts';
-import type { ReportMail } from './report-desk.ts';
+import type { ReportMail } from './report-client.ts';
 import { flatStats } from './stats.ts';
 
 /** Plain data: it crosses a thread. */

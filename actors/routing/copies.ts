@@ -10,7 +10,7 @@ import type { IncomingMessage, Recipient } from '../mail/message.ts';
 import type { RemoteRecipient } from '../mail/outgoing.ts';
 import { returnPathLine } from '../mail/received.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
-import type { Destinations } from './router.ts';
+import type { Destinations } from './recipient-router.ts';
 
 /** A recipient that was given, and where it leads. */
 export interface RoutedRecipient extends Destinations {

@@ -2,7 +2,7 @@
  * What the address and local-domain actors say of one address: exact name, detail, postmaster, catch-all.
  *
  * Promises: at most one query for a plain address that exists, one round trip for one with a detail.
- * Leaves to others: following aliases and forwards (`router.ts`), what an address is (`mail/address.ts`).
+ * Leaves to others: following aliases and forwards (`recipient-router.ts`), what an address is (`mail/address.ts`).
  */
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';

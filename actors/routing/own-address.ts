@@ -9,7 +9,7 @@
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseSender } from '../mail/address.ts';
-import type { Router } from './router.ts';
+import type { RecipientRouter } from './recipient-router.ts';
 
 /** More than any mail has authors; each costs questions to the core. What is beyond counts as nobody's. */
 const addressesMax = 20;
@@ -19,7 +19,7 @@ const addressesMax = 20;
  * @throws {OperationError} what the core answers when it cannot say
  */
 export async function foreignAddress(
-  router: Router,
+  router: RecipientRouter,
   mailboxId: string,
   addresses: readonly string[],
 ): Promise<string | null> {
@@ -29,7 +29,7 @@ export async function foreignAddress(
   return distinct.find((_, i) => owned[i] !== true) ?? null;
 }
 
-async function leadsTo(router: Router, text: string, mailboxId: string): Promise<boolean> {
+async function leadsTo(router: RecipientRouter, text: string, mailboxId: string): Promise<boolean> {
   let address;
   try {
     address = parseSender(text);

@@ -7,7 +7,7 @@
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseSender } from '../mail/address.ts';
-import type { Router } from './router.ts';
+import type { RecipientRouter } from './recipient-router.ts';
 
 /**
  * @param authors all addresses in From, Sender, Resent-From and Resent-Sender
@@ -16,7 +16,7 @@ import type { Router } from './router.ts';
  * @throws {OperationError} what the core answers when it cannot say
  */
 export async function authorsToOwn(
-  router: Router,
+  router: RecipientRouter,
   hostname: string,
   authors: readonly string[],
   resenders: readonly string[],

@@ -23,7 +23,7 @@ import type { DsnRequest, NotifyOn } from '../mail/dsn-wishes.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient, sentCopyOf } from './copies.ts';
 import { dispatch, type Taken } from './dispatch.ts';
-import { remoteAddress, routeLimits, Router, type RouteRefusal } from './router.ts';
+import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
 import { seenByLine } from './seen-by.ts';
 
 export interface SubmitContext {
@@ -89,7 +89,7 @@ const resolveMsMax = 20_000;
  */
 export async function submit(context: SubmitContext, submission: Submission): Promise<Taken> {
   const options: AskOptions = { principal: submission.principal, timeoutMs: resolveMsMax };
-  const router = new Router(context.core, routeLimits, options, null);
+  const router = new RecipientRouter(context.core, routeLimits, options, null);
   const routed = await Promise.all(submission.recipients.map((each) => resolve(router, each)));
   return submitResolved(context, submission, { routed });
 }
@@ -143,7 +143,7 @@ function withSendableLines(given: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuff
   throw refused('notAField', 'a From or Sender line is longer than 998 bytes and has no space to fold at; shorten it');
 }
 
-async function resolve(router: Router, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {
+async function resolve(router: RecipientRouter, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {
   const { address: given, notify, orcpt } = recipient;
   const address = parseRecipient(given);
   const route = await router.route(address);

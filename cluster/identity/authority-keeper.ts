@@ -14,7 +14,7 @@ import { authoritiesOf, authorityChange, authorityName } from '../membership/met
 import { notFounded } from '../membership/metadata/codes.ts';
 import { feature, isOn } from '../membership/metadata/features.ts';
 import { type Authorities, type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 import { bundleFor, issuerIn, splitBundle } from './authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { newCaBeside } from './certificate-thread.ts';
@@ -25,7 +25,7 @@ export interface KeeperOptions {
   readonly node: NodeId;
   readonly dataDirectory: string;
   /** As that node. */
-  readonly commands: Pick<OwnCommands, 'ask' | 'query'>;
+  readonly commands: Pick<MetadataClient, 'ask' | 'query'>;
   readonly clock: Clock;
   identity(): Identity;
   /** On disk already. */

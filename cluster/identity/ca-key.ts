@@ -6,7 +6,7 @@
  */
 import type { ClusterAnswers, NodeRecord, SealedKeys } from '../membership/metadata/protocol.ts';
 import { theCluster } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 import { publicKeyOfCertificate } from './certificates.ts';
 import type { CaPem } from './certificate-making.ts';
 import { seal, unseal } from './sealing.ts';
@@ -16,7 +16,7 @@ export interface OpenedCa extends CaPem {
 }
 
 /** @param key the node's own @throws {OperationError} `caKeyNotHere`, `sealBroken`, or what is transient */
-export async function openCa(commands: Pick<OwnCommands, 'query'>, key: string): Promise<OpenedCa> {
+export async function openCa(commands: Pick<MetadataClient, 'query'>, key: string): Promise<OpenedCa> {
   const sealed = await commands.query(theCluster, { kind: 'ca' });
   return { certificate: sealed.certificate, key: sealed.isClear ? sealed.key : unseal(sealed.key, key), sealed };
 }

@@ -13,7 +13,7 @@ import type { NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import type { Store } from '../../runtime/store/store.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 import { authoritiesOf } from '../membership/metadata/authority.ts';
 import { bundleFor } from './authority-bundle.ts';
 import { sealForNodes } from './ca-key.ts';
@@ -29,7 +29,7 @@ import {
   writeIdentity,
   writePendingCa,
 } from './identity-files.ts';
-import { hasMarks } from './marks.ts';
+import { hasMarks } from './boot-records.ts';
 
 export interface FoundingPlace {
   readonly dataDirectory: string;
@@ -42,7 +42,7 @@ export interface FoundingPlace {
 }
 
 export interface FoundingOptions extends FoundingPlace {
-  readonly commands: Pick<OwnCommands, 'ask'>;
+  readonly commands: Pick<MetadataClient, 'ask'>;
   readonly shardCount: number;
   readonly replicas: number;
   readonly zone: string;

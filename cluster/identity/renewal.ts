@@ -9,7 +9,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 import { issuerIn } from './authority-bundle.ts';
 import { openCa } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';
@@ -21,7 +21,7 @@ export interface RenewalOptions {
   readonly node: NodeId;
   readonly dataDirectory: string;
   /** As that node. */
-  readonly commands: Pick<OwnCommands, 'ask' | 'query'>;
+  readonly commands: Pick<MetadataClient, 'ask' | 'query'>;
   readonly clock: Clock;
   /** Who signs now. */
   readonly map: Pick<ClusterMap, 'caCertificate'>;

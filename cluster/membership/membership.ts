@@ -12,10 +12,10 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { InvariantError } from '../../runtime/base/invariant.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import type { AboutNode } from '../node/about-node.ts';
+import type { AboutNode } from '../node/node-description.ts';
 import { ownProtocol } from '../mesh/hello.ts';
 import { type ClusterMap, type Mark, theCluster } from './metadata/protocol.ts';
-import type { OwnCommands } from './own-commands.ts';
+import type { MetadataClient } from './metadata-client.ts';
 
 export interface MembershipOptions {
   readonly self: NodeId;
@@ -24,7 +24,7 @@ export interface MembershipOptions {
   readonly incarnation: number;
   /** Newest first. */
   readonly marks: () => readonly Mark[];
-  readonly commands: OwnCommands;
+  readonly commands: MetadataClient;
   /** What is committed here; null: nothing yet, or not whole. */
   readonly readMap: () => ClusterMap | null;
   /** Makes the cluster. Of a node that began alone; undefined of one that joined. */

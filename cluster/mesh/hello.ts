@@ -2,10 +2,10 @@
  * What a node says of itself when a link begins, and the verdict on it. Pure, and shared with the simulator.
  *
  * Promises: the verdict is the same whoever dialled; what `decodeHandshake` gives is of the right shape in every field.
- * Leaves to others: certificates (`door.ts`, `dial-attempt.ts`), when to say it (`accepting.ts`, `dial-attempt.ts`).
+ * Leaves to others: certificates (`mesh-listener.ts`, `dial-attempt.ts`), when to say it (`link-acceptor.ts`, `dial-attempt.ts`).
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
-import { contradicts } from '../identity/marks.ts';
+import { contradicts } from '../identity/boot-records.ts';
 import { ordinalOf } from '../membership/metadata/generation.ts';
 import type { Mark, NodeRecord } from '../membership/metadata/protocol.ts';
 import { type LinkRefusal, linkRefusals } from './codes.ts';
@@ -96,7 +96,7 @@ export function encodeHandshake(said: Handshake): readonly unknown[] {
 }
 
 /** Of this file only: never leaves `decodeHandshake`. */
-class Malformed extends Error {}
+class MalformedHelloError extends Error {}
 
 const nameMax = 64;
 const addressMax = 300;
@@ -122,7 +122,7 @@ export function decodeHandshake(value: unknown, marksMax: number): Handshake | s
         return 'neither a hello nor an answer to one';
     }
   } catch (error) {
-    if (error instanceof Malformed) return error.message;
+    if (error instanceof MalformedHelloError) return error.message;
     throw error;
   }
 }
@@ -130,7 +130,7 @@ export function decodeHandshake(value: unknown, marksMax: number): Handshake | s
 function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
   const [protocol, features, clusterId, generation, node, incarnation, marks, address, version, linkId, lane] = fields;
   const [min, max] = list(protocol, 'protocol', 2);
-  if (lane !== 'control' && lane !== 'log' && lane !== 'bulk') throw new Malformed('there is no such lane');
+  if (lane !== 'control' && lane !== 'log' && lane !== 'bulk') throw new MalformedHelloError('there is no such lane');
   return {
     protocol: [whole(min, 'protocol'), whole(max, 'protocol')],
     features: list(features, 'features', featuresMax).map((name) => text(name, 'feature', nameMax)),
@@ -151,16 +151,16 @@ function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
 
 function list(value: unknown, name: string, lengthMax: number): readonly unknown[] {
   if (Array.isArray(value) && value.length <= lengthMax) return value;
-  throw new Malformed(`${name} is no list, or one of more than ${lengthMax}`);
+  throw new MalformedHelloError(`${name} is no list, or one of more than ${lengthMax}`);
 }
 
 function whole(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new Malformed(`${name} is no whole number of 0 or more`);
+  throw new MalformedHelloError(`${name} is no whole number of 0 or more`);
 }
 
 /** It is shown to operators, so that nothing in it may steer their terminals. */
 function text(value: unknown, name: string, lengthMax: number): string {
   if (typeof value === 'string' && value.length <= lengthMax && !/[\x00-\x1f\x7f-\x9f]/.test(value)) return value;
-  throw new Malformed(`${name} is no text, or one of more than ${lengthMax} characters, or not plain`);
+  throw new MalformedHelloError(`${name} is no text, or one of more than ${lengthMax} characters, or not plain`);
 }

@@ -3,7 +3,7 @@
  *
  * Promises: after `terminate`, or after `closed`, nobody is called any more; `closed` comes once; a message larger than the
  * bound ends the socket when its head has come, before any of it is kept.
- * Leaves to others: what is in a message, and who may come (`door.ts`).
+ * Leaves to others: what is in a message, and who may come (`mesh-listener.ts`).
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -173,7 +173,7 @@ function faultOf(socket: TLSSocket, { name, isOfCluster }: DialOptions): Error |
   return shown === name ? null : new WrongNameError(String(shown));
 }
 
-/** Makes WebSockets of requests that `door.ts` has looked at. */
+/** Makes WebSockets of requests that `mesh-listener.ts` has looked at. */
 export class LaneAcceptor {
   readonly #server: WebSocketServer;
 

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { DialOutcome } from './dial-attempt.ts';
 import type { Peer } from './peer.ts';
-import type { PeerRefusal } from './refusal-book.ts';
+import type { PeerRefusal } from './refusal-log.ts';
 
 export interface LinkView {
   readonly node: NodeId;

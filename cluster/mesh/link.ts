@@ -2,7 +2,7 @@
  * A link: three lanes to one life of one peer. When one breaks, all do.
  *
  * Promises: after `broke`, `end` or `terminate` it calls nobody; `broke` comes once, and may come from within `send`.
- * Leaves to others: how it came to be (`dial-attempt.ts`, `accepting.ts`), who is told (`websocket-transport.ts`).
+ * Leaves to others: how it came to be (`dial-attempt.ts`, `link-acceptor.ts`), who is told (`websocket-transport.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -15,22 +15,22 @@ import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { ownFeatures } from '../membership/metadata/features.ts';
 import type { NodeRecord } from '../membership/metadata/protocol.ts';
-import { Accepting } from './accepting.ts';
+import { LinkAcceptor } from './link-acceptor.ts';
 import type { Place } from './addresses.ts';
 import type { LinkRefusal } from './codes.ts';
 import { DialAttempt, type DialOutcome } from './dial-attempt.ts';
 import { Dialler } from './dialler.ts';
-import { Door, type Join } from './door.ts';
+import { MeshListener, type Join } from './mesh-listener.ts';
 import { type Hello, judgeHello, ownProtocol, type SelfFacts } from './hello.ts';
 import { type LaneCounts, noCounts } from './lane.ts';
 import { byLane, type ByLane, type Greeted, laneNames, Link } from './link.ts';
 import { failureOf, type LinkView, viewOf } from './link-view.ts';
 import { Peer, type PeerPlaces } from './peer.ts';
 import { probe } from './probe.ts';
-import { type PeerRefusal, RefusalBook } from './refusal-book.ts';
+import { type PeerRefusal, RefusalLog } from './refusal-log.ts';
 import { type MeshSettings, meshSettings } from './settings.ts';
 import { clientContext, isOfCluster, type MeshIdentity } from './tls.ts';
-import { Told } from './told.ts';
+import { MeshEventReporter } from './mesh-event-reporter.ts';
 import type { Frame, Lane, Transport, TransportEvents } from './transport.ts';
 
 export interface WebSocketTransportOptions {
@@ -70,12 +70,12 @@ export class WebSocketTransport implements Transport {
   readonly #options: WebSocketTransportOptions;
   readonly #settings: MeshSettings;
   readonly #self: NodeId;
-  readonly #door: Door;
-  readonly #accepting: Accepting;
-  readonly #told: Told;
+  readonly #door: MeshListener;
+  readonly #accepting: LinkAcceptor;
+  readonly #told: MeshEventReporter;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #seen = new Map<NodeId, { readonly incarnation: number; readonly mark: Hello['marks'][number] | null }>();
-  readonly #refusals: RefusalBook;
+  readonly #refusals: RefusalLog;
   readonly #counts = byLane(noCounts);
   #context: ReturnType<typeof clientContext> | null = null;
   #isClosed = false;
@@ -87,9 +87,9 @@ export class WebSocketTransport implements Transport {
     this.#options = options;
     this.#settings = { ...meshSettings, ...options.settings };
     this.#self = options.own().node;
-    this.#told = new Told(options.clock);
-    this.#refusals = new RefusalBook(this.#settings.refusalLogMs);
-    this.#accepting = new Accepting({
+    this.#told = new MeshEventReporter(options.clock);
+    this.#refusals = new RefusalLog(this.#settings.refusalLogMs);
+    this.#accepting = new LinkAcceptor({
       self: this.#self,
       settings: this.#settings,
       clock: options.clock,
@@ -99,7 +99,7 @@ export class WebSocketTransport implements Transport {
       knocked: (hello) => this.#knocked(hello),
       refused: (node, address, refusal, by) => this.#refused(node, address, refusal, by),
     });
-    this.#door = new Door({
+    this.#door = new MeshListener({
       listen: options.listen,
       settings: this.#settings,
       identity: options.identity,

@@ -3,10 +3,10 @@ import type { LogParts } from '../../runtime/actor/log.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { HostOptions } from '../replication/host-options.ts';
 import type { WorkAges } from '../membership/liveness/liveness.ts';
-import type { AboutNode } from './about-node.ts';
+import type { AboutNode } from './node-description.ts';
 import type { Transport } from '../mesh/transport.ts';
 import type { ClusterMap, Mark } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 import type { Configuration } from '../raft/protocol.ts';
 
 export interface ClusterOptions {
@@ -17,7 +17,7 @@ export interface ClusterOptions {
   /** Newest first. */
   readonly marks: () => readonly Mark[];
   /** Of a node that began alone: makes the cluster, where there is none yet. Undefined of one that joined. */
-  readonly found: ((commands: OwnCommands) => Promise<void>) | undefined;
+  readonly found: ((commands: MetadataClient) => Promise<void>) | undefined;
   /** Who was there when this node ran last, as long as its own copy of the map is not there. */
   readonly known: readonly NodeId[];
   /** Keeps positions of all shards and no mail; the map says so too. Left out: no. */

@@ -8,7 +8,7 @@
  *
  * Promises: a lone node serves all its shards when this settles; one of several may have to hear of others first, and
  * routes what it is asked meanwhile.
- * Leaves to others: the parts; what is shown of it (`cluster/admin/status/reporting.ts`).
+ * Leaves to others: the parts; what is shown of it (`cluster/admin/status/status-reporter.ts`).
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
@@ -17,42 +17,42 @@ import { meshAddress } from '../../runtime/config/mesh-address.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Inspection } from '../../runtime/node/core-target.ts';
 import type { Readings } from '../../runtime/observe/metric-table.ts';
-import { type AboutNode, aboutNode } from './about-node.ts';
+import { type AboutNode, aboutNode } from './node-description.ts';
 import { Cluster } from '../cluster.ts';
 import { linkCut } from '../membership/codes.ts';
-import { dialled } from './dialled.ts';
-import { Disowning } from './disowning.ts';
+import { dialled } from './peer-addresses.ts';
+import { EvictionDetector } from './eviction-detector.ts';
 import { Gossip } from '../membership/gossip/gossip.ts';
 import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
 import { seedLookup } from '../membership/gossip/seed-lookup.ts';
-import { servedAlone } from './served-alone.ts';
+import { servedAlone } from './single-node-ready.ts';
 import { Seeds } from '../membership/gossip/seeds.ts';
 import { AuthorityKeeper } from '../identity/authority-keeper.ts';
 import { foundCluster, openIdentity, settleFounding } from '../identity/founding.ts';
 import { type Identity, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
-import { type Marks, openMarks } from '../identity/marks.ts';
+import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { rememberedOf } from '../identity/remembered-map.ts';
-import { Joining } from './joining.ts';
-import { channel } from '../mesh/channels.ts';
+import { JoinService } from './join-service.ts';
+import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import type { CopySettings, NodeClusterOptions } from './node-cluster-options.ts';
 import { mailHostsOf } from '../membership/metadata/duties.ts';
 import { judgeFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
-import { Operating, type AskedOrder } from '../admin/operations/operating.ts';
+import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
 import { memberOrderTopic } from '../admin/operations/orders.ts';
-import { RoomWatch } from '../placement/room.ts';
+import { FreeSpaceWatch } from '../placement/free-space-watch.ts';
 import { SpareCopies } from '../admin/status/spare-copies.ts';
-import { OwnCommands } from '../membership/own-commands.ts';
-import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/carrying-out.ts';
+import { MetadataClient } from '../membership/metadata-client.ts';
+import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-promotion.ts';
 import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
-import { Promotions } from '../admin/quorum-recovery/promotions.ts';
+import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
 import { readingsOf } from './readings.ts';
 import type { JoinTokenOrder, PromotionWish } from '../admin/status/report.ts';
-import { Reporting } from '../admin/status/reporting.ts';
-import { toldEvents } from './told-events.ts';
-import { lackingOnly, ledTopic, reportTopic } from '../admin/status/whole-report.ts';
+import { StatusReporter } from '../admin/status/status-reporter.ts';
+import { toldEvents } from './event-logging.ts';
+import { lackingOnly, ledTopic, reportTopic } from '../admin/status/merged-report.ts';
 
 /** As long as the settings are not known. */
 const repairAfterMsDefault = 15 * 60_000;
@@ -69,19 +69,19 @@ export class NodeCluster {
   readonly #marks: Marks;
   readonly #transport: WebSocketTransport;
   readonly #gossip: Gossip;
-  readonly #commands: OwnCommands;
-  readonly #reporting: Reporting;
-  readonly #operating: Operating;
+  readonly #commands: MetadataClient;
+  readonly #reporting: StatusReporter;
+  readonly #operating: MemberOperations;
   readonly #spares: SpareCopies;
-  readonly #room: RoomWatch;
+  readonly #room: FreeSpaceWatch;
   readonly #keeper: AuthorityKeeper;
-  readonly #joining: Joining;
+  readonly #joining: JoinService;
   readonly #seeds: Seeds;
   readonly #cancels = new Map<string, () => void>();
-  readonly #promotions: Promotions;
+  readonly #promotions: PromotionCoordinator;
   #identity: Identity;
   #map: ClusterMap | null = null;
-  readonly #disowning: Disowning;
+  readonly #disowning: EvictionDetector;
   #writing: Promise<void> = Promise.resolve();
   #copySettings: CopySettings = { repairAfterMs: repairAfterMsDefault, copyBytesPerSecond: 0 };
 
@@ -100,8 +100,8 @@ export class NodeCluster {
     const address = (): string | null => this.#about.address || null;
     const { clock, self, shardCount, directory } = parts;
     const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
-    this.#reporting = new Reporting({ ...own, shardCount, clusterId: directory.header.clusterId });
-    this.#disowning = new Disowning({
+    this.#reporting = new StatusReporter({ ...own, shardCount, clusterId: directory.header.clusterId });
+    this.#disowning = new EvictionDetector({
       ...{ self, fatal: parts.fatal, turnedAway: () => this.cluster.turnedAway() },
       ...{ map: () => this.#map, remembered: () => this.#identity.nodes },
     });
@@ -109,10 +109,10 @@ export class NodeCluster {
     this.#transport = this.#newTransport();
     this.cluster = this.#newCluster();
     this.#gossip = this.#newGossip();
-    this.#commands = new OwnCommands(this.cluster.router, self, parts.random);
+    this.#commands = new MetadataClient(this.cluster.router, self, parts.random);
     this.#reporting.of(this.cluster, this.#transport, this.#gossip);
     this.#keeper = this.#newKeeper();
-    this.#joining = new Joining({
+    this.#joining = new JoinService({
       ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
       identity: () => this.#identity,
       staleToken: (refusal) => void this.#reporting.refused('a joiner', refusal),
@@ -123,13 +123,13 @@ export class NodeCluster {
       isAlive: (node) => this.cluster.liveness.isAlive(node),
     });
     const isLow = (): boolean => parts.isRoomLow?.(false) === true;
-    this.#room = new RoomWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
-    this.#promotions = new Promotions({
+    this.#room = new FreeSpaceWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
+    this.#promotions = new PromotionCoordinator({
       ...{ parts, order: promotion, cluster: this.cluster, log: o.log, restart: o.restart, kinds: o.kinds },
       lostMs: (peer) => this.#reporting.lostMs(peer),
       ...{ generation: () => this.#generation, identity: () => this.#identity, files: promotionFiles(directory.path) },
     });
-    this.#operating = new Operating({
+    this.#operating = new MemberOperations({
       ...{ self, clock, commands: this.#commands, stepAside: (reason) => this.stepAside(reason) },
       measures: () => ({ ...this.#copySettings, shardBytes: this.#shardBytes() }),
     });

@@ -5,12 +5,12 @@
  * one has seen counts, since every node listens to every other.
  *
  * Promises: while this node hears fewer than half of the members it says nothing of any: it may be what is cut off.
- * Leaves to others: what follows from it (`./desired.ts`).
+ * Leaves to others: what follows from it (`./desired-placement.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { ClusterMap, MemberCommand } from '../membership/metadata/protocol.ts';
-import { RepeatedLook } from './repeated-look.ts';
+import { PeriodicCheck } from './periodic-check.ts';
 
 export interface AbsenceOptions {
   readonly self: NodeId;
@@ -25,13 +25,13 @@ export interface AbsenceOptions {
 
 export class AbsenceWatch {
   readonly #o: AbsenceOptions;
-  readonly #looks: RepeatedLook;
+  readonly #looks: PeriodicCheck;
   readonly #silentSinceMs = new Map<NodeId, number>();
   #isSaying = false;
 
   constructor(options: AbsenceOptions) {
     this.#o = options;
-    this.#looks = new RepeatedLook(options.clock, () => this.#look());
+    this.#looks = new PeriodicCheck(options.clock, () => this.#look());
   }
 
   start(): void {

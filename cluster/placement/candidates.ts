@@ -1,11 +1,11 @@
 /** Who of a shard's members should lead it, in order. Pure. */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Configuration } from '../raft/protocol.ts';
-import type { Desired } from './desired.ts';
+import type { DesiredPlacement } from './desired-placement.ts';
 
 /** @param desired null: there is no map yet, and each has its turn */
 export function candidatesOf(
-  desired: Desired | null,
+  desired: DesiredPlacement | null,
   shard: ShardId,
   { voters, witness }: Configuration,
 ): readonly NodeId[] {

@@ -12,14 +12,14 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../replication/status.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
-import type { OwnCommands } from '../membership/own-commands.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
 
 export interface DepartureOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly metadataShard: ShardId;
   readonly status: () => readonly GroupStatus[];
-  readonly commands: Pick<OwnCommands, 'ask'>;
+  readonly commands: Pick<MetadataClient, 'ask'>;
   /** Nothing of the cluster is here any more. Told once. */
   readonly movedOff: () => void;
 }

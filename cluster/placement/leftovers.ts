@@ -1,11 +1,11 @@
 /**
  * Replicas that this node has and should not: it was taken out of the shard and did not hear of it, or will be taken out soon.
  *
- * Leaves to others: whether it is a member still, which only the leader knows, and what goes then (`cluster/replication/recovery/purging.ts`).
+ * Leaves to others: whether it is a member still, which only the leader knows, and what goes then (`cluster/replication/recovery/replica-purger.ts`).
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../replication/status.ts';
-import type { Goals } from './desired.ts';
+import type { Goals } from './desired-placement.ts';
 
 export function leftoversOf(groups: readonly GroupStatus[], desired: Goals, self: NodeId): readonly ShardId[] {
   return groups.filter((group) => isLeftover(group, desired, self)).map(({ shard }) => shard);

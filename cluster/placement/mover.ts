@@ -17,10 +17,10 @@ import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { GroupStatus } from '../replication/status.ts';
-import { fraction } from '../membership/liveness/chance.ts';
+import { fraction } from '../membership/liveness/random-choice.ts';
 import type { PeerView } from '../membership/liveness/liveness.ts';
 import type { Refusal } from '../raft/protocol.ts';
-import type { Desired } from './desired.ts';
+import type { DesiredPlacement } from './desired-placement.ts';
 import { leftoversOf } from './leftovers.ts';
 import type { NodesView } from './next-move.ts';
 import { type PlacementProgress, progressOf } from './progress.ts';
@@ -33,7 +33,7 @@ export interface MoverOptions {
   readonly random: Random;
   readonly host: Pick<GroupHost, 'status' | 'changeConfiguration' | 'transfer' | 'askWhetherMember'>;
   /** By the newest map; null: there is none yet, and nothing is moved. */
-  readonly desired: () => Desired | null;
+  readonly desired: () => DesiredPlacement | null;
   /** As liveness sees the others. */
   readonly peers: () => readonly Pick<PeerView, 'node' | 'status' | 'incarnation' | 'isFit'>[];
   /** False: all that is led here is handed over. */
@@ -132,7 +132,7 @@ export class Mover {
   }
 
   /** Mostly they were told; what they hold is of no use, so there is time. */
-  #askAboutLeftovers(groups: readonly GroupStatus[], goals: Desired): void {
+  #askAboutLeftovers(groups: readonly GroupStatus[], goals: DesiredPlacement): void {
     const { self, clock, host } = this.#o;
     const leftovers = leftoversOf(groups, goals, self);
     if (leftovers.length === 0) return;

@@ -14,7 +14,7 @@
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../replication/status.ts';
 import type { ConfigurationChange } from '../raft/protocol.ts';
-import type { Goal, Goals } from './desired.ts';
+import type { Goal, Goals } from './desired-placement.ts';
 import { mayWitnessVote } from './witness.ts';
 
 /** What is looked at of a replica that leads. */

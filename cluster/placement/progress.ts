@@ -4,7 +4,7 @@
  * Promises: each shard that is led here is counted once, so the sums over all nodes tell of the whole cluster.
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
-import type { Goal, Goals } from './desired.ts';
+import type { Goal, Goals } from './desired-placement.ts';
 import { type GroupView, keepsUp, type NodesView } from './next-move.ts';
 
 export interface ShardProgress {

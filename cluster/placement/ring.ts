@@ -15,7 +15,7 @@
  * - Equal points (of 25,000 on 2^32, about one pair in fourteen rings) stand in the order of the list: it is sorted first.
  * - Its own default hash is MD5, which machines in FIPS mode refuse: SHA-256 instead, of which it takes 16 bytes.
  *
- * Leaves to others: which nodes count, and how many copies there should be (`desired.ts`); keeping the answer.
+ * Leaves to others: which nodes count, and how many copies there should be (`desired-placement.ts`); keeping the answer.
  */
 import { hash } from 'node:crypto';
 import HashRing from 'hashring';

@@ -12,7 +12,7 @@
  */
 import type { NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 import type { ConfigurationChange } from '../raft/protocol.ts';
-import type { Goals } from './desired.ts';
+import type { Goals } from './desired-placement.ts';
 import { type GroupView, keepsUp, nextMove, type NodesView } from './next-move.ts';
 import type { MoverSettings } from './settings.ts';
 
@@ -52,7 +52,7 @@ export function step(before: MoverMemory, view: MoverView): MoverStep {
   const { nowMs, desired, nodes, settings } = view;
   const { transfersMax, urgentTransfersMax } = settings;
   const led = ledHere(view);
-  const copies = new Copies(view);
+  const copies = new SnapshotBudget(view);
   const memory = new Map<ShardId, ShardMemory>();
   const acts: Act[] = [];
   let transfers = led.filter(({ transferTo }) => transferTo !== null).length;
@@ -98,7 +98,7 @@ function isPast(sinceMs: number | null, forMs: number, nowMs: number): boolean {
 }
 
 /** Copies on their way, by the node that they go to. */
-class Copies {
+class SnapshotBudget {
   readonly #max: number;
   readonly #own = new Map<NodeId, number>();
   readonly #others = new Map<NodeId, number>();

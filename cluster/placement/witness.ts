@@ -9,7 +9,7 @@
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { isWitness, type NodeRecord } from '../membership/metadata/protocol.ts';
 import type { GroupView } from './next-move.ts';
-import type { Goal } from './desired.ts';
+import type { Goal } from './desired-placement.ts';
 
 /** Beside so many copies. */
 const copiesBesideWitness = 2;

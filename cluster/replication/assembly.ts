@@ -2,34 +2,34 @@
 import { logIndex, type NodeId, type ShardId } from '../../runtime/base/ids.ts';
 import { keyParts } from '../../runtime/store/keys.ts';
 import { AppendIntake } from './wire/append-intake.ts';
-import { Applying } from './log/applying.ts';
-import { BodyFetching, type Need } from './bodies/body-fetching.ts';
-import { BodyGiving } from './bodies/body-giving.ts';
-import { BodyStaging } from './bodies/body-staging.ts';
-import { CatchingUp } from './wire/catching-up.ts';
+import { EntryApplier } from './log/entry-applier.ts';
+import { BodyFetcher, type Need } from './bodies/body-fetcher.ts';
+import { BodyProvider } from './bodies/body-provider.ts';
+import { BodyStager } from './bodies/body-stager.ts';
+import { CatchUpThrottle } from './wire/catch-up-throttle.ts';
 import { Checkpoints } from './log/checkpoints.ts';
 import { Compaction } from './log/compaction.ts';
-import { CopyPace } from './snapshot/copy-pace.ts';
-import { CopyReceiving } from './snapshot/copy-receiving.ts';
-import { CopySending } from './snapshot/copy-sending.ts';
+import { SnapshotThrottle } from './snapshot/snapshot-throttle.ts';
+import { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot/snapshot-sender.ts';
 import { EntryCache } from './log/entry-cache.ts';
-import { Gathering } from './log/gathering.ts';
+import { PendingBatch } from './log/pending-batch.ts';
 import { type HostOptions, settingsOf } from './host-options.ts';
 import type { HostedGroup } from './hosted-group.ts';
-import { Incoming } from './wire/incoming.ts';
-import { Outgoing } from './wire/outgoing.ts';
+import { MessageReceiver } from './wire/message-receiver.ts';
+import { MessageSender } from './wire/message-sender.ts';
 import { settlePersisted } from './log/persisted.ts';
 import { ReadRounds } from './read-rounds.ts';
-import { Purging } from './recovery/purging.ts';
+import { ReplicaPurger } from './recovery/replica-purger.ts';
 import { Quarantine } from './recovery/quarantine.ts';
 import { recover, type Recovered } from './recovery/recovery.ts';
-import { restoreReplicas } from './recovery/restoring.ts';
-import { Roles } from './roles.ts';
+import { restoreReplicas } from './recovery/restore-replicas.ts';
+import { RoleNotifier } from './role-notifier.ts';
 import { ShardBodies } from './bodies/shard-bodies.ts';
 import { StateHashes } from './log/state-hashes.ts';
-import { Stepping } from './stepping.ts';
-import { Wakes } from './wakes.ts';
-import { Writer } from './log/writer.ts';
+import { RaftDriver } from './raft-driver.ts';
+import { WakeScheduler } from './wake-scheduler.ts';
+import { BatchWriter } from './log/batch-writer.ts';
 
 /** Payloads of applied entries in memory, for followers that are a little behind. */
 const cacheBytesMax = 32 * 1024 * 1024;
@@ -48,30 +48,30 @@ export interface HostCalls {
 export class HostParts {
   readonly checkpoints: Checkpoints;
   readonly groups: readonly HostedGroup[];
-  readonly gathering = new Gathering();
-  readonly roles = new Roles();
-  readonly outgoing: Outgoing;
+  readonly gathering = new PendingBatch();
+  readonly roles = new RoleNotifier();
+  readonly outgoing: MessageSender;
   readonly shardBodies: ShardBodies;
-  readonly staging: BodyStaging;
-  readonly applying: Applying;
-  readonly stepping: Stepping;
+  readonly staging: BodyStager;
+  readonly applying: EntryApplier;
+  readonly stepping: RaftDriver;
   readonly reads: ReadRounds;
-  readonly wakes: Wakes;
+  readonly wakes: WakeScheduler;
   readonly intake: AppendIntake;
-  readonly fetching: BodyFetching;
-  readonly bodyGiving: BodyGiving;
-  readonly copying: CopyReceiving;
-  readonly giving: CopySending;
-  readonly purging: Purging;
-  readonly writer: Writer;
-  readonly incoming: Incoming;
+  readonly fetching: BodyFetcher;
+  readonly bodyGiving: BodyProvider;
+  readonly copying: SnapshotReceiver;
+  readonly giving: SnapshotSender;
+  readonly purging: ReplicaPurger;
+  readonly writer: BatchWriter;
+  readonly incoming: MessageReceiver;
   readonly #o: HostOptions;
   readonly #calls: HostCalls;
   readonly cache: EntryCache;
-  readonly #pace: CopyPace;
+  readonly #pace: SnapshotThrottle;
   readonly #hashes: StateHashes;
   readonly quarantine: Quarantine;
-  readonly #catchingUp: CatchingUp;
+  readonly #catchingUp: CatchUpThrottle;
 
   /** @throws {OperationError} `entryDamaged`, `logDamaged` */
   constructor(options: HostOptions, calls: HostCalls) {
@@ -81,7 +81,7 @@ export class HostParts {
     this.#calls = calls;
     this.checkpoints = new Checkpoints({ store, clock, rows: options.checkpointRows, wake: calls.wake });
     this.cache = new EntryCache(tree, cacheBytesMax);
-    this.#pace = new CopyPace(clock, options.copyBytesPerSecond ?? (() => 0), options.isRoomLow);
+    this.#pace = new SnapshotThrottle(clock, options.copyBytesPerSecond ?? (() => 0), options.isRoomLow);
     const recovered = this.#recover();
     const settings = settingsOf(options);
     const dropped: string[] = [];
@@ -96,31 +96,31 @@ export class HostParts {
       bodies.entryKept(hash);
       gathering.add(bodies.entryReleases(hash));
     }
-    const outgoing = new Outgoing(transport, clock, limits);
+    const outgoing = new MessageSender(transport, clock, limits);
     this.outgoing = outgoing;
     this.shardBodies = new ShardBodies({ store, gathering, clock, event: calls.event });
     bodies.watchHolds((hash, owner) => this.shardBodies.held(hash, owner));
-    this.staging = new BodyStaging({ tree, bodies, gathering, clock, wake: calls.wake });
+    this.staging = new BodyStager({ tree, bodies, gathering, clock, wake: calls.wake });
     this.#hashes = new StateHashes(outgoing, (group, verdict) => {
       different?.(group.shard, verdict);
       this.quarantine.judge(group, verdict);
     });
     this.applying = this.#newApplying();
     this.stepping = this.#newStepping();
-    this.#catchingUp = new CatchingUp({
+    this.#catchingUp = new CatchUpThrottle({
       ...{ outgoing, clock, event: calls.event },
       sendAgain: (group, node) => this.stepping.step(group, { kind: 'heldBack', node }),
     });
     this.reads = new ReadRounds((group, token) => this.#read(group, token));
-    this.wakes = new Wakes(clock, (due) => calls.event(() => this.#time(due)));
+    this.wakes = new WakeScheduler(clock, (due) => calls.event(() => this.#time(due)));
     this.intake = this.#newIntake();
     this.fetching = this.#newFetching();
-    this.bodyGiving = new BodyGiving({
+    this.bodyGiving = new BodyProvider({
       ...{ store, outgoing, groups: this.groups, event: calls.event },
       damaged: (hash) => this.stepping.bodyDamaged(this.groups, hash),
     });
     this.copying = this.#newCopying();
-    this.giving = new CopySending({
+    this.giving = new SnapshotSender({
       ...{ store, shardBodies: this.shardBodies, outgoing, clock },
       rotten: (group, key) => {
         const isGivenUp = this.quarantine.rotten(group);
@@ -133,7 +133,7 @@ export class HostParts {
       ...{ settings, gathering, outgoing, applying, roles, reads, bodies, copying },
       watch: options.watch,
     });
-    this.purging = new Purging({
+    this.purging = new ReplicaPurger({
       ...{ store, shardBodies: this.shardBodies, bodies, gathering, outgoing, wake: calls.wake },
       isWanted: options.isWanted ?? (() => false),
       mayTell: options.mayTellRemoved ?? (() => true),
@@ -197,9 +197,9 @@ export class HostParts {
     this.#o.refusedFrame?.(from, error);
   }
 
-  #newApplying(): Applying {
+  #newApplying(): EntryApplier {
     const { store, bodies } = this.#o;
-    return new Applying({
+    return new EntryApplier({
       bodyInlineBytesMax: this.#o.limits.bodyInlineBytesMax,
       store,
       bodies,
@@ -220,9 +220,9 @@ export class HostParts {
     });
   }
 
-  #newStepping(): Stepping {
+  #newStepping(): RaftDriver {
     const { clock, bodies, limits } = this.#o;
-    return new Stepping({
+    return new RaftDriver({
       watch: this.#o.watch,
       mayTrail: this.#o.mayTrail,
       clock,
@@ -262,9 +262,9 @@ export class HostParts {
     });
   }
 
-  #newFetching(): BodyFetching {
+  #newFetching(): BodyFetcher {
     const { clock } = this.#o;
-    return new BodyFetching({
+    return new BodyFetcher({
       staging: this.staging,
       gathering: this.gathering,
       outgoing: this.outgoing,
@@ -279,9 +279,9 @@ export class HostParts {
     });
   }
 
-  #newCopying(): CopyReceiving {
+  #newCopying(): SnapshotReceiver {
     const { store, bodies, clock } = this.#o;
-    return new CopyReceiving({
+    return new SnapshotReceiver({
       store,
       shardBodies: this.shardBodies,
       bodies,
@@ -300,7 +300,7 @@ export class HostParts {
     });
   }
 
-  #newWriter({ batches: recovered, nextBatch }: Recovered): Writer {
+  #newWriter({ batches: recovered, nextBatch }: Recovered): BatchWriter {
     const { tree, store, bodies, clock, limits, writing, observe, fatal } = this.#o;
     const { groups, gathering, checkpoints, outgoing, staging, stepping, applying } = this;
     const batches = recovered.map(({ batch, entries }) => ({
@@ -312,7 +312,7 @@ export class HostParts {
       batchesKept: this.#o.batchesKept,
       awayBatchesKept: this.#o.awayBatchesKept,
     });
-    return new Writer({
+    return new BatchWriter({
       tree,
       store,
       bodies,
@@ -339,8 +339,8 @@ export class HostParts {
     });
   }
 
-  #newIncoming(): Incoming {
-    return new Incoming({
+  #newIncoming(): MessageReceiver {
+    return new MessageReceiver({
       groups: this.groups,
       messagesMax: this.#o.limits.frameMessagesMax,
       stepping: this.stepping,

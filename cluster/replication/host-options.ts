@@ -11,7 +11,7 @@ import type { Transport } from '../mesh/transport.ts';
 import type { Configuration, Settings } from '../raft/protocol.ts';
 import type { CheckpointRows } from './log/checkpoints.ts';
 import type { Verdict } from './log/state-hashes.ts';
-import type { GroupWatch } from './stepping.ts';
+import type { GroupWatch } from './raft-driver.ts';
 
 export interface HostOptions {
   readonly self: NodeId;
@@ -44,7 +44,7 @@ export interface HostOptions {
    * their witness. Left out: it is a witness where the group's members say so.
    */
   readonly keepsPositions?: (shard: ShardId) => boolean;
-  /** Whether followers may hear a little later what is committed, which spares frames (`wire/outgoing.ts`). Left out: no. */
+  /** Whether followers may hear a little later what is committed, which spares frames (`wire/message-sender.ts`). Left out: no. */
   readonly mayTrail?: (shard: ShardId) => boolean;
   readonly settings?: Partial<Settings>;
   /** Group commits kept behind the newest: what a follower that was away reads on from. */

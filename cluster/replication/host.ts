@@ -18,7 +18,7 @@ import type { ConfigurationChange, Position, RaftEvent, Refusal } from '../raft/
 import { HostParts } from './assembly.ts';
 import type { HostOptions } from './host-options.ts';
 import type { HostedGroup } from './hosted-group.ts';
-import { type Heir, inherit, waitingRows } from './recovery/inheriting.ts';
+import { type Heir, inherit, waitingRows } from './recovery/forced-recovery.ts';
 import { payloadOf } from './log/payload.ts';
 import { hasOtherCopies, isWholeElsewhere } from './recovery/quarantine.ts';
 import { type GroupStatus, statusOf } from './status.ts';

@@ -1,10 +1,10 @@
 /**
  * Where the bytes of a body come from when they are sent: memory (a command's), or this node's store (a notice's).
  *
- * Leaves to others: the sending itself (`body-sending.ts`).
+ * Leaves to others: the sending itself (`body-sender.ts`).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
-import type { BodySource } from './body-sending.ts';
+import type { BodySource } from './body-sender.ts';
 import { inlineBytesMax, type SentBodies, splitBodies } from './wire-bodies.ts';
 
 /** What a frame holds itself, and what comes in pieces ahead of it. */

@@ -7,19 +7,19 @@
 import type { Settle } from '../../runtime/actor/request.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { CoreTarget } from '../../runtime/threads/core-target.ts';
-import type { Gathering } from './gathering.ts';
+import type { ScatterGather } from './scatter-gather.ts';
 import type { RemoteBodies } from './remote-bodies.ts';
-import type { Router } from './router.ts';
-import type { RowName, RowNews } from './row-news.ts';
+import type { ShardRouter } from './shard-router.ts';
+import type { RowName, RowUpdates } from './row-updates.ts';
 
 export interface ClusterTargetParts {
-  readonly router: Pick<Router, 'ask' | 'query'>;
+  readonly router: Pick<ShardRouter, 'ask' | 'query'>;
   readonly bodies: Pick<RemoteBodies, 'read'>;
-  readonly gathering: Pick<Gathering, 'inspect'>;
-  readonly news: Pick<RowNews, 'follow'>;
+  readonly gathering: Pick<ScatterGather, 'inspect'>;
+  readonly news: Pick<RowUpdates, 'follow'>;
 }
 
-/** `row <kind> <key> <row>`, published with each change of that row of an actor, wherever it lives (`row-news.ts`). */
+/** `row <kind> <key> <row>`, published with each change of that row of an actor, wherever it lives (`row-updates.ts`). */
 const rowTopic = /^row ([^ ]+) ([^ ]+) ([^ ]+)$/;
 
 /** Another node may have a body that is not here, or rotten here. */

@@ -1,7 +1,7 @@
 /**
  * Shares of several nodes made into one list: each shard from one node, in the order that one node alone would give.
  *
- * Leaves to others: whom to believe of a shard (`gathering.ts`).
+ * Leaves to others: whom to believe of a shard (`scatter-gather.ts`).
  */
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -4,7 +4,7 @@
  *     router, remote reads, hints  -- open, send -->  PeerCalls  ~ ~ [kind, id, …] ~ ~>  PeerCalls  -- serve -->  the same
  *                                  <-- ended ------             <~ ~ [answer, id, …] ~ ~            <-- reply ---
  *
- * Promises: a call ends once (`in-flight.ts`). An answer goes back over the link that brought its call or not at all: the
+ * Promises: a call ends once (`in-flight-calls.ts`). An answer goes back over the link that brought its call or not at all: the
  * asker may have started anew since, and counts from 1 again. A peer that is broken is refused by name, and what it may
  * have going on here is bounded.
  * Leaves to others: whom to ask, and asking again.
@@ -14,11 +14,11 @@ import { errorData, OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
 import type { Frame, Lane, Transport } from '../mesh/transport.ts';
-import { BodyAssembly } from './body-assembly.ts';
-import { BodySending } from './body-sending.ts';
+import { BodyAssembler } from './body-assembler.ts';
+import { BodySender } from './body-sender.ts';
 import { callsBusy, frameRefused } from './codes.ts';
-import { Fields } from './fields.ts';
-import { type Ending, InFlight, type Wait } from './in-flight.ts';
+import { FrameFields } from './frame-fields.ts';
+import { type Ending, InFlightCalls, type Wait } from './in-flight-calls.ts';
 import { requireFitting, type ValueBounds } from './plain-size.ts';
 import { answerFrame, decodeAnswer, decodeRefusal, kind, type PeerAnswer } from './wire.ts';
 import { decodePiece } from './wire-bodies.ts';
@@ -44,7 +44,7 @@ export interface PeerCallsOptions {
 export interface ReceivedCall {
   readonly from: NodeId;
   readonly id: number;
-  readonly fields: Fields;
+  readonly fields: FrameFields;
   /** Called once, at once or later. */
   readonly reply: (answer: PeerAnswer, lane?: Lane) => void;
 }
@@ -58,14 +58,14 @@ const roomBytes = 2 * 1024 * 1024;
 const roomDepth = 4;
 
 export class PeerCalls {
-  readonly sending: BodySending;
-  readonly assembly: BodyAssembly;
+  readonly sending: BodySender;
+  readonly assembly: BodyAssembler;
   /** What one value in a frame may have. */
   readonly valueBounds: ValueBounds;
   readonly #o: PeerCallsOptions;
-  readonly #inFlight: InFlight<PeerAnswer>;
+  readonly #inFlight: InFlightCalls<PeerAnswer>;
   readonly #serves = new Map<number, Serve>();
-  readonly #told = new Map<number, (from: NodeId, fields: Fields) => void>();
+  readonly #told = new Map<number, (from: NodeId, fields: FrameFields) => void>();
   readonly #linked: ((peer: NodeId) => void)[] = [];
   /** Peer -> what is being served for it over this link; another object for each link. */
   readonly #links = new Map<NodeId, { serving: number }>();
@@ -76,9 +76,9 @@ export class PeerCalls {
     const { transport, clock, limits } = options;
     this.#o = options;
     this.valueBounds = { bytesMax: limits.frameBytesMax - roomBytes, depthMax: limits.frameDepthMax - roomDepth };
-    this.sending = new BodySending(transport, clock);
-    this.assembly = new BodyAssembly(clock);
-    this.#inFlight = new InFlight({ clock, max: limits.callsInFlightMax, perPeerMax: limits.callsInFlightMax });
+    this.sending = new BodySender(transport, clock);
+    this.assembly = new BodyAssembler(clock);
+    this.#inFlight = new InFlightCalls({ clock, max: limits.callsInFlightMax, perPeerMax: limits.callsInFlightMax });
     transport.listen({
       received: (from, _lane, frame) => this.#received(from, frame),
       linked: (peer) => {
@@ -103,7 +103,7 @@ export class PeerCalls {
     this.#serves.set(of, serve);
   }
 
-  onTold(of: number, told: (from: NodeId, fields: Fields) => void): void {
+  onTold(of: number, told: (from: NodeId, fields: FrameFields) => void): void {
     this.#told.set(of, told);
   }
 
@@ -180,7 +180,7 @@ export class PeerCalls {
   }
 
   #take(from: NodeId, frame: Frame): void {
-    const fields = new Fields(frame);
+    const fields = new FrameFields(frame);
     const of = fields.count('kind');
     if (of === kind.answer || of === kind.refusal) {
       const id = fields.count('id');
@@ -198,7 +198,7 @@ export class PeerCalls {
     this.#serve(from, id, fields, serve);
   }
 
-  #serve(from: NodeId, id: number, fields: Fields, serve: Serve): void {
+  #serve(from: NodeId, id: number, fields: FrameFields, serve: Serve): void {
     let link = this.#links.get(from);
     if (link === undefined) this.#links.set(from, (link = { serving: 0 }));
     const over = link;

@@ -10,7 +10,7 @@ import type { NodeId } from '../../runtime/base/ids.ts';
 import { bodyHash, bodyReadBytesMax } from '../../runtime/store/body-rows.ts';
 import type { BodyRange } from '../../runtime/threads/core-target.ts';
 import { bodyElsewhere, bodyMissing, frameRefused } from './codes.ts';
-import { Fields } from './fields.ts';
+import { FrameFields } from './frame-fields.ts';
 import type { PeerCalls, ReceivedCall } from './peer-calls.ts';
 import { refusal } from './peer-calls.ts';
 import { kind } from './wire.ts';
@@ -137,7 +137,7 @@ interface PieceRead {
 
 function pieceOf(answer: unknown): PieceRead | ErrorData {
   try {
-    const fields = new Fields(answer);
+    const fields = new FrameFields(answer);
     return { sizeBytes: fields.count('size', bodyBytesMax), bytes: fields.bytes('piece', bodyReadBytesMax) };
   } catch (error) {
     // A broken peer: the next one is asked.

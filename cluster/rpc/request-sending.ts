@@ -1,12 +1,12 @@
 /**
  * A command or a query as frames to one peer, with its bodies: small ones inside, large ones in pieces ahead of it.
  *
- * Leaves to others: which peer (`asking.ts`), what its answer means.
+ * Leaves to others: which peer (`rpc-client.ts`), what its answer means.
  */
 import type { CommandRequest, QueryRequest } from '../../runtime/actor/request.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { bodiesInMemory } from './body-sources.ts';
-import type { Ending } from './in-flight.ts';
+import type { Ending } from './in-flight-calls.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { requireFitting } from './plain-size.ts';
 import { askFields, kind, type PeerAnswer, queryFields } from './wire.ts';

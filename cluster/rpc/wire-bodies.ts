@@ -1,10 +1,10 @@
 /**
  * Bodies in frames: small ones inside the frame that names them, large ones in pieces beside it.
  *
- * Leaves to others: whether the bytes are what their hash says (`body-assembly.ts`, and whoever takes those inside).
+ * Leaves to others: whether the bytes are what their hash says (`body-assembler.ts`, and whoever takes those inside).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
-import { Fields } from './fields.ts';
+import { FrameFields } from './frame-fields.ts';
 
 /** A body whose pieces come beside the frame. */
 export interface StagedBody {
@@ -53,17 +53,17 @@ export function wireBodies({ inline, staged }: SentBodies): unknown {
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeBodies(fields: Fields): SentBodies {
+export function decodeBodies(fields: FrameFields): SentBodies {
   const value = fields.next();
   if (value === null) return nothingSent;
   const inline: BodyAttachment[] = [];
   const staged: StagedBody[] = [];
-  for (const item of new Fields([value]).list('bodies', bodiesMax)) {
-    const body = new Fields(item);
+  for (const item of new FrameFields([value]).list('bodies', bodiesMax)) {
+    const body = new FrameFields(item);
     const hash = body.hash();
     const is = body.next();
     if (is instanceof Uint8Array) inline.push({ hash, bytes: is });
-    else staged.push({ hash, sizeBytes: new Fields([is]).count('size', bodyBytesMax) });
+    else staged.push({ hash, sizeBytes: new FrameFields([is]).count('size', bodyBytesMax) });
   }
   return { inline, staged };
 }
@@ -78,7 +78,7 @@ export function pieceFrame(id: number, { hash, sizeBytes, offset, bytes }: Piece
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodePiece(fields: Fields): Piece {
+export function decodePiece(fields: FrameFields): Piece {
   const hash = fields.hash();
   const sizeBytes = fields.count('size', bodyBytesMax);
   return { hash, sizeBytes, offset: fields.count('offset', bodyBytesMax), bytes: fields.bytes('piece', pieceBytes) };

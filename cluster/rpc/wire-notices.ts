@@ -3,7 +3,7 @@ import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { NoticeOutcome, ReceivedNotice } from '../../runtime/actor/notice-route.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
 import { frameRefused } from './codes.ts';
-import { Fields } from './fields.ts';
+import { FrameFields } from './frame-fields.ts';
 import { keyCharactersMax, kindCharactersMax, traceCharactersMax } from './wire.ts';
 import { bodiesMax, bodyBytesMax, decodeBodies, type SentBodies, wireBodies } from './wire-bodies.ts';
 
@@ -31,7 +31,7 @@ export function noticeFrame(id: number, onTo: NodeId | null, of: SentNotice, bod
 
 /** @throws {OperationError} `frameRefused` */
 export function decodeNotice(
-  fields: Fields,
+  fields: FrameFields,
   shards: number,
 ): SentNotice & SentBodies & { readonly onTo: NodeId | null } {
   const onTo = fields.nodeOrNull('onTo');
@@ -43,7 +43,7 @@ export function decodeNotice(
     key: fields.text('key', keyCharactersMax),
     notice: fields.kinded('notice'),
     bodies: fields.list('bodies', bodiesMax).map((item): BodyRef => {
-      const body = new Fields(item);
+      const body = new FrameFields(item);
       return { hash: body.hash(), sizeBytes: body.count('size', bodyBytesMax) };
     }),
     trace: fields.text('trace', traceCharactersMax),
@@ -58,7 +58,7 @@ export const noticedFrame = (id: number, outcome: Noticed): unknown[] => [
 ];
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeNoticed(fields: Fields): Noticed {
+export function decodeNoticed(fields: FrameFields): Noticed {
   const outcome = noticeOutcomes[fields.count('outcome')];
   if (outcome === undefined) throw frameRefused('an outcome is not known here');
   return outcome;

@@ -9,7 +9,7 @@ import type { Principal } from '../../runtime/actor/actor.ts';
 import type { CommandRequest, Outcome, QueryRequest } from '../../runtime/actor/request.ts';
 import type { ErrorData } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { Fields } from './fields.ts';
+import { FrameFields } from './frame-fields.ts';
 import {
   decodeBodies,
   pieceKind,
@@ -63,7 +63,7 @@ export interface ReceivedAsk {
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeAsk(fields: Fields): ReceivedAsk {
+export function decodeAsk(fields: FrameFields): ReceivedAsk {
   const onTo = fields.nodeOrNull('onTo');
   const of = fields.text('kind', kindCharactersMax);
   const key = fields.text('key', keyCharactersMax);
@@ -87,7 +87,7 @@ export interface ReceivedQuery {
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeQuery(fields: Fields): ReceivedQuery {
+export function decodeQuery(fields: FrameFields): ReceivedQuery {
   const onTo = fields.nodeOrNull('onTo');
   const of = fields.text('kind', kindCharactersMax);
   const key = fields.text('key', keyCharactersMax);
@@ -97,7 +97,7 @@ export function decodeQuery(fields: Fields): ReceivedQuery {
   return { onTo, request: { kind: of, key, query, principal, ...(local ? { local } : {}) } };
 }
 
-function decodePrincipal(fields: Fields): Principal {
+function decodePrincipal(fields: FrameFields): Principal {
   const of = principalKinds[fields.count('principal', principalKinds.length - 1)]!;
   return { kind: of, id: fields.text('principal', principalCharactersMax) };
 }
@@ -131,7 +131,7 @@ export function answerFrame(id: number, { outcome, hint, doubt }: PeerAnswer): u
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeAnswer(fields: Fields): PeerAnswer {
+export function decodeAnswer(fields: FrameFields): PeerAnswer {
   const answer = fields.next();
   const copies = fields.next();
   const asOfMs = fields.next();
@@ -145,7 +145,7 @@ export function decodeAnswer(fields: Fields): PeerAnswer {
 }
 
 /** @throws {OperationError} `frameRefused` */
-export function decodeRefusal(fields: Fields): PeerAnswer {
+export function decodeRefusal(fields: FrameFields): PeerAnswer {
   const error: ErrorData = {
     code: fields.text('code', codeCharactersMax),
     transient: fields.flag('transient'),
@@ -156,8 +156,8 @@ export function decodeRefusal(fields: Fields): PeerAnswer {
 }
 
 function decodeCopies(value: unknown): readonly [number, number] {
-  const copies = new Fields(value);
+  const copies = new FrameFields(value);
   return [copies.count('copies', 1_000), copies.count('copies', 1_000)];
 }
 
-const decodeTime = (value: unknown): number => new Fields([value]).number('asOfMs');
+const decodeTime = (value: unknown): number => new FrameFields([value]).number('asOfMs');

@@ -9,7 +9,7 @@ import type { Clock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import type { LogIndex } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';
-import { RottenRowError } from '../codec/row.ts';
+import { CorruptRowError } from '../codec/row.ts';
 import type { Activation } from './activation.ts';
 import type { Activations } from './activations.ts';
 import { Continue } from './actor.ts';
@@ -220,7 +220,7 @@ export class Commands {
     if (error instanceof OperationError) return error.data;
     activation.resetVolatile();
     this.#o.reports.bug(`${activation.kind.kind} ${command.kind}`, error);
-    return errorData(error instanceof RottenRowError ? rowDamaged(error) : error);
+    return errorData(error instanceof CorruptRowError ? rowDamaged(error) : error);
   }
 }
 

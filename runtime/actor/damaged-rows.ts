@@ -7,7 +7,7 @@
  *
  * Where other nodes have a copy of the shard, what was to be done by such a row is left to them (`ShardState.damaged`).
  */
-import { decodeRow, RottenRowError } from '../codec/row.ts';
+import { decodeRow, CorruptRowError } from '../codec/row.ts';
 import type { StoredNotice } from './outbox.ts';
 
 /** No actor is of this kind. */
@@ -23,11 +23,11 @@ export const damagedNotice = (place: string): StoredNotice => ({
 });
 
 /** What a row of the runtime holds; undefined: it has rotted, and `damaged` was told. */
-export function soundValue<T>(bytes: Uint8Array, damaged: (error: RottenRowError) => void): T | undefined {
+export function soundValue<T>(bytes: Uint8Array, damaged: (error: CorruptRowError) => void): T | undefined {
   try {
     return decodeRow(bytes).value as T;
   } catch (error) {
-    if (!(error instanceof RottenRowError)) throw error;
+    if (!(error instanceof CorruptRowError)) throw error;
     damaged(error);
     return undefined;
   }

@@ -14,10 +14,10 @@ import type { ReadableStore } from '../store/layered-store.ts';
 import { Activations } from './activations.ts';
 import type { ActorKind, ActorRef } from './actor.ts';
 import { Announcements } from './announcements.ts';
-import { Channels } from './channels.ts';
+import { NoticeChannels } from './notice-channels.ts';
 import { stopping, storageFull } from './codes.ts';
 import { Commands } from './commands.ts';
-import { DeadLetterDesk } from './dead-letter-desk.ts';
+import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Inbox } from './inbox.ts';
 import { Janitor } from './janitor.ts';
@@ -78,12 +78,12 @@ export class Engine {
   readonly #dispatcher: Dispatcher;
   readonly #runner: TurnRunner;
   readonly #commands: Commands;
-  readonly #channels: Channels;
+  readonly #channels: NoticeChannels;
   readonly #timers: Timers;
   readonly #janitor: Janitor;
   readonly #inbox: Inbox;
   readonly #queries: Queries;
-  readonly #deadLetters: DeadLetterDesk;
+  readonly #deadLetters: DeadLetterAdmin;
   readonly #watchers: Watchers;
   readonly #announcements: Announcements;
   #cancelCollect: (() => void) | undefined;
@@ -124,7 +124,7 @@ export class Engine {
       reports,
     });
     this.#queries = new Queries({ activations: this.#activations, shards, log, store, clock, limits, reports, fatal });
-    this.#deadLetters = new DeadLetterDesk({ store, log, shards, activations: this.#activations, runner, enqueue });
+    this.#deadLetters = new DeadLetterAdmin({ store, log, shards, activations: this.#activations, runner, enqueue });
     this.#janitor = new Janitor({ store, log, shards, clock, runner, enqueue });
     log.onCommitted((commits) => this.#committed(commits));
   }
@@ -260,9 +260,9 @@ export class Engine {
   // The parts call each other in a circle: a turn of the runner sends by the channels, whose notices are turns of the
   // runner. So each is handed functions that look the other one up when they are called.
 
-  #newChannels(): Channels {
+  #newChannels(): NoticeChannels {
     const { store, log, clock, route } = this.#o;
-    return new Channels({
+    return new NoticeChannels({
       store,
       log,
       shards: this.#shards,

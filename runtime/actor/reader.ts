@@ -1,6 +1,6 @@
 /** Reading an actor's rows: decoding, checksums and upgrades in one place. */
 import { invariant } from '../base/invariant.ts';
-import { decodeRow, RottenRowError } from '../codec/row.ts';
+import { decodeRow, CorruptRowError } from '../codec/row.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { ActorKind, ActorRow, Principal, RangeQuery, View } from './actor.ts';
@@ -17,7 +17,7 @@ export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array):
   try {
     row = decodeRow(bytes);
   } catch (error) {
-    if (error instanceof RottenRowError) throw rowDamaged(error);
+    if (error instanceof CorruptRowError) throw rowDamaged(error);
     throw error;
   }
   if (row.version === kind.rowVersion) return row.value;

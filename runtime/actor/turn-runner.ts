@@ -2,7 +2,7 @@
  * Runs the turns of actors and turns what they did into log entries. Commands, notices and timers all pass here,
  * so that the overlay, the budget and the output gate are kept in one place.
  *
- * Leaves to others: when a turn runs (`dispatcher.ts`), commands' dedup (`commands.ts`), sending notices (`channels.ts`).
+ * Leaves to others: when a turn runs (`dispatcher.ts`), commands' dedup (`commands.ts`), sending notices (`notice-channels.ts`).
  */
 import type { Clock } from '../base/clock.ts';
 import { type LogIndex, logIndex, timeOrderedId } from '../base/ids.ts';
@@ -10,7 +10,7 @@ import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
 import { keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
-import { keyBytesMax } from '../store/sound-ops.ts';
+import { keyBytesMax } from '../store/check-ops.ts';
 import type { StoreOp } from '../store/store.ts';
 import type { Activation } from './activation.ts';
 import type { ActorEvent, BodyAttachment, Principal } from './actor.ts';

@@ -9,8 +9,8 @@ import { type PackBuffer, packAgain, packBehind, unpack } from './codec.ts';
 export const rowHeaderBytes = 5;
 
 /** A row whose bytes are not what was written: a rotten disk or a bug. The caller decides how far the damage reaches. */
-export class RottenRowError extends Error {
-  override readonly name = 'RottenRowError';
+export class CorruptRowError extends Error {
+  override readonly name = 'CorruptRowError';
 }
 
 export interface Row {
@@ -39,20 +39,20 @@ function seal(version: number, row: Uint8Array): Uint8Array {
   return row;
 }
 
-/** @throws {RottenRowError} */
+/** @throws {CorruptRowError} */
 export function decodeRow(row: Uint8Array): Row {
   const payload = openRow(row);
   try {
     return { version: row[4] as number, value: unpack(payload) };
   } catch (cause) {
-    throw new RottenRowError('a row with a good checksum does not unpack', { cause });
+    throw new CorruptRowError('a row with a good checksum does not unpack', { cause });
   }
 }
 
-/** The payload of a row, as a view of its bytes. @throws {RottenRowError} */
+/** The payload of a row, as a view of its bytes. @throws {CorruptRowError} */
 export function openRow(row: Uint8Array): Uint8Array {
-  if (row.byteLength < rowHeaderBytes) throw new RottenRowError(`a row of ${row.byteLength} bytes is too short`);
+  if (row.byteLength < rowHeaderBytes) throw new CorruptRowError(`a row of ${row.byteLength} bytes is too short`);
   const stored = ((row[0]! << 24) | (row[1]! << 16) | (row[2]! << 8) | row[3]!) >>> 0;
-  if (crc32(row.subarray(4)) !== stored) throw new RottenRowError('the checksum of a row does not match its bytes');
+  if (crc32(row.subarray(4)) !== stored) throw new CorruptRowError('the checksum of a row does not match its bytes');
   return row.subarray(rowHeaderBytes);
 }

@@ -37,7 +37,7 @@ export interface FieldOptions<T> {
 }
 
 /** Throws of a reading carry a text that says more than `form` does. */
-export class Misfit extends Error {}
+export class InvalidValueError extends Error {}
 
 export function field<T>(options: FieldOptions<T>): z.ZodType<T> {
   const { does, form, read, unit, defaultText = String(options.default) } = options;
@@ -59,7 +59,7 @@ function misfitOf<T>(value: unknown, read: Reading<T>, form: string): { readonly
     const found = read(value);
     return found === undefined ? { text: `it must be ${form}` } : { value: found, text: '' };
   } catch (error) {
-    if (!(error instanceof Misfit)) throw error;
+    if (!(error instanceof InvalidValueError)) throw error;
     return { text: `${error.message}; it must be ${form}` };
   }
 }
@@ -151,7 +151,7 @@ function withUnit(quantity: Quantity, range: Range): Pick<FieldOptions<number>, 
       if (typeof given !== 'string' && typeof given !== 'number') return undefined;
       const value = within(range, typeof given === 'string' ? quantity.parse(given) : given);
       const warning = value === undefined ? unitWarning(quantity, String(given), range.max) : null;
-      if (warning !== null) throw new Misfit(warning.replace(/\.$/, ''));
+      if (warning !== null) throw new InvalidValueError(warning.replace(/\.$/, ''));
       return value;
     },
   };

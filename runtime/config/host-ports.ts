@@ -5,7 +5,7 @@
  */
 import { isIPv4, isIPv6 } from 'node:net';
 import type { z } from 'zod';
-import { field, type FieldFacts, Misfit } from './fields.ts';
+import { field, type FieldFacts, InvalidValueError } from './fields.ts';
 
 export interface HostPort {
   /** A host name, or an IP address without brackets. */
@@ -82,11 +82,13 @@ export function parseSeed(text: string): Seed | null {
   return place === null ? null : { kind: 'host', ...place };
 }
 
-/** @throws Misfit */
+/** @throws InvalidValueError */
 function usualSeed(text: string): string {
   const seed = parseSeed(text.trim());
   if (seed === null)
-    throw new Misfit(`${JSON.stringify(text)} is no host with a port, no name of SRV records and no file:/PATH`);
+    throw new InvalidValueError(
+      `${JSON.stringify(text)} is no host with a port, no name of SRV records and no file:/PATH`,
+    );
   return seed.kind === 'host' ? formatHostPort(seed) : text.trim();
 }
 
@@ -104,22 +106,22 @@ function nodeAddress(entry: string): NodeAddress {
   const equals = entry.indexOf('=');
   const node = entry.slice(0, Math.max(0, equals)).trim();
   if (!nodePattern.test(node))
-    throw new Misfit(`${JSON.stringify(entry)} does not begin with the name of a node and "="`);
+    throw new InvalidValueError(`${JSON.stringify(entry)} does not begin with the name of a node and "="`);
   return { node, address: usual(entry.slice(equals + 1)) };
 }
 
-/** @throws Misfit */
+/** @throws InvalidValueError */
 function usual(text: string): string {
   const found = parseHostPort(text);
-  if (found === null) throw new Misfit(`${JSON.stringify(text)} is no host with a port`);
+  if (found === null) throw new InvalidValueError(`${JSON.stringify(text)} is no host with a port`);
   return formatHostPort(found);
 }
 
-/** Of a list, or of a text with commas or blanks between. Undefined: it is neither. @throws Misfit */
+/** Of a list, or of a text with commas or blanks between. Undefined: it is neither. @throws InvalidValueError */
 export function entriesOf(value: unknown): readonly string[] | undefined {
   const entries = typeof value === 'string' ? value.split(/[\s,]+/).filter((each) => each !== '') : value;
   if (!Array.isArray(entries) || !entries.every((each) => typeof each === 'string')) return undefined;
-  if (entries.length > entriesMax) throw new Misfit(`${entries.length} are more than ${entriesMax}`);
+  if (entries.length > entriesMax) throw new InvalidValueError(`${entries.length} are more than ${entriesMax}`);
   return entries;
 }
 

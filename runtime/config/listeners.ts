@@ -7,7 +7,7 @@
  */
 import { isIP } from 'node:net';
 import type { z } from 'zod';
-import { field, keywordOf, Misfit } from './fields.ts';
+import { field, keywordOf, InvalidValueError } from './fields.ts';
 import { isLoopback } from './loopback.ts';
 
 export type ListenerTls = 'none' | 'starttls' | 'implicit';
@@ -74,7 +74,7 @@ export function listeners(options: {
   });
 }
 
-/** @throws Misfit */
+/** @throws InvalidValueError */
 export function parseListeners(value: unknown, protocol: ListenerProtocol): Listener[] {
   return entriesOf(value).map((entry) => parseListener(entry, protocol));
 }
@@ -94,7 +94,7 @@ function parseJsonList(json: string): unknown[] {
   try {
     return JSON.parse(json) as unknown[];
   } catch (error) {
-    throw new Misfit(`the list is no JSON: ${(error as Error).message}`);
+    throw new InvalidValueError(`the list is no JSON: ${(error as Error).message}`);
   }
 }
 
@@ -105,17 +105,18 @@ function parseListener(entry: unknown, protocol: ListenerProtocol): Listener {
     const { host, port } = parseAddress(entry);
     return { host, port, tls: defaultTls(host, protocol), proxyProtocol: false, trusted: [] };
   }
-  if (typeof entry !== 'object' || entry === null) throw new Misfit(`${JSON.stringify(entry)} is no listener`);
+  if (typeof entry !== 'object' || entry === null)
+    throw new InvalidValueError(`${JSON.stringify(entry)} is no listener`);
   const unknown = Object.keys(entry).find((name) => !fieldsKnown.includes(name));
-  if (unknown !== undefined) throw new Misfit(`a listener has no ${JSON.stringify(unknown)}`);
+  if (unknown !== undefined) throw new InvalidValueError(`a listener has no ${JSON.stringify(unknown)}`);
   const { address, tls, proxyProtocol = false, trusted = [] } = entry as Record<string, unknown>;
-  if (typeof address !== 'string') throw new Misfit('a listener has no address');
+  if (typeof address !== 'string') throw new InvalidValueError('a listener has no address');
   const { host, port } = parseAddress(address);
   // A name in front of the TLS would be a name without a certificate.
-  if (proxyProtocol !== false && protocol === 'mesh') throw new Misfit('nodes speak without a PROXY line');
+  if (proxyProtocol !== false && protocol === 'mesh') throw new InvalidValueError('nodes speak without a PROXY line');
   // It would be taken for the first line of a request.
   if (proxyProtocol !== false && protocol === 'http') {
-    throw new Misfit('HTTP takes no PROXY line: let the balancer pass connections as they are');
+    throw new InvalidValueError('HTTP takes no PROXY line: let the balancer pass connections as they are');
   }
   return { host, port, tls: parseTls(tls, host, protocol), ...parseProxy(address, proxyProtocol, trusted) };
 }
@@ -123,19 +124,21 @@ function parseListener(entry: unknown, protocol: ListenerProtocol): Listener {
 function parseAddress(address: string): { readonly host: string; readonly port: number } {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d{1,5})$/.exec(address.trim());
   const port = Number(match?.[3]);
-  if (match === null || port > 65_535) throw new Misfit(`${JSON.stringify(address)} is no address with a port`);
+  if (match === null || port > 65_535)
+    throw new InvalidValueError(`${JSON.stringify(address)} is no address with a port`);
   const host = match[1] ?? match[2] ?? '';
   if (host === '') return { host: '::', port };
   // A name could mean other addresses tomorrow; this one cannot.
   if (host.toLowerCase() === 'localhost') return { host: '127.0.0.1', port };
-  if (isIP(host) === 0) throw new Misfit(`${JSON.stringify(host)} is no IP address`);
+  if (isIP(host) === 0) throw new InvalidValueError(`${JSON.stringify(host)} is no IP address`);
   return { host, port };
 }
 
 function parseTls(tls: unknown, host: string, protocol: ListenerProtocol): ListenerTls {
   if (tls === undefined) return defaultTls(host, protocol);
   const found = tlsOf[protocol].find((each) => each === keywordOf(tls));
-  if (found === undefined) throw new Misfit(`tls ${JSON.stringify(tls)} is not one of ${tlsOf[protocol].join(', ')}`);
+  if (found === undefined)
+    throw new InvalidValueError(`tls ${JSON.stringify(tls)} is not one of ${tlsOf[protocol].join(', ')}`);
   return found;
 }
 
@@ -150,12 +153,13 @@ function parseProxy(
   proxyProtocol: unknown,
   trusted: unknown,
 ): Pick<Listener, 'proxyProtocol' | 'trusted'> {
-  if (typeof proxyProtocol !== 'boolean') throw new Misfit('proxyProtocol is not true or false');
+  if (typeof proxyProtocol !== 'boolean') throw new InvalidValueError('proxyProtocol is not true or false');
   if (!Array.isArray(trusted) || !trusted.every((each) => typeof each === 'string' && isIP(each) !== 0)) {
-    throw new Misfit('trusted is no list of IP addresses');
+    throw new InvalidValueError('trusted is no list of IP addresses');
   }
   // Without it anybody could claim to be anybody.
-  if (proxyProtocol && trusted.length === 0) throw new Misfit(`${address} has proxyProtocol, so it needs trusted`);
+  if (proxyProtocol && trusted.length === 0)
+    throw new InvalidValueError(`${address} has proxyProtocol, so it needs trusted`);
   return { proxyProtocol, trusted: (trusted as string[]).map(usualSpelling) };
 }
 

@@ -1,7 +1,7 @@
 /** The kind of value that names addresses of this machine: `name=address`, where several of one name are a pool. */
 import { isIP } from 'node:net';
 import type { z } from 'zod';
-import { field, type FieldFacts, Misfit } from './fields.ts';
+import { field, type FieldFacts, InvalidValueError } from './fields.ts';
 import { entriesOf } from './host-ports.ts';
 
 export interface SourceAddress {
@@ -25,8 +25,10 @@ function sourceAddress(entry: string): SourceAddress {
   const equals = entry.indexOf('=');
   const [name, address] = [entry.slice(0, Math.max(0, equals)).trim(), entry.slice(equals + 1).trim()];
   if (!namePattern.test(name)) {
-    throw new Misfit(`${JSON.stringify(entry)} does not begin with a name of up to 32 of a-z, 0-9 and -, and "="`);
+    throw new InvalidValueError(
+      `${JSON.stringify(entry)} does not begin with a name of up to 32 of a-z, 0-9 and -, and "="`,
+    );
   }
-  if (isIP(address) === 0) throw new Misfit(`${JSON.stringify(address)} is no IP address`);
+  if (isIP(address) === 0) throw new InvalidValueError(`${JSON.stringify(address)} is no IP address`);
   return { name, address: address.toLowerCase() };
 }

@@ -9,7 +9,7 @@ import { describeDeadLetters } from '../actor/dead-letters.ts';
 import type { Settle } from '../actor/request.ts';
 import { OperationError, refused } from '../base/errors.ts';
 import type { Clock } from '../base/clock.ts';
-import { RottenRowError } from '../codec/row.ts';
+import { CorruptRowError } from '../codec/row.ts';
 import { isKeyText } from '../store/keys.ts';
 import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-rows.ts';
 import type { NodeCounts } from '../observe/metric-table.ts';
@@ -96,7 +96,7 @@ async function readWhole(
     }
     return whole;
   } catch (error) {
-    if (error instanceof RottenRowError) throw bodyDamaged(hash, error);
+    if (error instanceof CorruptRowError) throw bodyDamaged(hash, error);
     throw error;
   }
 }

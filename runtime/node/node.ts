@@ -10,7 +10,7 @@ import { nodeId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
 import { systemRandom } from '../base/random.ts';
-import { RottenRowError } from '../codec/row.ts';
+import { CorruptRowError } from '../codec/row.ts';
 import type { Config } from '../config/schema.ts';
 import { type NodeCertificate, openCertificate } from '../lifecycle/certificate.ts';
 import { Stages } from '../lifecycle/stages.ts';
@@ -284,7 +284,8 @@ function reportsTo(log: Logger, counts: NodeCounts): EngineReports {
   return {
     bug(what, error) {
       counts.counter('ringpost_bugs_total', 'actor').add();
-      const words = error instanceof RottenRowError ? 'stored data fails its checksum' : 'an error that nobody foresaw';
+      const words =
+        error instanceof CorruptRowError ? 'stored data fails its checksum' : 'an error that nobody foresaw';
       log.error({ err: error }, `${what}: ${words}`);
     },
     turn: (tookMs) => turnSeconds.observe(tookMs / 1_000),

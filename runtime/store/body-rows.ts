@@ -10,7 +10,7 @@
 import { hash } from 'node:crypto';
 import { invariant } from '../base/invariant.ts';
 import { crc32 } from '../codec/checksum.ts';
-import { decodeRow, encodeRow, RottenRowError } from '../codec/row.ts';
+import { decodeRow, encodeRow, CorruptRowError } from '../codec/row.ts';
 import { below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from './keys.ts';
 import type { ReadableStore } from './layered-store.ts';
 import type { StoreOp } from './store.ts';
@@ -77,7 +77,7 @@ export function lastBodyNumber(store: ReadableStore): number {
   return last === undefined ? 0 : (keyParts(last.key)[1] as number);
 }
 
-/** undefined: there is no such body. @throws {RottenRowError} */
+/** undefined: there is no such body. @throws {CorruptRowError} */
 function readHead(store: ReadableStore, hash: string): Head | undefined {
   const row = store.get(bodyHeadKey(hash));
   return row === undefined ? undefined : (decodeRow(row).value as Head);
@@ -120,7 +120,7 @@ export function bodyDeletes(store: ReadableStore, hash: string): StoreOp[] {
 
 /**
  * Undefined when there is no such body.
- * @throws {RottenRowError}
+ * @throws {CorruptRowError}
  * @throws {OperationError} bodyUnreadable
  */
 export function bodyInfo(store: ReadableStore, hash: string): BodyInfo | undefined {
@@ -134,7 +134,7 @@ export function bodyInfo(store: ReadableStore, hash: string): BodyInfo | undefin
 /**
  * A piece of a committed body, or undefined when there is no such body.
  * @param info what `bodyInfo` told: spares reading the head again for each piece
- * @throws {RottenRowError} also when rows of the body are missing or short
+ * @throws {CorruptRowError} also when rows of the body are missing or short
  * @throws {OperationError} bodyUnreadable
  */
 export function readBody(
@@ -175,10 +175,10 @@ function readChunk(
   chunk: number,
 ): Uint8Array {
   const bytes = store.get(bodyKey(number, chunk));
-  if (bytes === undefined) throw new RottenRowError(`row ${chunk} of body ${hash} is missing`);
+  if (bytes === undefined) throw new CorruptRowError(`row ${chunk} of body ${hash} is missing`);
   if (bytes.byteLength !== Math.min(chunkBytesMax, sizeBytes - chunk * chunkBytesMax)) {
-    throw new RottenRowError(`row ${chunk} of body ${hash} has a wrong length`);
+    throw new CorruptRowError(`row ${chunk} of body ${hash} has a wrong length`);
   }
-  if (crc32(bytes) !== sums[chunk]) throw new RottenRowError(`row ${chunk} of body ${hash} fails its checksum`);
+  if (crc32(bytes) !== sums[chunk]) throw new CorruptRowError(`row ${chunk} of body ${hash} fails its checksum`);
   return bytes;
 }

@@ -29,7 +29,7 @@ import { encodeAcknowledged, encodeRecord, firstRecordAt, nextRecordAt, recordBy
 import { keyspace, rowKey } from './keys.ts';
 import { LayeredStore } from './layered-store.ts';
 import { Slabs } from './slabs.ts';
-import { requireSoundOps, requireSoundRange } from './sound-ops.ts';
+import { requireSoundOps, requireSoundRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { dataFileDamaged, dataMissing, storeClosed, storeFailed } from './store-errors.ts';
 import type { RowKey } from './keys.ts';

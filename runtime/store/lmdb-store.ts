@@ -12,7 +12,7 @@ import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb';
 import type { Clock } from '../base/clock.ts';
 import { mapBytesPossible } from './address-space.ts';
 import type { RowKey } from './keys.ts';
-import { requireSoundOps, requireSoundRange } from './sound-ops.ts';
+import { requireSoundOps, requireSoundRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { storeClosed, storeFailed, storeNotOpened } from './store-errors.ts';
 

@@ -7,7 +7,7 @@
  */
 import { systemClock } from '../base/clock.ts';
 import type { RowKey } from './keys.ts';
-import { requireSoundOps, requireSoundRange } from './sound-ops.ts';
+import { requireSoundOps, requireSoundRange } from './check-ops.ts';
 import { SortedKeys } from './sorted-keys.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { storeClosed, storeFailed } from './store-errors.ts';

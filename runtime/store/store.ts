@@ -7,7 +7,7 @@
  * - batches become durable in the order of their `write` calls, and those of `writeApart` in the order of theirs;
  * - a failed `write` means that the node must stop: the store takes nothing more.
  *
- * Leaves to others: what rows mean (`keys.ts`), checksums (`codec/row.ts`), grouping (`cluster/replication/log/writer.ts`).
+ * Leaves to others: what rows mean (`keys.ts`), checksums (`codec/row.ts`), grouping (`cluster/replication/log/batch-writer.ts`).
  */
 import type { RowKey } from './keys.ts';
 

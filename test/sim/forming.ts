@@ -1,12 +1,12 @@
 /**
  * How the cluster comes to be: who founds it, who is there from the start, and how others join, by the commands that the
- * real way in gives (`cluster/identity/join-door.ts`). Keys and certificates are texts.
+ * real way in gives (`cluster/identity/join-endpoint.ts`). Keys and certificates are texts.
  */
 import { hash } from 'node:crypto';
-import type { AboutNode } from '../../cluster/node/about-node.ts';
+import type { AboutNode } from '../../cluster/node/node-description.ts';
 import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import { theCluster } from '../../cluster/membership/metadata/protocol.ts';
-import type { OwnCommands } from '../../cluster/membership/own-commands.ts';
+import type { MetadataClient } from '../../cluster/membership/metadata-client.ts';
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import type { Configuration } from '../../cluster/raft/protocol.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';
@@ -71,7 +71,7 @@ export const isWitness = ({ plan, machines }: SimWorld, machine: Machine): boole
 export function foundingOf(
   world: SimWorld,
   machine: Machine,
-): ((commands: Pick<OwnCommands, 'ask'>) => Promise<void>) | undefined {
+): ((commands: Pick<MetadataClient, 'ask'>) => Promise<void>) | undefined {
   const { plan } = world;
   if (plan.forming === 'mapless' || machine.id !== nodeId(plan.machines[0]!.name)) return undefined;
   const { shardCount, replicas } = plan;

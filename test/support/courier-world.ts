@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import { type CourierHandle, type CourierOptions, startCourier } from '../../actors/courier/courier.ts';
 import { type CourierLimits, courierLimits } from '../../actors/courier/limits.ts';
-import type { ReportMail } from '../../actors/courier/report-desk.ts';
+import type { ReportMail } from '../../actors/courier/report-client.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import { openLogger } from '../../runtime/observe/logger.ts';

@@ -149,7 +149,7 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'actors/courier/resolver.ts', doors: ['network'], because: 'it asks the DNS' },
   {
-    place: 'actors/edge/door/',
+    place: 'actors/edge/listener/',
     doors: ['network'],
     because: 'programs that people read mail with come in here, for IMAP and POP3',
   },
@@ -165,7 +165,7 @@ export const allowances: readonly Allowance[] = [
     because: "it reads and writes the node's key, its certificates and where the others were last",
   },
   {
-    place: 'cluster/identity/join-room.ts',
+    place: 'cluster/identity/join-free-space.ts',
     doors: ['files'],
     because: 'it looks at the free space of a disk that has no store yet',
   },
@@ -179,7 +179,11 @@ export const allowances: readonly Allowance[] = [
     doors: ['files', 'network'],
     because: 'it asks the DNS and a file where other nodes may be',
   },
-  { place: 'cluster/mesh/door.ts', doors: ['network'], because: 'it listens for other nodes, and for those that join' },
+  {
+    place: 'cluster/mesh/mesh-listener.ts',
+    doors: ['network'],
+    because: 'it listens for other nodes, and for those that join',
+  },
   { place: 'cluster/mesh/probe.ts', doors: ['network'], because: 'it sees whether somebody listens' },
   { place: 'cluster/mesh/tls.ts', doors: ['network'], because: 'it says which certificates a link takes' },
   { place: 'runtime/cli/lines.ts', doors: ['files'], because: 'it reads the file that a user named' },

@@ -1,7 +1,7 @@
 /**
  * The node's end of `ringpost address …`: further addresses of an account, aliases of several, forwards to elsewhere.
  *
- * Leaves to others: an account's own address (`actors/admin/account/account-life.ts`), following what leads on (`cluster/rpc/router.ts`).
+ * Leaves to others: an account's own address (`actors/admin/account/account-life.ts`), following what leads on (`cluster/rpc/shard-router.ts`).
  */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';

@@ -18,7 +18,7 @@ import type { HealthReport } from '../../../runtime/observe/health.ts';
 import type { MetricsReport } from '../../../runtime/observe/metrics.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { ConnectionPlaces, defaultPlaces, type PlaceLimits } from './connection-places.ts';
+import { ConnectionSlots, defaultPlaces, type PlaceLimits } from './connection-slots.ts';
 import { inTime } from './in-time.ts';
 import { type ClosableServer, closeServer, connectionsOf } from './server-close.ts';
 
@@ -109,12 +109,12 @@ function makeServer(app: Hono, { tls }: HttpListener, edge: HttpEdgeOptions): Cl
   // The adaptor's type allows for HTTP/2 too, of which nothing was asked.
   const server = createAdaptorServer(options) as ClosableServer;
   server.setTimeout(silenceMsMax);
-  admitBy(new ConnectionPlaces(places), server);
+  admitBy(new ConnectionSlots(places), server);
   return server;
 }
 
 /** Before the handshake: a refusal says nothing and costs little. */
-function admitBy(places: ConnectionPlaces, server: ClosableServer): void {
+function admitBy(places: ConnectionSlots, server: ClosableServer): void {
   server.on('connection', (socket: Socket) => {
     const leave = places.enter(socket.remoteAddress ?? '');
     if (leave === null) socket.destroy();

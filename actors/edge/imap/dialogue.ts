@@ -6,7 +6,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../account/authenticate.ts';
 import type { LoginThrottle } from '../../account/login-throttle.ts';
-import type { MailMemory } from '../door/mail-memory.ts';
+import type { MailMemory } from '../listener/mail-memory.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
 import type { FlagResponses } from './flag-responses.ts';
 import type { ImapLimits } from './limits.ts';

@@ -4,12 +4,12 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
-import { Admission, type Turnaway } from '../door/admission.ts';
-import { ClientDoor, DoorCertificate, type DoorListener, type DoorParts } from '../door/client-door.ts';
-import { Connection } from '../door/connection.ts';
-import { closeDoors, openDoors } from '../door/doors.ts';
-import { MailMemory } from '../door/mail-memory.ts';
-import { watchAccounts } from '../door/revocation.ts';
+import { Admission, type Turnaway } from '../listener/admission.ts';
+import { ClientListener, ListenerCertificate, type DoorListener, type DoorParts } from '../listener/client-listener.ts';
+import { Connection } from '../listener/connection.ts';
+import { closeDoors, openDoors } from '../listener/listeners.ts';
+import { MailMemory } from '../listener/mail-memory.ts';
+import { watchAccounts } from '../listener/revocation.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
 import { closedTopic } from '../smtp/server.ts';
@@ -59,7 +59,7 @@ const searchBytesMax = 64 * 1024 * 1024;
 /** @throws {OperationError} `badCertificate`, `noCertificate`; or what the system says of a listener, and then none is open */
 export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningImapEdge> {
   const { core, clock } = options;
-  const certificate = new DoorCertificate(options.tls);
+  const certificate = new ListenerCertificate(options.tls);
   const edge = makeEdge(options, certificate);
   const admission = new Admission(edge.limits);
   const sessions = new Set<ImapSession>();
@@ -89,7 +89,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
       new Connection(socket, facts, begin).flush();
     },
   };
-  const doors = options.listeners.map((listener) => new ClientDoor(listener, parts));
+  const doors = options.listeners.map((listener) => new ClientListener(listener, parts));
   const addresses = await openDoors(doors);
   const ends = [
     watchSilence(edge, sessions),
@@ -110,7 +110,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   };
 }
 
-function makeEdge(options: ImapEdgeOptions, certificate: DoorCertificate): ImapEdge {
+function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): ImapEdge {
   const { core, clock, random, log, hostname, version, mirrors } = options;
   const limits: ImapLimits = { ...defaultLimits, ...options.limits };
   checkLimits(limits);

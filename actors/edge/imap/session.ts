@@ -5,13 +5,13 @@
  * not read answers is not read from, and cut off after a while; a command that fails leaves the session as it was; numbers
  * of messages change only where the client is told so; an answer that is broken off is followed by nothing; a session that is
  * over has no connection.
- * Leaves to others: what a command does (`commands/`), the bytes on the socket (`../door/connection.ts`), cutting the input
+ * Leaves to others: what a command does (`commands/`), the bytes on the socket (`actors/edge/listener/connection.ts`), cutting the input
  * into commands (`syntax/command-stream.ts`).
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
-import type { Connection, ConnectionHost } from '../door/connection.ts';
+import type { Connection, ConnectionHost } from '../listener/connection.ts';
 import { capabilitiesOf } from './capabilities.ts';
 import { commands } from './command-table.ts';
 import { appendMail } from './commands/append.ts';
@@ -26,7 +26,7 @@ import {
   SessionOver,
 } from './dialogue.ts';
 import { failureText } from './failures.ts';
-import { highestModSeqCode, newsLines } from './news-lines.ts';
+import { highestModSeqCode, newsLines } from './update-lines.ts';
 import { updateRecent } from './recent-messages.ts';
 import { countIn } from './stats.ts';
 import { ArgumentReader } from './syntax/argument-reader.ts';

@@ -4,7 +4,7 @@ import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
-import type { DoorListener } from '../door/client-door.ts';
+import type { DoorListener } from '../listener/client-listener.ts';
 import type { ImapLimits } from './limits.ts';
 import { Mirrors } from './mirror/mirrors.ts';
 import { startImapEdge } from './server.ts';

@@ -5,7 +5,7 @@
  * Leaves to others: the password (`account/authenticate.ts`).
  */
 import { authenticate } from '../../account/authenticate.ts';
-import { decodeBase64, parsePlain } from '../door/sasl-plain.ts';
+import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { Maildrop } from './maildrop.ts';
 

@@ -3,11 +3,11 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
-import { Admission, type AdmissionLimits, type Turnaway } from '../door/admission.ts';
-import { ClientDoor, DoorCertificate, type DoorListener } from '../door/client-door.ts';
-import { Connection } from '../door/connection.ts';
-import { closeDoors, openDoors } from '../door/doors.ts';
-import { watchAccounts } from '../door/revocation.ts';
+import { Admission, type AdmissionLimits, type Turnaway } from '../listener/admission.ts';
+import { ClientListener, ListenerCertificate, type DoorListener } from '../listener/client-listener.ts';
+import { Connection } from '../listener/connection.ts';
+import { closeDoors, openDoors } from '../listener/listeners.ts';
+import { watchAccounts } from '../listener/revocation.ts';
 import { closedTopic } from '../smtp/server.ts';
 import type { Pop3Edge } from './dialogue.ts';
 import { KnownLists } from './known-lists.ts';
@@ -57,11 +57,11 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
     },
   };
   const admission = new Admission(admissionLimits);
-  const certificate = new DoorCertificate(options.tls);
+  const certificate = new ListenerCertificate(options.tls);
   const sessions = new Set<Pop3Session>();
   const doors = options.listeners.map(
     (listener) =>
-      new ClientDoor(listener, {
+      new ClientListener(listener, {
         ...{ certificate, admission, clock, handshakeMsMax, unreadMsMax },
         turnAway: (reason) => turnedAway[reason],
         welcome(socket, facts, { tls }) {

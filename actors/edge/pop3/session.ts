@@ -3,12 +3,12 @@
  *
  * Promises: bounded memory, whatever comes: a line that is too long ends the session, and no more is read while a command
  * runs; who is silent is cut off; a command has one answer, and one that is broken off is followed by nothing.
- * Leaves to others: what a command does (`commands.ts`), the bytes on the socket (`../door/connection.ts`).
+ * Leaves to others: what a command does (`commands.ts`), the bytes on the socket (`actors/edge/listener/connection.ts`).
  */
 import type { SecureContext } from 'node:tls';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
-import type { Connection, ConnectionHost } from '../door/connection.ts';
+import type { Connection, ConnectionHost } from '../listener/connection.ts';
 import { commands } from './commands.ts';
 import type { Account, Dialogue, Pop3Edge, ResponseCode } from './dialogue.ts';
 import type { Maildrop } from './maildrop.ts';

@@ -3,7 +3,7 @@ import { systemClock } from '../../../runtime/base/clock.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
-import type { DoorListener } from '../door/client-door.ts';
+import type { DoorListener } from '../listener/client-listener.ts';
 import { startPop3Edge } from './server.ts';
 
 /** Plain data: it crosses a thread. */

@@ -7,7 +7,7 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { authenticate } from '../../account/authenticate.ts';
-import { decodeBase64, parsePlain, type PlainNames } from '../door/sasl-plain.ts';
+import { decodeBase64, parsePlain, type PlainNames } from '../listener/sasl-plain.ts';
 import type { Dialogue, Verb } from './dialogue.ts';
 import { type Reply, replies } from './replies.ts';
 

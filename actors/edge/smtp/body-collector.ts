@@ -5,7 +5,7 @@
  * twice the body's size however small the client's packets are; nothing is kept of a mail that will be refused.
  */
 import { createHash, hash, type Hash } from 'node:crypto';
-import type { MailMemory } from '../door/mail-memory.ts';
+import type { MailMemory } from '../listener/mail-memory.ts';
 import type { DataSink } from './data-scan.ts';
 
 export interface CollectedBody {

@@ -8,7 +8,7 @@
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { type Inspection, inspectMail } from '../../inspect/inspector.ts';
-import { commitMsFor } from '../door/commit-time.ts';
+import { commitMsFor } from '../listener/commit-time.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import type { Envelope, IncomingMessage } from '../../mail/message.ts';
 import { headerLines, localCopies, remoteShares, type RoutedRecipient } from '../../routing/copies.ts';

@@ -9,9 +9,9 @@ import type { LoginThrottle } from '../../account/login-throttle.ts';
 import type { Inspector } from '../../inspect/inspector.ts';
 import type { DsnRequest } from '../../mail/dsn-wishes.ts';
 import type { RoutedRecipient } from '../../routing/copies.ts';
-import type { Router } from '../../routing/router.ts';
+import type { RecipientRouter } from '../../routing/recipient-router.ts';
 import type { SubmitContext } from '../../routing/submit.ts';
-import type { MailMemory } from '../door/mail-memory.ts';
+import type { MailMemory } from '../listener/mail-memory.ts';
 import type { BodyCollector } from './body-collector.ts';
 import type { KnownAccounts } from './known-accounts.ts';
 import type { SmtpLimits, SmtpSettings } from './limits.ts';
@@ -47,7 +47,7 @@ export interface Edge {
   readonly limits: SmtpLimits;
   /** Replaced as a whole when the cluster's settings change. */
   settings: SmtpSettings;
-  readonly router: Router;
+  readonly router: RecipientRouter;
   readonly inspectors: readonly Inspector[];
   readonly throttle: LoginThrottle;
   readonly knownAccounts: KnownAccounts;

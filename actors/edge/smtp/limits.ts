@@ -22,7 +22,7 @@ export interface SmtpLimits {
   readonly mailboxesMax: number;
   /** Received lines that name this host. A mail that comes back to us loops long before `receivedMax`. */
   readonly receivedOwnMax: number;
-  /** Time without a whole command (RFC 5321 §4.5.3.2.7). Shorter under connection pressure (`patience.ts`). */
+  /** Time without a whole command (RFC 5321 §4.5.3.2.7). Shorter under connection pressure (`timeouts.ts`). */
   readonly silenceMsMax: number;
   /** In DATA: mean rate over `silenceMsMax` below which a client only holds memory. */
   readonly dataBytesPerSecondMin: number;

@@ -5,8 +5,8 @@
  */
 import type { AddressInfo, Socket } from 'node:net';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
-import type { Admission } from '../door/admission.ts';
-import { tlsOptionsOf } from '../door/certificate.ts';
+import type { Admission } from '../listener/admission.ts';
+import { tlsOptionsOf } from '../listener/certificate.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import type { Edge, ListenerRole } from './dialogue.ts';
 import { SMTPServer, type SMTPConnectionOptions } from './library.ts';

@@ -6,14 +6,14 @@
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type Address, hasRoute } from '../../mail/address.ts';
-import { remoteAddress, type Router, type RouteRefusal } from '../../routing/router.ts';
+import { remoteAddress, type RecipientRouter, type RouteRefusal } from '../../routing/recipient-router.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction, Verb } from './dialogue.ts';
 import { type DsnOfRecipient, dsnOfRcpt } from './dsn-parameters.ts';
 import { type EnvelopeAddress, envelopeAddress } from './envelope-address.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 
-type StrangersRoute = Awaited<ReturnType<Router['routeOfStranger']>>;
+type StrangersRoute = Awaited<ReturnType<RecipientRouter['routeOfStranger']>>;
 type Asked = Omit<TakenRecipient, 'mailboxIds' | 'remote'>;
 
 const nothingAsked: DsnOfRecipient = { notify: null, orcpt: null };

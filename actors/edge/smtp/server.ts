@@ -11,17 +11,17 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Inspector } from '../../inspect/inspector.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
 import { signatureLines } from '../../dkim/sign.ts';
-import { Router } from '../../routing/router.ts';
-import { Admission } from '../door/admission.ts';
-import { MailMemory } from '../door/mail-memory.ts';
-import { checkCertificate, noCertificate, tlsOptionsOf } from '../door/certificate.ts';
+import { RecipientRouter } from '../../routing/recipient-router.ts';
+import { Admission } from '../listener/admission.ts';
+import { MailMemory } from '../listener/mail-memory.ts';
+import { checkCertificate, noCertificate, tlsOptionsOf } from '../listener/certificate.ts';
 import { stranger } from './commit.ts';
 import type { Edge, EdgeLog } from './dialogue.ts';
 import { accountChangedTopic, KnownAccounts } from './known-accounts.ts';
 import { addressChangedTopic, domainChangedTopic, KnownAddresses } from './known-addresses.ts';
 import { checkLimits, defaultLimits, defaultSettings, type SmtpLimits, type SmtpSettings } from './limits.ts';
 import { type SmtpListener, SmtpListenerServer } from './listener.ts';
-import { watchSessions } from './patience.ts';
+import { watchSessions } from './timeouts.ts';
 import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
 import { type EdgeStats, newStats } from './stats.ts';
@@ -130,7 +130,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     sign,
     settings: { ...defaultSettings, ...options.settings },
     sessionPrefix: `${randomText(random, 8)}-`,
-    router: new Router(core, limits, queryOptions, known),
+    router: new RecipientRouter(core, limits, queryOptions, known),
     memory: new MailMemory(limits.dataBytesMax, limits.messageBytesMax),
     stats: newStats(),
     isStorageLow: false,

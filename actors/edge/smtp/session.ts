@@ -4,7 +4,7 @@
  * Promises: a reply leaves in the order of its command; nothing runs while an earlier command is not settled (RCPT
  * after RCPT apart); replies to pipelined commands leave together (RFC 2920 §3.2); a client that does not read its
  * replies is not read from.
- * Leaves to others: what a verb does (`verbs.ts`), when a slow client is cut off (`patience.ts`).
+ * Leaves to others: what a verb does (`verbs.ts`), when a slow client is cut off (`timeouts.ts`).
  */
 import type { Socket } from 'node:net';
 import type { BodyCollector } from './body-collector.ts';
@@ -43,7 +43,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   progressMs: number;
   dataMeasuredMs = 0;
   dataMeasuredBytes = 0;
-  /** What had come of the mail when `patience.ts` looked last, and how much of it since the look before. */
+  /** What had come of the mail when `timeouts.ts` looked last, and how much of it since the look before. */
   lookedBytes = 0;
   recentBytes = 0;
   readonly #offersTls: boolean;
@@ -303,7 +303,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.#noteTls();
   }
 
-  /** `patience.ts` keeps time for all sessions with one timer. But only here the library shows the socket of a handshake. */
+  /** `timeouts.ts` keeps time for all sessions with one timer. But only here the library shows the socket of a handshake. */
   override _armTimeout(handshake?: Socket): void {
     // Sockets are half-open: who leaves in the middle of it would keep his place until his silence is too long.
     handshake?.once('end', () => {

@@ -11,7 +11,7 @@ import { headerFacts } from '../../mail/header-facts.ts';
 import { withHeaderEnd, withoutFilePrefix, withRepairedAuthors } from '../../mail/header-repair.ts';
 import { checkSubmittedHeader } from '../../mail/submitted-header.ts';
 import { submitResolved } from '../../routing/submit.ts';
-import { commitMsFor } from '../door/commit-time.ts';
+import { commitMsFor } from '../listener/commit-time.ts';
 import type { BodyCollector } from './body-collector.ts';
 import type { Account, Dialogue, Transaction } from './dialogue.ts';
 import { isLooping } from './hops.ts';

@@ -22,7 +22,7 @@ import { holdsNode, openDataDirectory } from '../../../runtime/store/data-direct
 import { prepareFounding } from '../../identity/founding.ts';
 import { readIdentity } from '../../identity/identity-files.ts';
 import { join, type Joined, type JoinOptions, planJoin } from '../../identity/join-client.ts';
-import { requireRoom } from '../../identity/join-room.ts';
+import { requireRoom } from '../../identity/join-free-space.ts';
 import { parseToken } from '../../identity/token.ts';
 import type { NodeRole } from '../../membership/metadata/protocol.ts';
 import type { MemberPlan } from '../operations/orders.ts';

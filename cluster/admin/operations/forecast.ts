@@ -1,13 +1,13 @@
 /**
  * What an order would set going: copies, their bytes, a guess of the time, leaders that change.
  *
- * Promises: pure; by the very rules that the movers follow (`cluster/placement/desired.ts`), so what is forecast is what happens.
+ * Promises: pure; by the very rules that the movers follow (`cluster/placement/desired-placement.ts`), so what is forecast is what happens.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { ShardFact } from '../status/facts.ts';
 import { asPlaced, keepsMail } from '../../membership/metadata/duties.ts';
 import { type ClusterMap, isWitness, type NodeRecord, type NodeRole } from '../../membership/metadata/protocol.ts';
-import { Desired } from '../../placement/desired.ts';
+import { DesiredPlacement } from '../../placement/desired-placement.ts';
 import type { MemberPlan } from './orders.ts';
 
 export interface Measures {
@@ -35,7 +35,7 @@ export function forecast(
   next: ClusterMap,
   measures: Measures,
 ): Omit<MemberPlan, 'warnings'> {
-  const desired = new Desired(next);
+  const desired = new DesiredPlacement(next);
   let copies = 0;
   let leaders = 0;
   const givers = new Set<NodeId>();
@@ -59,7 +59,7 @@ export function forecast(
 
 /** What its first start adds to whatever is under way. @param asked whose measures these are */
 export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId, measures: Measures): MemberPlan {
-  const goals = new Desired(asPlaced(map)).goals.slice(0, map.shardCount);
+  const goals = new DesiredPlacement(asPlaced(map)).goals.slice(0, map.shardCount);
   const shards = goals.map(({ voters, assigned }, shard) => ({ shard, voters, leader: assigned }));
   const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
   nodes.sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -6,7 +6,7 @@
  *
  * Promises: no copy is changed before a node is ordered, and none is ordered before all are prepared. A prepared node is halted in
  * each of its lives, so what it has told stays true. Until one is ordered another attempt may take the place of this one, from any node.
- * Leaves to others: whether it may be done (`plan.ts`), doing it (`carrying-out.ts`).
+ * Leaves to others: whether it may be done (`plan.ts`), doing it (`apply-promotion.ts`).
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -15,7 +15,7 @@ import type { GroupHost } from '../../replication/host.ts';
 import type { PromotionOrder } from '../../identity/identity-files.ts';
 import type { LinkRefusal } from '../../mesh/codes.ts';
 import { formatGeneration } from '../../membership/metadata/generation.ts';
-import { Fields } from '../../rpc/fields.ts';
+import { FrameFields } from '../../rpc/frame-fields.ts';
 import { type PeerCalls, refusal } from '../../rpc/peer-calls.ts';
 import { kind } from '../../rpc/wire.ts';
 import { isOvertaken, noAnswer } from './codes.ts';
@@ -115,7 +115,7 @@ export class Agreement {
   }
 
   #ask(node: NodeId, asked: readonly unknown[]): Promise<unknown> {
-    if (node === this.#o.self) return this.#answer(new Fields(asked));
+    if (node === this.#o.self) return this.#answer(new FrameFields(asked));
     return new Promise((resolve, reject) => {
       this.#o.calls.call(node, kind.promotion, asked, { timeoutMs: answerMsMax, isPatient: true }, (ending) => {
         if (ending.kind !== 'answered') return reject(noAnswer(node));
@@ -125,7 +125,7 @@ export class Agreement {
     });
   }
 
-  async #answer(fields: Fields): Promise<unknown> {
+  async #answer(fields: FrameFields): Promise<unknown> {
     const { host, store } = this.#o;
     const asked = fields.count('step', step.prepare);
     if (asked === step.survey) return encodeHoldings(this.#holdings());

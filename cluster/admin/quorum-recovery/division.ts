@@ -4,9 +4,9 @@
  * Promises: pure; of each shard the copy is chosen that Raft would vote for [R §3.6.1].
  * Leaves to others: that nothing changes any more of what the nodes have told (`agreement.ts`).
  */
-import { type ChannelEnds, type ChannelFloors, floorsOf } from '../../../runtime/actor/channel-mending.ts';
+import { type ChannelEnds, type ChannelFloors, floorsOf } from '../../../runtime/actor/channel-repair.ts';
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
-import type { Heir } from '../../replication/recovery/inheriting.ts';
+import type { Heir } from '../../replication/recovery/forced-recovery.ts';
 import { isNewer } from '../../raft/log-heads.ts';
 import { type Copy, keptKinds, type Holdings } from './holdings.ts';
 

@@ -1,5 +1,5 @@
 /** What a node that is left says of itself, so that the best copy of each shard can be found. */
-import { type ChannelEnds, channelEndsOf } from '../../../runtime/actor/channel-mending.ts';
+import { type ChannelEnds, channelEndsOf } from '../../../runtime/actor/channel-repair.ts';
 import { type NodeId, shardId } from '../../../runtime/base/ids.ts';
 import { LayeredStore, type ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { GroupHost } from '../../replication/host.ts';

@@ -2,7 +2,7 @@
  * What a promotion would keep and what it may lose, and why it is refused: seen from the node that the operator asks.
  *
  * Promises: pure; nothing that may be lost is left out, as far as this node can know.
- * Leaves to others: asking the operator (`cluster/admin/cli/promote-row.ts`), doing it (`carrying-out.ts`).
+ * Leaves to others: asking the operator (`cluster/admin/cli/promote-row.ts`), doing it (`apply-promotion.ts`).
  */
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';

@@ -7,7 +7,7 @@ import { groupCount } from '../../../runtime/actor/shard.ts';
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
 import type { Position } from '../../raft/protocol.ts';
 import { frameRefused } from '../../rpc/codes.ts';
-import { Fields } from '../../rpc/fields.ts';
+import { FrameFields } from '../../rpc/frame-fields.ts';
 import type { Division } from './division.ts';
 import { type Holdings, keptKinds } from './holdings.ts';
 
@@ -24,7 +24,7 @@ export function encodeHoldings({ fellows, isHalted, copies }: Holdings): unknown
 }
 
 export function decodeHoldings(node: NodeId, value: unknown, shardCount: number): Holdings {
-  const fields = new Fields(value);
+  const fields = new FrameFields(value);
   const fellows = decodeNodes(fields);
   const isHalted = fields.flag('isHalted');
   const copies = ofEachGroup(fields, shardCount).map((copy) => ({
@@ -44,31 +44,31 @@ export function encodeDivision({ survivors, heirs, floors }: Division): unknown 
 }
 
 export function decodeDivision(value: unknown, shardCount: number): Division {
-  const fields = new Fields(value);
+  const fields = new FrameFields(value);
   const survivors = decodeNodes(fields);
   const heirs = ofEachGroup(fields, shardCount).map((heir) => ({
     node: survivors[heir.count('heir', survivors.length - 1)]!,
     behind: decodePosition(heir),
     isEmpty: heir.flag('isEmpty'),
   }));
-  const floors = fields.list('floors', shardCount).map((each) => decodeSequences(new Fields([each]), shardCount));
+  const floors = fields.list('floors', shardCount).map((each) => decodeSequences(new FrameFields([each]), shardCount));
   return { survivors, heirs, floors };
 }
 
-export function decodeNodes(fields: Fields): readonly NodeId[] {
-  return fields.list('nodes', nodesMax).flatMap((each) => new Fields([each]).nodeOrNull('node') ?? []);
+export function decodeNodes(fields: FrameFields): readonly NodeId[] {
+  return fields.list('nodes', nodesMax).flatMap((each) => new FrameFields([each]).nodeOrNull('node') ?? []);
 }
 
-function ofEachGroup(fields: Fields, shardCount: number): readonly Fields[] {
+function ofEachGroup(fields: FrameFields, shardCount: number): readonly FrameFields[] {
   const all = fields.list('shards', groupCount(shardCount));
   if (all.length < groupCount(shardCount)) throw frameRefused('some shards are left out');
-  return all.map((each) => new Fields(each));
+  return all.map((each) => new FrameFields(each));
 }
 
-const decodePosition = (fields: Fields): Position => ({
+const decodePosition = (fields: FrameFields): Position => ({
   index: logIndex(fields.count('index')),
   term: term(fields.count('term')),
 });
 
-const decodeSequences = (fields: Fields, shardCount: number): readonly number[] =>
-  fields.list('sequences', shardCount).map((each) => new Fields([each]).count('sequence'));
+const decodeSequences = (fields: FrameFields, shardCount: number): readonly number[] =>
+  fields.list('sequences', shardCount).map((each) => new FrameFields([each]).count('sequence'));

@@ -7,7 +7,7 @@
  * Leaves to others: what of it is wrong and what cures that (`problems.ts`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
-import type { PeerStatus } from '../../membership/liveness/peer.ts';
+import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
 import type { Role } from '../../raft/protocol.ts';
 
@@ -25,7 +25,7 @@ export interface ClusterReport {
   readonly peers: readonly PeerReport[];
   /**
    * Replicas as the nodes see them that have them. Those of this node are always there; where a cluster has shards that should
-   * have none here, those that other nodes lead are there too, as far as they answer (`whole-report.ts`).
+   * have none here, those that other nodes lead are there too, as far as they answer (`merged-report.ts`).
    */
   readonly groups: readonly GroupReport[];
   /** What living peers claim to lead: for shards without a replica here. */

@@ -10,7 +10,7 @@ import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { GroupStatus } from '../../replication/status.ts';
 import { keepsUp } from '../../placement/next-move.ts';
 import { moverSettings } from '../../placement/settings.ts';
-import { RepeatedLook } from '../../placement/repeated-look.ts';
+import { PeriodicCheck } from '../../placement/periodic-check.ts';
 
 export interface SpareCopiesOptions {
   readonly clock: Clock;
@@ -21,12 +21,12 @@ export interface SpareCopiesOptions {
 
 export class SpareCopies {
   readonly #o: SpareCopiesOptions;
-  readonly #looks: RepeatedLook;
+  readonly #looks: PeriodicCheck;
   #isLacking = false;
 
   constructor(options: SpareCopiesOptions) {
     this.#o = options;
-    this.#looks = new RepeatedLook(options.clock, () => this.#look());
+    this.#looks = new PeriodicCheck(options.clock, () => this.#look());
   }
 
   start(): void {

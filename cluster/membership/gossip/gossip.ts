@@ -12,7 +12,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { Lane, Transport, TransportEvents } from '../../mesh/transport.ts';
-import { decodeNews, encodeNews, isNewer, type NodeNews, newsMax } from './news.ts';
+import { decodeNews, encodeNews, isNewer, type NodeNews, newsMax } from './gossip-update.ts';
 
 /** What a linked peer has said of itself. */
 export type FirstHand = Pick<NodeNews, 'incarnation' | 'address' | 'version'>;

@@ -12,10 +12,10 @@
  */
 import { type NodeId, type ShardId, term } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
-import { fraction } from './chance.ts';
-import type { Detector, DetectorEvents } from './detector.ts';
+import { fraction } from './random-choice.ts';
+import type { FailureDetector, DetectorEvents } from './failure-detector.ts';
 import { type Group, rankOf, verdictOn, type Want } from './group.ts';
-import type { Peer } from './peer.ts';
+import type { PeerState } from './peer-state.ts';
 import type { GroupRole, LivenessEffect } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
 
@@ -23,7 +23,7 @@ export interface CampaignParts {
   readonly self: NodeId;
   readonly settings: LivenessSettings;
   readonly random: Random;
-  readonly detector: () => Detector;
+  readonly detector: () => FailureDetector;
 }
 
 export class Campaigns implements DetectorEvents {
@@ -34,7 +34,7 @@ export class Campaigns implements DetectorEvents {
   readonly #ledBy = new Map<NodeId, Set<Group>>();
   readonly #wanting = new Set<Group>();
   readonly #unjudged = new Set<Group>();
-  readonly #awoken = new Set<Peer>();
+  readonly #awoken = new Set<PeerState>();
   #mayLead = true;
   #jitterDrawn: number | null = null;
   #ownMs = 0;
@@ -113,7 +113,7 @@ export class Campaigns implements DetectorEvents {
     for (const group of this.#wanting) this.#unjudged.add(group);
   }
 
-  changed(peer: Peer, formerClaims: Iterable<ShardId>): void {
+  changed(peer: PeerState, formerClaims: Iterable<ShardId>): void {
     for (const group of this.#ledBy.get(peer.node) ?? []) this.#unjudged.add(group);
     this.claimsChanged(peer.claims.groups());
     this.claimsChanged(formerClaims);
@@ -128,7 +128,7 @@ export class Campaigns implements DetectorEvents {
     }
   }
 
-  answered(peer: Peer): void {
+  answered(peer: PeerState): void {
     peer.isAwaited = false;
     this.judgeWanting();
   }
@@ -139,7 +139,7 @@ export class Campaigns implements DetectorEvents {
     const mayLead = this.#detector.fitness.mayLead;
     if (this.#unjudged.size > 0 || ownMs >= this.#dueMs || mayLead !== this.#mayLead) {
       this.#mayLead = mayLead;
-      const forgotten = new Set<Peer>();
+      const forgotten = new Set<PeerState>();
       for (const group of this.#wanting) if (this.#isUnclearForTooLong(group, ownMs)) this.#unjudged.add(group);
       for (const group of this.#unjudged) this.#judge(group, ownMs, forgotten);
       for (const { node, claims } of forgotten) out.push({ kind: 'claimed', node, claims: claims.list() });
@@ -151,7 +151,7 @@ export class Campaigns implements DetectorEvents {
     this.#jitterDrawn = null;
   }
 
-  #judge(group: Group, ownMs: number, forgotten: Set<Peer>): void {
+  #judge(group: Group, ownMs: number, forgotten: Set<PeerState>): void {
     const { self } = this.#parts;
     const verdict = this.#verdictOn(group);
     if (verdict.kind === 'led') {
@@ -269,11 +269,11 @@ export class Campaigns implements DetectorEvents {
     return group;
   }
 
-  get #detector(): Detector {
+  get #detector(): FailureDetector {
     return this.#parts.detector();
   }
 
-  get #peers(): ReadonlyMap<NodeId, Peer> {
+  get #peers(): ReadonlyMap<NodeId, PeerState> {
     return this.#detector.peers;
   }
 }

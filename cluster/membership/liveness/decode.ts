@@ -6,7 +6,7 @@ import { type ShardId, shardId, type Term, term } from '../../../runtime/base/id
 import type { Claim, ClaimsHead, ClaimsNews, Ping, PingAnswer, SenderFacts } from './protocol.ts';
 
 /** Of this file only: never leaves `decodeFrame`. */
-class Malformed extends Error {}
+class MalformedPingError extends Error {}
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -23,7 +23,7 @@ export function decodeFrame(frame: unknown, groupsMax: number): Ping | PingAnswe
     if (fields['kind'] === 'pingAnswer') return pingAnswer(fields);
     return 'neither a ping nor an answer';
   } catch (error) {
-    if (error instanceof Malformed) return error.message;
+    if (error instanceof MalformedPingError) return error.message;
     throw error;
   }
 }
@@ -50,7 +50,7 @@ function pingAnswer(fields: Fields): PingAnswer {
 
 function senderFacts(fields: Fields): SenderFacts {
   const isFit = fields['isFit'];
-  if (typeof isFit !== 'boolean') throw new Malformed('isFit is neither true nor false');
+  if (typeof isFit !== 'boolean') throw new MalformedPingError('isFit is neither true nor false');
   return {
     incarnation: whole(fields, 'incarnation'),
     wallMs: duration(fields, 'wallMs'),
@@ -69,7 +69,7 @@ function claimsNews(fields: Fields, groupsMax: number): ClaimsNews {
   return {
     since: whole(fields, 'since'),
     claimed: list(fields, 'claimed', groupsMax).map((item): Claim => {
-      if (!Array.isArray(item) || item.length !== 2) throw new Malformed('a claim is not a group and a term');
+      if (!Array.isArray(item) || item.length !== 2) throw new MalformedPingError('a claim is not a group and a term');
       return [group(item[0], groupsMax), claimedTerm(item[1])];
     }),
     dropped: list(fields, 'dropped', groupsMax).map((item) => group(item, groupsMax)),
@@ -77,32 +77,32 @@ function claimsNews(fields: Fields, groupsMax: number): ClaimsNews {
 }
 
 function group(value: unknown, groupsMax: number): ShardId {
-  if (!isWhole(value) || value >= groupsMax) throw new Malformed('a group is not a number below the bound');
+  if (!isWhole(value) || value >= groupsMax) throw new MalformedPingError('a group is not a number below the bound');
   return shardId(value);
 }
 
 function claimedTerm(value: unknown): Term {
-  if (!isWhole(value) || value < 1) throw new Malformed('a claimed term is not a whole number above 0');
+  if (!isWhole(value) || value < 1) throw new MalformedPingError('a claimed term is not a whole number above 0');
   return term(value);
 }
 
 function list(fields: Fields, name: string, itemsMax: number): readonly unknown[] {
   const value = fields[name];
-  if (!Array.isArray(value)) throw new Malformed(`${name} is not a list`);
-  if (value.length > itemsMax) throw new Malformed(`${name} has ${value.length} items, more than ${itemsMax}`);
+  if (!Array.isArray(value)) throw new MalformedPingError(`${name} is not a list`);
+  if (value.length > itemsMax) throw new MalformedPingError(`${name} has ${value.length} items, more than ${itemsMax}`);
   return value;
 }
 
 function whole(fields: Fields, name: string): number {
   const value = fields[name];
-  if (!isWhole(value)) throw new Malformed(`${name} is not a whole number of 0 or more`);
+  if (!isWhole(value)) throw new MalformedPingError(`${name} is not a whole number of 0 or more`);
   return value;
 }
 
 function duration(fields: Fields, name: string): number {
   const value = fields[name];
   if (typeof value !== 'number' || !Number.isFinite(value) || value < 0) {
-    throw new Malformed(`${name} is not a time of 0 or more`);
+    throw new MalformedPingError(`${name} is not a time of 0 or more`);
   }
   return value;
 }
@@ -112,7 +112,7 @@ function isWhole(value: unknown): value is number {
 }
 
 function fieldsOf(value: unknown, name: string): Fields {
-  if (!isFields(value)) throw new Malformed(`${name} is not a record`);
+  if (!isFields(value)) throw new MalformedPingError(`${name} is not a record`);
   return value;
 }
 

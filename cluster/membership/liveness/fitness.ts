@@ -2,9 +2,9 @@
  * Whether this node should lead at all: its disk and its loop get work done, and its wall clock agrees with the
  * others' (plan §6, §7).
  *
- * Leaves to others: handing leaders over (`groups/`), judging peers (`peer.ts`).
+ * Leaves to others: handing leaders over (`groups/`), judging peers (`peer-state.ts`).
  */
-import { OwnAge } from './own-time.ts';
+import { OwnAge } from './running-time.ts';
 import type { LivenessEffect } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
 

@@ -6,7 +6,7 @@
  * answered a later ping of mine and its claims lack the group: ordered by ping numbers, not by any clock.
  */
 import type { NodeId, ShardId, Term } from '../../../runtime/base/ids.ts';
-import type { Peer } from './peer.ts';
+import type { PeerState } from './peer-state.ts';
 import type { GroupRole } from './protocol.ts';
 
 export interface Group {
@@ -55,7 +55,7 @@ export type Verdict =
 const leaderless: Verdict = { kind: 'leaderless' };
 
 /** Costs a few look-ups for each voter. Marks the peers whose next answer may change an unclear verdict. */
-export function verdictOn(group: Group, self: NodeId, peers: ReadonlyMap<NodeId, Peer>): Verdict {
+export function verdictOn(group: Group, self: NodeId, peers: ReadonlyMap<NodeId, PeerState>): Verdict {
   const { role, leader, term } = group.is;
   if (role === 'leader') return { kind: 'led', by: self };
   let isUnclear = false;
@@ -80,7 +80,7 @@ export function verdictOn(group: Group, self: NodeId, peers: ReadonlyMap<NodeId,
 }
 
 /** How many living candidates come before `self` in the preference list. */
-export function rankOf(group: Group, self: NodeId, peers: ReadonlyMap<NodeId, Peer>): number {
+export function rankOf(group: Group, self: NodeId, peers: ReadonlyMap<NodeId, PeerState>): number {
   let rank = 0;
   for (const node of group.candidates) {
     if (node === self) break;

@@ -11,7 +11,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { Lane, Transport, TransportEvents } from '../../mesh/transport.ts';
-import type { PeerStatus } from './peer.ts';
+import type { PeerStatus } from './peer-state.ts';
 import type { Claim, GroupRole, LivenessEffect, LivenessEvent } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
 import { createLiveness, hearsLeader, type LivenessState, step, wakeAtMs } from './step.ts';

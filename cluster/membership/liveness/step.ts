@@ -7,7 +7,7 @@
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { Campaigns } from './campaign.ts';
-import { Detector, type Moment } from './detector.ts';
+import { FailureDetector, type Moment } from './failure-detector.ts';
 import type { LivenessEffect, LivenessEvent } from './protocol.ts';
 import { assertLivenessSettings, type LivenessSettings, livenessSettings } from './settings.ts';
 
@@ -22,7 +22,7 @@ export interface LivenessParts {
 }
 
 export interface LivenessState {
-  readonly detector: Detector;
+  readonly detector: FailureDetector;
   readonly campaigns: Campaigns;
 }
 
@@ -30,7 +30,7 @@ export function createLiveness(parts: LivenessParts): LivenessState {
   const { self, incarnation, random, settings = livenessSettings } = parts;
   assertLivenessSettings(settings);
   const campaigns = new Campaigns({ self, settings, random, detector: () => detector });
-  const detector: Detector = new Detector({ self, incarnation, settings, random, events: campaigns });
+  const detector: FailureDetector = new FailureDetector({ self, incarnation, settings, random, events: campaigns });
   detector.members(parts.members, []);
   return { detector, campaigns };
 }

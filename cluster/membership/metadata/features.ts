@@ -16,7 +16,7 @@ export const feature = {
   sealedCa: 'sealedCa',
   /** Records of commands lie in slots that are used again (`runtime/actor/dedup.ts`). */
   dedupSlots: 'dedupSlots',
-  /** Hosts tell each other who is a member no more (`cluster/replication/recovery/purging.ts`); others refuse frames with that. */
+  /** Hosts tell each other who is a member no more (`cluster/replication/recovery/replica-purger.ts`); others refuse frames with that. */
   purging: 'purging',
   /** A node may be let in as a witness; others would give it mail and count on it. */
   witness: 'witness',

@@ -20,7 +20,7 @@ export type NodeState = 'member' | 'leaving' | 'removed';
  */
 export type NodeRole = 'full' | 'witness';
 
-/** The newest mark of a node's disk (`identity/marks.ts`). */
+/** The newest mark of a node's disk (`cluster/identity/boot-records.ts`). */
 export interface Mark {
   /** 1, 2, 3 …: grows with each start, and now and then between. */
   readonly number: number;

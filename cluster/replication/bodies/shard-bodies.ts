@@ -6,7 +6,7 @@
  * all, in short reads, and what comes later is noted as it comes; all is forgotten when no copy asks for a while.
  *
  * Promises: no reference of a shard is left out that was there when its copy, or its end, began; 8 bytes a reference.
- * Leaves to others: reading them (`cluster/replication/snapshot/copy-parts.ts`), which may find that they are gone by now.
+ * Leaves to others: reading them (`cluster/replication/snapshot/snapshot-parts.ts`), which may find that they are gone by now.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
@@ -14,11 +14,11 @@ import { invariant } from '../../../runtime/base/invariant.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
-import type { Gathering } from '../log/gathering.ts';
+import type { PendingBatch } from '../log/pending-batch.ts';
 
 export interface ShardBodiesOptions {
   readonly store: Pick<LayeredStore, 'knownKeys'>;
-  readonly gathering: Pick<Gathering, 'whenDurable'>;
+  readonly gathering: Pick<PendingBatch, 'whenDurable'>;
   readonly clock: Clock;
   /** Runs something as one event of the host. */
   readonly event: (act: () => void) => void;

@@ -31,6 +31,6 @@ export function readApplied(store: ReadableStore, shard: ShardId): AppliedPositi
   const row = store.get(positionKey(shard));
   if (row === undefined) return { index: logIndex(0), term: term(0), timeMs: 0, hash: 0 };
   const applied = decodeRow(row).value as Partial<AppliedPosition> & Pick<AppliedPosition, 'index' | 'timeMs'>;
-  // As the lone log wrote it (`lone-batch.ts`): no hash, and all its entries are of term 1.
+  // As the lone log wrote it (`legacy-batch.ts`): no hash, and all its entries are of term 1.
   return { term: term(1), hash: 0, ...applied };
 }

@@ -6,16 +6,16 @@
  *
  * Two, so that a rotten byte among megabytes of payload costs payloads and never the knowledge where a log ends (plan §6).
  * Where the heads rot, the outline says which logs were in them, and the host's rows what their Raft states are.
- * Batches of before (`lone-batch.ts`) are read, too.
+ * Batches of before (`legacy-batch.ts`) are read, too.
  */
 import { logIndex, nodeId, type NodeId, term, type Term, type LogIndex } from '../../../runtime/base/ids.ts';
 import type { PackBuffer } from '../../../runtime/codec/codec.ts';
-import { decodeRow, encodeRow, encodeRowAgain, RottenRowError } from '../../../runtime/codec/row.ts';
+import { decodeRow, encodeRow, encodeRowAgain, CorruptRowError } from '../../../runtime/codec/row.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import type { Configuration, EntryHead, Position } from '../../raft/protocol.ts';
-import { type LoneBatch, loneVersion } from './lone-batch.ts';
+import { type LoneBatch, loneVersion } from './legacy-batch.ts';
 import type { PayloadParts } from './payload.ts';
 import type { StoredOps } from './stored-ops.ts';
 
@@ -62,7 +62,7 @@ export interface InstallingMark {
   readonly isMute: boolean;
   /** Old rows are gone; before that, nothing of the copy is here. */
   readonly isCleared: boolean;
-  /** Where the next part of the copy begins (`cluster/replication/snapshot/copy-parts.ts`); null: with the first. */
+  /** Where the next part of the copy begins (`cluster/replication/snapshot/snapshot-parts.ts`); null: with the first. */
   readonly copiedTo: string | null;
   /** Where the leader's state was when the last row was read: whole once applied up to here. null: more rows to come. */
   readonly end: StateEnd | null;
@@ -147,7 +147,7 @@ export function readHead(row: Uint8Array): ReadHead {
     ];
     return { kind: 'heads', head: { entries, truncations, marks, applied, givenUp } };
   } catch (error) {
-    if (error instanceof RottenRowError) return { kind: 'rotten' };
+    if (error instanceof CorruptRowError) return { kind: 'rotten' };
     throw error;
   }
 }
@@ -170,7 +170,7 @@ export function readData(store: ReadableStore, batch: number): BatchData | undef
     const [payloads, rows, outline] = decodeRow(row).value as [BatchData['payloads'], StoredOps, Outline | undefined];
     return { payloads, rows, outline: outline ?? null };
   } catch (error) {
-    if (error instanceof RottenRowError) return undefined;
+    if (error instanceof CorruptRowError) return undefined;
     throw error;
   }
 }
@@ -206,7 +206,7 @@ export function marksIn(rows: readonly StoreOp[]): (readonly [shard: number, mar
   return marks;
 }
 
-/** @throws {RottenRowError} */
+/** @throws {CorruptRowError} */
 export function readMark(store: ReadableStore, shard: number): ReplicaMark | undefined {
   const row = store.get(markKey(shard));
   return row === undefined ? undefined : (decodeRow(row).value as ReplicaMark);

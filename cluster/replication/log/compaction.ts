@@ -11,7 +11,7 @@ import { batchDeletes } from './batch.ts';
 import { isFarBehind } from '../../raft/witness.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import type { EntryCache } from './entry-cache.ts';
-import type { Gathering } from './gathering.ts';
+import type { PendingBatch } from './pending-batch.ts';
 import type { HostedGroup, KeptEntry } from '../hosted-group.ts';
 
 /** Group commits kept behind the newest: what a follower that lags a little reads on from. */
@@ -46,7 +46,7 @@ export interface KeptBatch {
 export interface CompactionOptions {
   readonly groups: readonly HostedGroup[];
   readonly checkpoints: Checkpoints;
-  readonly gathering: Gathering;
+  readonly gathering: PendingBatch;
   readonly cache: EntryCache;
   readonly batchesKept: number | undefined;
   /** Left out where `batchesKept` is said: as many, so that nobody is waited for. */

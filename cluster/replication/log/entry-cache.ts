@@ -6,11 +6,11 @@
  * Leaves to others: other entries that are not applied yet (their payloads stay in memory unless a restart dropped them).
  */
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { Store } from '../../../runtime/store/store.ts';
 import { type BatchData, batchKey, readData, type ReadHead, readHead } from './batch.ts';
 import type { HostedGroup, KeptEntry } from '../hosted-group.ts';
-import { lonePayload } from './lone-batch.ts';
+import { lonePayload } from './legacy-batch.ts';
 import { type Payload, readPayload } from './payload.ts';
 
 /**
@@ -114,7 +114,7 @@ export class EntryCache {
     try {
       return readPayload(packed, entry);
     } catch (error) {
-      if (error instanceof RottenRowError) return null;
+      if (error instanceof CorruptRowError) return null;
       throw error;
     }
   }

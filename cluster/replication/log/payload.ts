@@ -3,14 +3,14 @@
  *
  * Promises: packed at most once, however many followers and rows it goes to; what came from outside is checked before
  * anybody applies it.
- * Leaves to others: bodies (`cluster/replication/bodies/body-staging.ts`), where entries are kept (`cluster/replication/hosted-group.ts`).
+ * Leaves to others: bodies (`cluster/replication/bodies/body-stager.ts`), where entries are kept (`cluster/replication/hosted-group.ts`).
  */
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { BodyHold, WriteSet } from '../../../runtime/actor/log.ts';
 import { crc32 } from '../../../runtime/codec/checksum.ts';
 import { pack, unpackShared } from '../../../runtime/codec/codec.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
-import { keyBytesMax } from '../../../runtime/store/sound-ops.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
+import { keyBytesMax } from '../../../runtime/store/check-ops.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import { opsOf, type StoredOps, storedOps } from './stored-ops.ts';
@@ -128,7 +128,7 @@ export function headOnly(timeMs: number, sum: number): Payload {
 
 /**
  * From the disk or a peer.
- * @throws {RottenRowError} when the bytes are not what was written
+ * @throws {CorruptRowError} when the bytes are not what was written
  */
 export function readPayload(
   packed: Uint8Array | PayloadParts,
@@ -136,12 +136,12 @@ export function readPayload(
   bodies: readonly BodyAttachment[] = noBodies,
 ): Payload {
   if (!(packed instanceof Uint8Array)) return payloadOfParts(packed, of, bodies);
-  if (crc32(packed) !== of.sum) throw new RottenRowError('the checksum of an entry does not match its bytes');
+  if (crc32(packed) !== of.sum) throw new CorruptRowError('the checksum of an entry does not match its bytes');
   let value: unknown;
   try {
     value = unpackShared(packed);
   } catch (cause) {
-    throw new RottenRowError('an entry with a good checksum does not unpack', { cause });
+    throw new CorruptRowError('an entry with a good checksum does not unpack', { cause });
   }
   return payloadOfParts(value, of, bodies, packed);
 }
@@ -153,7 +153,7 @@ function payloadOfParts(
   packed?: Uint8Array,
 ): Payload {
   if (!Array.isArray(value) || !isStoredOps(value[0]) || !isHolds(value[1])) {
-    throw new RottenRowError('an entry with a good checksum holds no write-set');
+    throw new CorruptRowError('an entry with a good checksum holds no write-set');
   }
   return new Payload({ timeMs, rows: storable(opsOf(value[0])), holds: value[1], bodies }, hashes, packed, sum);
 }

@@ -1,14 +1,14 @@
 /**
  * What is durable now is told to the core, and what was known to be committed before is applied.
  *
- * Leaves to others: the transaction (`writer.ts`), and what follows from a commit (`applying.ts`).
+ * Leaves to others: the transaction (`batch-writer.ts`), and what follows from a commit (`entry-applier.ts`).
  */
 import { logIndex } from '../../../runtime/base/ids.ts';
-import type { Applying } from './applying.ts';
+import type { EntryApplier } from './entry-applier.ts';
 import type { EntryCache } from './entry-cache.ts';
-import type { GatheredEntry } from './gathering.ts';
+import type { GatheredEntry } from './pending-batch.ts';
 import type { HostedGroup } from '../hosted-group.ts';
-import type { Stepping } from '../stepping.ts';
+import type { RaftDriver } from '../raft-driver.ts';
 
 export function settlePersisted(
   entries: readonly GatheredEntry[],
@@ -16,7 +16,7 @@ export function settlePersisted(
     stepping,
     applying,
     cache,
-  }: { readonly stepping: Stepping; readonly applying: Applying; readonly cache: EntryCache },
+  }: { readonly stepping: RaftDriver; readonly applying: EntryApplier; readonly cache: EntryCache },
 ): void {
   for (const group of noted(entries, cache)) {
     // As it is before the steps, which may change it.
@@ -42,7 +42,7 @@ function noted(entries: readonly GatheredEntry[], cache: EntryCache): Iterable<H
 }
 
 /** How far the leader has brought damaged entries again. */
-function tellRepaired(group: HostedGroup, stepping: Stepping): void {
+function tellRepaired(group: HostedGroup, stepping: RaftDriver): void {
   const { damagedFrom } = group.raft;
   if (damagedFrom === null) return;
   const next = group.notApplied.find(({ kind, batch }) => kind === 'data' && batch === 0);

@@ -12,7 +12,7 @@
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { HostedGroup } from '../hosted-group.ts';
-import type { Outgoing } from '../wire/outgoing.ts';
+import type { MessageSender } from '../wire/message-sender.ts';
 import { encodeHost } from '../wire/wire.ts';
 
 /** Applied entries of a group between two comparisons. */
@@ -30,14 +30,14 @@ interface Round {
 }
 
 export class StateHashes {
-  readonly #outgoing: Outgoing;
+  readonly #outgoing: MessageSender;
   readonly #judge: (group: HostedGroup, verdict: Verdict) => void;
   /** Follower: hash at the last index that is a multiple of `comparedEvery`. */
   readonly #marks = new Map<HostedGroup, { readonly index: number; readonly hash: number }>();
   readonly #asked = new Map<HostedGroup, { readonly from: NodeId; readonly index: number }>();
   readonly #rounds = new Map<HostedGroup, Round>();
 
-  constructor(outgoing: Outgoing, judge: (group: HostedGroup, verdict: Verdict) => void) {
+  constructor(outgoing: MessageSender, judge: (group: HostedGroup, verdict: Verdict) => void) {
     this.#outgoing = outgoing;
     this.#judge = judge;
   }

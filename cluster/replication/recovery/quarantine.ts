@@ -3,34 +3,34 @@
  * is no member any more.
  *
  * Promises: it keeps its term and its vote, gives no vote by a log that it has dropped, and serves nothing meanwhile.
- * Leaves to others: who is right (`cluster/replication/log/state-hashes.ts`), the copy (`cluster/replication/snapshot/copy-receiving.ts`; its leader begins it when it hears
+ * Leaves to others: who is right (`cluster/replication/log/state-hashes.ts`), the copy (`cluster/replication/snapshot/snapshot-receiver.ts`; its leader begins it when it hears
  * of the state at the next append).
  */
 import { logIndex, type NodeId } from '../../../runtime/base/ids.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { restoreGroup } from '../../raft/group.ts';
 import type { Configuration, Position, Settings } from '../../raft/protocol.ts';
-import type { Applying } from '../log/applying.ts';
+import type { EntryApplier } from '../log/entry-applier.ts';
 import { hardStateOf } from '../log/batch.ts';
-import type { CopyReceiving } from '../snapshot/copy-receiving.ts';
-import type { Gathering } from '../log/gathering.ts';
+import type { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts';
+import type { PendingBatch } from '../log/pending-batch.ts';
 import { headOf, type HostedGroup } from '../hosted-group.ts';
-import type { Outgoing } from '../wire/outgoing.ts';
+import type { MessageSender } from '../wire/message-sender.ts';
 import type { ReadRounds } from '../read-rounds.ts';
-import type { Roles } from '../roles.ts';
+import type { RoleNotifier } from '../role-notifier.ts';
 import type { Verdict } from '../log/state-hashes.ts';
-import type { GroupWatch } from '../stepping.ts';
+import type { GroupWatch } from '../raft-driver.ts';
 import { encodeHost } from '../wire/wire.ts';
 
 export interface QuarantineOptions {
   readonly settings: Settings;
-  readonly gathering: Gathering;
-  readonly outgoing: Outgoing;
-  readonly applying: Applying;
-  readonly roles: Roles;
+  readonly gathering: PendingBatch;
+  readonly outgoing: MessageSender;
+  readonly applying: EntryApplier;
+  readonly roles: RoleNotifier;
   readonly reads: ReadRounds;
   readonly bodies: BodyTracker;
-  readonly copying: CopyReceiving;
+  readonly copying: SnapshotReceiver;
   readonly watch: GroupWatch | undefined;
 }
 
@@ -93,7 +93,7 @@ export class Quarantine {
     watch?.membersChanged(group.shard, configuration);
   }
 
-  /** Unsafe (`inheriting.ts`): the log alone is given up. The state, all of it in the tree, counts as that of `base`. */
+  /** Unsafe (`forced-recovery.ts`): the log alone is given up. The state, all of it in the tree, counts as that of `base`. */
   beginAlone(group: HostedGroup, base: Position): void {
     const configuration = { voters: [group.self], learners: [], witness: null };
     this.release(group, configuration);

@@ -6,7 +6,7 @@
  *
  * Promises: a replica that was given up later is not held to what rotted before; what is lost now is lost in all later
  * lives.
- * Leaves to others: what is done about it (`recovery.ts`, `restoring.ts`).
+ * Leaves to others: what is done about it (`recovery.ts`, `restore-replicas.ts`).
  */
 import { type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';

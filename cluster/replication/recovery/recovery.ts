@@ -10,13 +10,13 @@
  */
 import { logIndex, shardId, term, type LogIndex, type ShardId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { Store, StoreOp } from '../../../runtime/store/store.ts';
 import type { Configuration } from '../../raft/protocol.ts';
 import { readApplied, readAppliedBatch } from '../log/applied-rows.ts';
-import { appliedWith, atEnd, replayPayload } from '../log/applying.ts';
+import { appliedWith, atEnd, replayPayload } from '../log/entry-applier.ts';
 import {
   type BatchHead,
   keptHeads,
@@ -30,7 +30,7 @@ import {
 } from '../log/batch.ts';
 import type { EntryCache } from '../log/entry-cache.ts';
 import type { AppliedPosition, KeptEntry } from '../hosted-group.ts';
-import { keptOfLone, type LoneBatch, loneOps } from '../log/lone-batch.ts';
+import { keptOfLone, type LoneBatch, loneOps } from '../log/legacy-batch.ts';
 import { type Payload, type PayloadParts, readPayload } from '../log/payload.ts';
 import { type GivenUp, RecoveredDamage } from './recovered-damage.ts';
 import { RecoveredLog } from './recovered-log.ts';
@@ -253,7 +253,7 @@ function payloadOrNull(packed: Uint8Array | PayloadParts, entry: KeptEntry): Pay
   try {
     return readPayload(packed, entry);
   } catch (error) {
-    if (error instanceof RottenRowError) return null;
+    if (error instanceof CorruptRowError) return null;
     throw error;
   }
 }

@@ -10,10 +10,10 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { logIndex, type NodeId } from '../../../runtime/base/ids.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import type { Position, RaftMessage } from '../../raft/protocol.ts';
-import type { BodyStaging } from '../bodies/body-staging.ts';
+import type { BodyStager } from '../bodies/body-stager.ts';
 import { decodeEntries } from './entry-packing.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import { Payload } from '../log/payload.ts';
@@ -38,7 +38,7 @@ interface Parked {
 
 export interface AppendIntakeOptions {
   readonly bodies: BodyTracker;
-  readonly staging: BodyStaging;
+  readonly staging: BodyStager;
   readonly step: (group: HostedGroup, from: NodeId, message: Append) => void;
   readonly want: (group: HostedGroup, from: NodeId, hashes: readonly string[]) => void;
   /** A peer sent what cannot be; nothing of it was taken. */
@@ -114,7 +114,7 @@ export class AppendIntake {
       const isWitness = isWitnessBehind(group, this.#parked.get(group)?.messages);
       return { ...head, entries: decodeEntries(head.previous, wire, group, isWitness) };
     } catch (error) {
-      if (!(error instanceof OperationError) && !(error instanceof RottenRowError)) throw error;
+      if (!(error instanceof OperationError) && !(error instanceof CorruptRowError)) throw error;
       this.#o.refused(from, error);
       return null;
     }

@@ -2,7 +2,7 @@
  * Entries on their way between hosts: what goes into an append, and what comes out of one.
  *
  * A body that an entry *brings* travels with it when it is small. One that it only names lies at the follower already, as
- * a rule (a mail that moves from one mailbox to another); who lacks it asks (`cluster/replication/bodies/body-fetching.ts`). So a small body
+ * a rule (a mail that moves from one mailbox to another); who lacks it asks (`cluster/replication/bodies/body-fetcher.ts`). So a small body
  * crosses each link once, also where the follower had it from another entry: about 10 KiB for a mail that was sent to two
  * shards, against a round trip for each mail that came to one.
  */
@@ -72,7 +72,7 @@ export function encodeEntries(
  * @param group of who reads it; it may become the witness by an entry among them
  * @param wasWitness by what it has in its log
  * @throws {OperationError} `frameRefused`
- * @throws {RottenRowError} when the bytes of an entry are not what its checksum says
+ * @throws {CorruptRowError} when the bytes of an entry are not what its checksum says
  */
 export function decodeEntries(
   previous: Position,

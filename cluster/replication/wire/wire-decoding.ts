@@ -9,7 +9,7 @@ import { logIndex, nodeId, term } from '../../../runtime/base/ids.ts';
 import type { Configuration, RaftMessage } from '../../raft/protocol.ts';
 import { kindOf, positionOf, type StateEnd } from '../log/batch.ts';
 import { frameRefused } from '../codes.ts';
-import { isCursor } from '../snapshot/copy-parts.ts';
+import { isCursor } from '../snapshot/snapshot-parts.ts';
 import {
   firstHostKind,
   frameVersion,
@@ -30,7 +30,7 @@ export function decodeFrame(frame: unknown, bounds: { shardCount: number; messag
   const [version, messages] = array(frame, 'frame', 2);
   if (version !== frameVersion) throw frameRefused(`version ${String(version)} is not known here`);
   return array(messages, 'messages', bounds.messagesMax).map((message) => {
-    const fields = new Fields(array(message, 'message', 16));
+    const fields = new MessageFields(array(message, 'message', 16));
     const kind = fields.count('kind');
     const shard = fields.count('shard');
     if (shard >= bounds.shardCount) throw frameRefused(`shard ${shard} does not exist`);
@@ -44,7 +44,7 @@ export function decodeFrame(frame: unknown, bounds: { shardCount: number; messag
 
 const noEntries: readonly WireEntry[] = [];
 
-function decodeRaft(kind: RaftMessage['kind'], shard: number, fields: Fields): Incoming {
+function decodeRaft(kind: RaftMessage['kind'], shard: number, fields: MessageFields): Incoming {
   const at = term(fields.count('term'));
   const raft = (message: RaftMessage, entries = noEntries): Incoming => ({ kind: 'raft', shard, message, entries });
   switch (kind) {
@@ -83,7 +83,7 @@ function decodeRaft(kind: RaftMessage['kind'], shard: number, fields: Fields): I
   }
 }
 
-function decodeHost(kind: HostMessage['kind'], fields: Fields): HostMessage {
+function decodeHost(kind: HostMessage['kind'], fields: MessageFields): HostMessage {
   switch (kind) {
     case 'bodiesWanted':
       return {
@@ -163,7 +163,7 @@ function decodeConfiguration(value: unknown): Configuration {
 }
 
 /** The fields of one msg, read one after another. */
-class Fields {
+class MessageFields {
   readonly #of: readonly unknown[];
   #at = 0;
 

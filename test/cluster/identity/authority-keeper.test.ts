@@ -9,7 +9,7 @@ import { type Identity, readIdentity, readPendingCa } from '../../../cluster/ide
 import { join } from '../../../cluster/identity/join-client.ts';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { type ClusterMap, theCluster } from '../../../cluster/membership/metadata/protocol.ts';
-import { OwnCommands } from '../../../cluster/membership/own-commands.ts';
+import { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { until } from '../../support/smtp-until.ts';
@@ -20,14 +20,14 @@ const dayMs = 24 * 3_600_000;
 
 interface Member {
   readonly keeper: AuthorityKeeper;
-  readonly commands: OwnCommands;
+  readonly commands: MetadataClient;
   identity(): Identity;
   /** One look at the map as it is. */
   look(): Promise<void>;
 }
 
 async function memberOf(of: IdentityWorld, node: NodeId): Promise<Member> {
-  const commands = node === n1 ? of.commands : new OwnCommands(of.asked, node, systemRandom);
+  const commands = node === n1 ? of.commands : new MetadataClient(of.asked, node, systemRandom);
   let identity = (await readIdentity(of.place(node)))!;
   const keeper = new AuthorityKeeper({
     ...{ node, dataDirectory: of.place(node), commands, clock: of.clock },

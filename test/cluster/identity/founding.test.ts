@@ -18,7 +18,7 @@ import {
   writeMembers,
   writePendingCa,
 } from '../../../cluster/identity/identity-files.ts';
-import { openMarks } from '../../../cluster/identity/marks.ts';
+import { openMarks } from '../../../cluster/identity/boot-records.ts';
 import type { theCluster } from '../../../cluster/membership/metadata/protocol.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';

@@ -9,7 +9,7 @@ import { join as joinPath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { foundCluster } from '../../../cluster/identity/founding.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
-import { type JoinDoorOptions, type JoinNews, openJoinDoor } from '../../../cluster/identity/join-door.ts';
+import { type JoinDoorOptions, type JoinNews, openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinOptions } from '../../../cluster/identity/join-client.ts';
 import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { caHash } from '../../../cluster/identity/certificates.ts';
@@ -18,7 +18,7 @@ import { clusterActor } from '../../../cluster/membership/metadata/cluster-actor
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { type ClusterMap, theCluster } from '../../../cluster/membership/metadata/protocol.ts';
 import { forecastJoin } from '../../../cluster/admin/operations/forecast.ts';
-import { type Asked, OwnCommands } from '../../../cluster/membership/own-commands.ts';
+import { type Asked, MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { openDataDirectory } from '../../../runtime/store/data-directory.ts';
@@ -33,7 +33,7 @@ export interface IdentityWorld {
   readonly world: EngineWorld;
   readonly clock: FakeClock;
   /** As node n1. */
-  readonly commands: OwnCommands;
+  readonly commands: MetadataClient;
   /** For commands of other nodes. */
   readonly asked: Asked;
   /** A directory for each data directory that a test makes. */
@@ -50,7 +50,7 @@ export async function identityWorld(context: TestContext): Promise<IdentityWorld
   const world = await engineWorld([clusterActor]);
   const { clock } = world;
   const asked = settledAsks(world);
-  const commands = new OwnCommands(asked, n1, systemRandom);
+  const commands = new MetadataClient(asked, n1, systemRandom);
   const founderDirectory = joinPath(root, 'n1');
   openDataDirectory({
     path: founderDirectory,

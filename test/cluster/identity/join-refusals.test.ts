@@ -8,7 +8,7 @@ import { openCa } from '../../../cluster/identity/ca-key.ts';
 import { issueNodeCertificate, newCa, newNodeKey } from '../../../cluster/identity/certificates.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { join, type JoinOptions } from '../../../cluster/identity/join-client.ts';
-import { openJoinDoor } from '../../../cluster/identity/join-door.ts';
+import { openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';

@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { caHash, newNodeKey, nodeOfCertificate } from '../../../cluster/identity/certificates.ts';
 import { readIdentity } from '../../../cluster/identity/identity-files.ts';
 import { join } from '../../../cluster/identity/join-client.ts';
-import { openJoinDoor } from '../../../cluster/identity/join-door.ts';
+import { openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinAnswer } from '../../../cluster/identity/join-protocol.ts';
 import { formatToken, newSecret, parseToken } from '../../../cluster/identity/token.ts';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { formatAddress } from '../../../cluster/mesh/addresses.ts';
-import { Door } from '../../../cluster/mesh/door.ts';
+import { MeshListener } from '../../../cluster/mesh/mesh-listener.ts';
 import { meshSettings } from '../../../cluster/mesh/settings.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
@@ -52,7 +52,7 @@ void test('join goes through the door of the mesh as well, where its refusals ar
   const plain = await openDoor(t, of);
   const { certificate: certificatePem, key: keyPem, caCertificate: caPem } = plain.identity;
   const bugs: unknown[] = [];
-  const mesh = new Door({
+  const mesh = new MeshListener({
     listen: [{ host: '127.0.0.1', port: 0 }],
     settings: meshSettings,
     identity: () => ({ certificatePem, keyPem, caPem }),

@@ -7,7 +7,7 @@
  * no leader begins more copies to a node than it may.
  */
 import assert from 'node:assert/strict';
-import { Desired } from '../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import type { GroupView, NodesView } from '../../../cluster/placement/next-move.ts';
 import { progressOf } from '../../../cluster/placement/progress.ts';
 import { moverSettings } from '../../../cluster/placement/settings.ts';
@@ -35,7 +35,7 @@ interface FakeNode {
   isAlive: boolean;
   isFit: boolean;
   aliveSinceMs: number;
-  desired: Desired;
+  desired: DesiredPlacement;
   memory: MoverMemory;
 }
 
@@ -46,7 +46,7 @@ export class FakeCluster {
   readonly #records = new Map<NodeId, NodeWords>();
   readonly #chance: (below: number) => number;
   #version = 0;
-  #newest!: Desired;
+  #newest!: DesiredPlacement;
   readonly #replicas: number;
 
   constructor(shardCount: number, replicas: number, chance: (below: number) => number) {
@@ -158,7 +158,7 @@ export class FakeCluster {
   #newMap(): void {
     const nodes = [...this.#records.values()];
     const words = { nodes, shardCount: this.groups.length - 1, replicas: this.#replicas, version: ++this.#version };
-    this.#newest = new Desired(mapOf(words));
+    this.#newest = new DesiredPlacement(mapOf(words));
   }
 
   #isAlive = (id: NodeId): boolean => this.nodes.get(id)?.isAlive === true;

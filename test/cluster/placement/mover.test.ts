@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Desired } from '../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import { Mover } from '../../../cluster/placement/mover.ts';
 import type { Refusal } from '../../../cluster/raft/protocol.ts';
 import type { GroupStatus } from '../../../cluster/replication/status.ts';
@@ -22,7 +22,7 @@ function sceneOf(is: string, nodes: readonly string[], assigned = 'n1') {
     clock,
     log,
     is,
-    desired: null as Desired | null,
+    desired: null as DesiredPlacement | null,
     alive: new Map<string, number>(),
     unfit: new Set<string>(),
     mayLead: true,
@@ -30,7 +30,7 @@ function sceneOf(is: string, nodes: readonly string[], assigned = 'n1') {
     looks: 0,
     mover: undefined as unknown as Mover,
     map: (...names: string[]) => {
-      scene.desired = new Desired(mapOf({ nodes: names, shardCount }));
+      scene.desired = new DesiredPlacement(mapOf({ nodes: names, shardCount }));
       shard = shards.find((each) => scene.desired!.assigned(each) === assigned)!;
     },
     /** What was done since the last time. */

@@ -1,7 +1,7 @@
 /** The mover over real hosts of groups: what Raft takes, refuses and makes of it, copies and all. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Desired } from '../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import { Mover } from '../../../cluster/placement/mover.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { decodeRow, encodeRow } from '../../../runtime/codec/row.ts';
@@ -17,7 +17,7 @@ function moved() {
   const configuration = { voters: [nodeId('n1')], learners: [], witness: null };
   // Few batches are kept, so some copies are whole states.
   const world = new GroupsWorld({ nodes: names, shardCount: shardCount + 1, configuration, batchesKept: 2 });
-  let desired: Desired | null = null;
+  let desired: DesiredPlacement | null = null;
   const refusals: string[] = [];
   const movers = names.map((name) => {
     const node = world.node(name);
@@ -43,7 +43,7 @@ function moved() {
     refusals,
     start: () => movers.forEach((mover) => mover.start()),
     map: (words: Omit<MapWords, 'shardCount'>) => {
-      desired = new Desired(mapOf({ ...words, shardCount }));
+      desired = new DesiredPlacement(mapOf({ ...words, shardCount }));
       for (const mover of movers) mover.wake();
     },
     /** In steps of 25 ms, until all is as it should be. @returns how long it took */
@@ -61,7 +61,7 @@ function moved() {
   };
 }
 
-function differences(world: GroupsWorld, desired: Desired): string[] {
+function differences(world: GroupsWorld, desired: DesiredPlacement): string[] {
   const found: string[] = [];
   const leaders = new Set<number>();
   for (const { host, id } of world.nodes.values()) {

@@ -5,7 +5,7 @@
  *   want: '1 2 3'      who should vote; behind a `|` who should learn
  *   when: 'dead3 …'    see `circumstances`
  */
-import type { Goals } from '../../../cluster/placement/desired.ts';
+import type { Goals } from '../../../cluster/placement/desired-placement.ts';
 import type { Circumstances, GroupView, Move, NodesView } from '../../../cluster/placement/next-move.ts';
 import type { ConfigurationChange } from '../../../cluster/raft/protocol.ts';
 import { logIndex, type NodeId, nodeId, shardId, term } from '../../../runtime/base/ids.ts';

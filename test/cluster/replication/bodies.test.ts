@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AppendIntake } from '../../../cluster/replication/wire/append-intake.ts';
-import type { BodyStaging } from '../../../cluster/replication/bodies/body-staging.ts';
-import { Gathering } from '../../../cluster/replication/log/gathering.ts';
+import type { BodyStager } from '../../../cluster/replication/bodies/body-stager.ts';
+import { PendingBatch } from '../../../cluster/replication/log/pending-batch.ts';
 import type { HostedGroup, KeptEntry } from '../../../cluster/replication/hosted-group.ts';
 import { payloadOf } from '../../../cluster/replication/log/payload.ts';
 import { damagedHere, encodeHost, notHere, type WireEntry } from '../../../cluster/replication/wire/wire.ts';
@@ -202,7 +202,7 @@ function intakeOf(here: ReadonlySet<string>) {
   let looks = 0;
   const intake = new AppendIntake({
     bodies: { isExpected: (hash: string) => ++looks > 0 && here.has(hash) } as unknown as BodyTracker,
-    staging: { isWhole: () => false } as unknown as BodyStaging,
+    staging: { isWhole: () => false } as unknown as BodyStager,
     step: (_group, _from, { entries }) => stepped.push(entries.length),
     want: (_group, _from, hashes) => wanted.push(...hashes),
     refused: (_from, error) => assert.fail(String(error)),
@@ -371,7 +371,7 @@ void test('frames: what cannot be is refused by name, never fatal, never applied
 
 void test('bodies: one that an entry was to bring is written though the entry is given up or cut off before', () => {
   const mail = body(Buffer.from('others name it'));
-  const gathering = new Gathering();
+  const gathering = new PendingBatch();
   for (const [shard, drop] of [
     [0, (group: HostedGroup) => gathering.giveUp(group, { index: logIndex(1), term: term(1) })],
     [1, (group: HostedGroup) => gathering.truncate(group, logIndex(1))],

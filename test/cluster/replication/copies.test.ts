@@ -1,8 +1,8 @@
 /** The whole state of a shard on its way to a node that needs it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partRowsMax } from '../../../cluster/replication/snapshot/copy-parts.ts';
-import { appliedWith } from '../../../cluster/replication/log/applying.ts';
+import { partRowsMax } from '../../../cluster/replication/snapshot/snapshot-parts.ts';
+import { appliedWith } from '../../../cluster/replication/log/entry-applier.ts';
 import type { KeptEntry } from '../../../cluster/replication/hosted-group.ts';
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
 import { decodeRow, encodeRow } from '../../../runtime/codec/row.ts';

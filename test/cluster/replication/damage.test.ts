@@ -8,7 +8,7 @@ import { encodeRow } from '../../../runtime/codec/row.ts';
 import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import type { MemoryDisk } from '../../../runtime/store/memory-store.ts';
-import { keyBytesMax } from '../../../runtime/store/sound-ops.ts';
+import { keyBytesMax } from '../../../runtime/store/check-ops.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 
 const zero = shardId(0);

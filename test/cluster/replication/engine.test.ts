@@ -9,7 +9,7 @@ import type { CommandId, Outcome } from '../../../runtime/actor/request.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { shardId } from '../../../runtime/base/ids.ts';
 import { limits } from '../../../runtime/base/limits.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { counterKind } from '../../support/counter-actor.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
@@ -47,7 +47,7 @@ class EngineCluster {
       random: { bytes: (count) => Uint8Array.from({ length: count }, () => (seed = (seed * 31 + 7) % 251)) },
       limits,
       reports: {
-        bug: (what, error) => void (error instanceof RottenRowError ? this.damage : fatals).push({ what, error }),
+        bug: (what, error) => void (error instanceof CorruptRowError ? this.damage : fatals).push({ what, error }),
         turn: () => undefined,
         slow: () => undefined,
         noticeFailed: (_kind, what, error) => void fatals.push({ what, error }),

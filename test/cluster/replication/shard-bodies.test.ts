@@ -1,7 +1,7 @@
 /** Where the references of a shard lie among all others'. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readKnown } from '../../../cluster/replication/snapshot/copy-parts.ts';
+import { readKnown } from '../../../cluster/replication/snapshot/snapshot-parts.ts';
 import { ShardBodies } from '../../../cluster/replication/bodies/shard-bodies.ts';
 import { type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import { bodyHash, referenceKey } from '../../../runtime/store/body-rows.ts';

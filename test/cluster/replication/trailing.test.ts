@@ -1,7 +1,7 @@
 /** The word of what is committed costs no frame where another one comes in time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { trailMs } from '../../../cluster/replication/wire/outgoing.ts';
+import { trailMs } from '../../../cluster/replication/wire/message-sender.ts';
 import { shardId } from '../../../runtime/base/ids.ts';
 import { GroupsWorld } from '../../support/groups-world.ts';
 

@@ -1,9 +1,9 @@
 /** Routers and notices over real engines on replicated shards: what an edge is promised, wherever it is and whoever leads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NoticeMail } from '../../../cluster/rpc/notice-mail.ts';
+import { NoticeTransport } from '../../../cluster/rpc/notice-transport.ts';
 import { PeerCalls } from '../../../cluster/rpc/peer-calls.ts';
-import { Router } from '../../../cluster/rpc/router.ts';
+import { ShardRouter } from '../../../cluster/rpc/shard-router.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { CommandId, Outcome } from '../../../runtime/actor/request.ts';
 import { groupCount, shardOf } from '../../../runtime/actor/shard.ts';
@@ -21,7 +21,7 @@ class RoutedCluster {
   readonly world = new GroupsWorld({ nodes: names, shardCount });
   readonly calls = new FakeMesh(this.world.clock);
   readonly notices = new FakeMesh(this.world.clock);
-  readonly routers = new Map<string, Router>();
+  readonly routers = new Map<string, ShardRouter>();
   readonly engines = new Map<string, Engine>();
   readonly refused: unknown[] = [];
   #seq = 0;
@@ -47,7 +47,7 @@ class RoutedCluster {
       reports: { refusedFrame },
     });
     const isAlive = (): boolean => true;
-    const notices = new NoticeMail({
+    const notices = new NoticeTransport({
       ...{ self, transport: this.notices.transport(name), clock, shards: groupCount(shardCount), leaderOf, isAlive },
       valueBounds: calls.valueBounds,
       linkedPeers: () => this.notices.peersOf(name),
@@ -73,7 +73,7 @@ class RoutedCluster {
       fatal: (error) => fatals.push(error),
     });
     this.engines.set(name, engine);
-    const router = new Router({
+    const router = new ShardRouter({
       ...{ self, clock, random, calls, engine, leaderOf, isAlive, limits },
       shardOf: (kind, key) => shardOf(kind, key, shardCount),
       serves: (shard) => host.serves(shard),

@@ -1,8 +1,8 @@
 /** Bodies that do not fit into a frame: in pieces, whole or not at all, within bounds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BodyAssembly } from '../../../cluster/rpc/body-assembly.ts';
-import { BodySending } from '../../../cluster/rpc/body-sending.ts';
+import { BodyAssembler } from '../../../cluster/rpc/body-assembler.ts';
+import { BodySender } from '../../../cluster/rpc/body-sender.ts';
 import { kind } from '../../../cluster/rpc/wire.ts';
 import { inlineBytesMax, pieceBytes } from '../../../cluster/rpc/wire-bodies.ts';
 import type { Transport } from '../../../cluster/mesh/transport.ts';
@@ -113,7 +113,7 @@ void test('a peer that takes nothing is sent no more than a few pieces, and the 
   const clock = new FakeClock();
   const room = { bytes: 0 };
   const { sent, transport } = slowTransport(room);
-  const sending = new BodySending(transport, clock);
+  const sending = new BodySender(transport, clock);
   const body = bodyOf(16 * inlineBytesMax, 6);
   const read = (offset: number, length: number) => body.bytes.subarray(offset, offset + length);
   const told: boolean[] = [];
@@ -141,7 +141,7 @@ void test('what nobody waits for any more is not sent to its end, and what does 
   const clock = new FakeClock();
   const room = { bytes: 0 };
   const { sent, transport } = slowTransport(room);
-  const sending = new BodySending(transport, clock);
+  const sending = new BodySender(transport, clock);
   const sizeBytes = 100 * 1024 * 1024;
   const source = { hash: 'h', sizeBytes, read: (_at: number, length: number) => new Uint8Array(length) };
   let isWanted = true;
@@ -160,7 +160,7 @@ void test('what nobody waits for any more is not sent to its end, and what does 
 });
 
 void test('what one peer may fill is bounded: the body that does not fit is refused as busy, and frees itself', () => {
-  const assembly = new BodyAssembly(new FakeClock());
+  const assembly = new BodyAssembler(new FakeClock());
   const sizeBytes = 60 * 1024 * 1024;
   const piece = (hash: string) => ({ hash, sizeBytes, offset: 0, bytes: new Uint8Array(1) });
   assembly.take(n1, 1, piece('a'));
@@ -184,7 +184,7 @@ void test('pieces out of order, too many bytes, another size: the body is broken
     { ...first, offset: 5, sizeBytes: 11 },
   ];
   for (const second of wrong) {
-    const assembly = new BodyAssembly(new FakeClock());
+    const assembly = new BodyAssembler(new FakeClock());
     assembly.take(n1, 1, first);
     assert.throws(() => assembly.take(n1, 1, second), { code: 'frameRefused' });
     const told: unknown[] = [];
@@ -195,7 +195,7 @@ void test('pieces out of order, too many bytes, another size: the body is broken
 
 void test('pieces that nobody names are gone after a while', () => {
   const clock = new FakeClock();
-  const assembly = new BodyAssembly(clock);
+  const assembly = new BodyAssembler(clock);
   assembly.take(n1, 1, { hash: 'a', sizeBytes: 10, offset: 0, bytes: new Uint8Array(5) });
   assert.equal(assembly.bytesOf(n1), 10);
   clock.advance(70_000);

@@ -1,5 +1,5 @@
 /** Nodes that tell each other of bodies and lists, over a fake mesh; what each has is the test's word. */
-import { Gathering } from '../../../cluster/rpc/gathering.ts';
+import { ScatterGather } from '../../../cluster/rpc/scatter-gather.ts';
 import { PeerCalls } from '../../../cluster/rpc/peer-calls.ts';
 import { RemoteBodies } from '../../../cluster/rpc/remote-bodies.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
@@ -14,7 +14,7 @@ export class ReadingNode {
   readonly id: NodeId;
   readonly calls: PeerCalls;
   readonly remote: RemoteBodies;
-  readonly gathering: Gathering;
+  readonly gathering: ScatterGather;
   readonly bodies = new Map<string, Uint8Array>();
   /** Bodies whose rows here are rotten. */
   readonly rotten = new Set<string>();
@@ -40,7 +40,7 @@ export class ReadingNode {
       sizeHere: (hash) => this.bodies.get(hash)?.byteLength,
       readHere: (hash, range) => Promise.resolve().then(() => this.#read(hash, range)),
     });
-    this.gathering = new Gathering({
+    this.gathering = new ScatterGather({
       ...{ self: this.id, calls, clock, shardCount, isAlive, members },
       serves: (shard) => this.serves.has(shard),
       leaderOf: (shard) => world.leaders.get(shard) ?? null,

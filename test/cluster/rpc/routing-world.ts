@@ -5,7 +5,7 @@
  * command a moment after it took it, unless it was deposed before; a command that is known is not run again.
  */
 import { PeerCalls } from '../../../cluster/rpc/peer-calls.ts';
-import { Router } from '../../../cluster/rpc/router.ts';
+import { ShardRouter } from '../../../cluster/rpc/shard-router.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { deadlinePassed, notLeader } from '../../../runtime/actor/codes.ts';
 import type { CommandRequest, Outcome, QueryRequest, Settle } from '../../../runtime/actor/request.ts';
@@ -41,7 +41,7 @@ export interface Asked {
 export class RoutingNode {
   readonly id: NodeId;
   readonly calls: PeerCalls;
-  readonly router: Router;
+  readonly router: ShardRouter;
   readonly refusedFrames: string[] = [];
   /** Shard -> whom this node takes for its leader. */
   readonly hints = new Map<number, NodeId | null>();
@@ -62,7 +62,7 @@ export class RoutingNode {
       limits: { ...limits, callsInFlightMax: callsMax },
       reports: { refusedFrame: (_from, error) => void this.refusedFrames.push((error as OperationError).code) },
     });
-    this.router = new Router({
+    this.router = new ShardRouter({
       self: this.id,
       clock,
       random: { bytes: (count) => Uint8Array.from({ length: count }, () => (seed = (seed * 31 + 7) % 251)) },

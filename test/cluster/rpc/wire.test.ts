@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Fields } from '../../../cluster/rpc/fields.ts';
-import { InFlight } from '../../../cluster/rpc/in-flight.ts';
+import { FrameFields } from '../../../cluster/rpc/frame-fields.ts';
+import { InFlightCalls } from '../../../cluster/rpc/in-flight-calls.ts';
 import { requireFitting } from '../../../cluster/rpc/plain-size.ts';
 import {
   answerFrame,
@@ -48,7 +48,7 @@ void test('a command arrives as it was sent', () => {
   fc.assert(
     fc.property(request, onTo, (of, to) => {
       const fields = askFields(of, to, of.timeoutMs, splitBodies(of.bodies));
-      const got = decodeAsk(new Fields(over(fields)));
+      const got = decodeAsk(new FrameFields(over(fields)));
       const bodies = got.request.bodies.map((body) => ({ hash: body.hash, bytes: new Uint8Array(body.bytes) }));
       assert.deepEqual({ ...got, request: { ...got.request, bodies } }, { onTo: to, request: of, staged: [] });
     }),
@@ -60,7 +60,7 @@ void test('a query arrives as it was sent', () => {
   fc.assert(
     fc.property(request, onTo, fc.boolean(), (of, to, local) => {
       const sent = local ? { ...of, local } : of;
-      const got = decodeQuery(new Fields(over(queryFields(sent, to))));
+      const got = decodeQuery(new FrameFields(over(queryFields(sent, to))));
       assert.deepEqual(got, { onTo: to, request: sent });
     }),
   );
@@ -80,7 +80,7 @@ void test('an answer and a refusal arrive as they were sent', () => {
     fc.property(outcome, (of) => {
       const frame = over(answerFrame(7, { outcome: of, hint: null, doubt: 'none' })) as unknown[];
       assert.deepEqual(frame.slice(0, 2), [kind.answer, 7]);
-      assert.deepEqual(decodeAnswer(new Fields(frame.slice(2))).outcome, of);
+      assert.deepEqual(decodeAnswer(new FrameFields(frame.slice(2))).outcome, of);
     }),
   );
   const error = { code: 'notLeader', transient: true, text: 'elsewhere' };
@@ -88,7 +88,7 @@ void test('an answer and a refusal arrive as they were sent', () => {
     const answer: PeerAnswer = { outcome: { ok: false, error }, hint, doubt: 'open' };
     const frame = over(answerFrame(7, answer)) as unknown[];
     assert.deepEqual(frame.slice(0, 2), [kind.refusal, 7]);
-    assert.deepEqual(decodeRefusal(new Fields(frame.slice(2))), answer);
+    assert.deepEqual(decodeRefusal(new FrameFields(frame.slice(2))), answer);
   }
 });
 
@@ -99,15 +99,15 @@ void test('a notice, what came of it, and a piece arrive as they were sent', () 
     fc.property(told, fc.nat(7), fc.nat(7), count, (notice, target, source, seq) => {
       const of = { target: shardId(target), source: shardId(source), seq, notice };
       const frame = over(noticeFrame(3, nodeId('n2'), of, { inline: [], staged: [] })) as unknown[];
-      const got = decodeNotice(new Fields(frame.slice(2)), 8);
+      const got = decodeNotice(new FrameFields(frame.slice(2)), 8);
       assert.deepEqual(got, { onTo: nodeId('n2'), ...of, inline: [], staged: [] });
     }),
   );
   for (const outcome of ['applied', 'notLeader', 'failed', 'bodyNotHere'] as const) {
-    assert.equal(decodeNoticed(new Fields(noticedFrame(1, outcome).slice(2))), outcome);
+    assert.equal(decodeNoticed(new FrameFields(noticedFrame(1, outcome).slice(2))), outcome);
   }
   const piece = { hash: bodyHash(new Uint8Array(1)), sizeBytes: 9, offset: 4, bytes: new Uint8Array([1, 2]) };
-  assert.deepEqual(decodePiece(new Fields(pieceFrame(1, piece).slice(2))), piece);
+  assert.deepEqual(decodePiece(new FrameFields(pieceFrame(1, piece).slice(2))), piece);
 });
 
 void test('whatever a peer sends is decoded or refused by name', () => {
@@ -115,7 +115,7 @@ void test('whatever a peer sends is decoded or refused by name', () => {
     ...[text, count, fc.double(), fc.boolean(), fc.constant(null), fc.constant(undefined), bytes, hash],
     ...[record({ kind: text }), fc.array(fc.oneof(text, count, bytes), { maxLength: 4 })],
   );
-  const decoders: ((fields: Fields) => unknown)[] = [
+  const decoders: ((fields: FrameFields) => unknown)[] = [
     ...[decodeAsk, decodeQuery, decodeAnswer, decodeRefusal, decodePiece, decodeNoticed],
     (fields) => decodeNotice(fields, 8),
   ];
@@ -123,7 +123,7 @@ void test('whatever a peer sends is decoded or refused by name', () => {
     fc.property(fc.oneof(fc.array(item, { maxLength: 30 }), item), (frame) => {
       for (const decode of decoders) {
         try {
-          decode(new Fields(frame));
+          decode(new FrameFields(frame));
         } catch (error) {
           assert.ok(error instanceof OperationError && error.code === 'frameRefused', String(error));
         }
@@ -162,7 +162,7 @@ void test('a value is measured before it is sent: about its packed size, and its
 
 void test('what waits for peers ends once: answered by the right one, lost with its link, late, or not at all', () => {
   const clock = new FakeClock();
-  const inFlight = new InFlight<string>({ clock, max: 4, perPeerMax: 3 });
+  const inFlight = new InFlightCalls<string>({ clock, max: 4, perPeerMax: 3 });
   const ends: string[] = [];
   const [n1, n2] = [nodeId('n1'), nodeId('n2')];
   const add = (to: typeof n1, timeoutMs: number, name: string) =>

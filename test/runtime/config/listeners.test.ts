@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Misfit } from '../../../runtime/config/fields.ts';
+import { InvalidValueError } from '../../../runtime/config/fields.ts';
 import { parseListeners } from '../../../runtime/config/listeners.ts';
 
 const short = (value: unknown, protocol: 'smtp' | 'http' = 'smtp'): string[] =>
@@ -36,9 +36,9 @@ void test('what is no listener is refused, and so is a proxy that nobody vouches
     [{ address: ':25', proxyProtocol: true, trusted: ['everybody'] }],
   ];
   for (const value of refused) {
-    assert.throws(() => parseListeners(value, 'smtp'), Misfit, JSON.stringify(value));
+    assert.throws(() => parseListeners(value, 'smtp'), InvalidValueError, JSON.stringify(value));
   }
-  assert.throws(() => parseListeners([{ address: ':443', tls: 'starttls' }], 'http'), Misfit);
+  assert.throws(() => parseListeners([{ address: ':443', tls: 'starttls' }], 'http'), InvalidValueError);
 });
 
 void test('a trusted proxy is known however its address is spelt', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import {
   bodyDeletes,
   bodyHash,
@@ -90,7 +90,7 @@ void test('body: rotten, missing and short rows are found by whoever reads them'
   const second = { offset: chunkBytesMax + 10, length: 10 };
   const rotten = storeWith(bytes);
   spoil(rotten.store, 1, 2000);
-  assert.throws(() => readBody(rotten.store, rotten.hash, second), RottenRowError);
+  assert.throws(() => readBody(rotten.store, rotten.hash, second), CorruptRowError);
   assert.equal(readBody(rotten.store, rotten.hash, { offset: 0, length: 10 })!.byteLength, 10);
 
   const missing = storeWith(bytes);

@@ -8,7 +8,7 @@ export const membershipMutants: readonly Mutant[] = [
     seenAs: /has purged its copy, and nobody had committed/,
     edits: [
       {
-        file: 'cluster/replication/recovery/purging.ts',
+        file: 'cluster/replication/recovery/replica-purger.ts',
         find: '!raft.serves || raft.isChanging || group',
         put: '!raft.serves || group',
       },

@@ -71,7 +71,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: either(lostAnswer, committedTwice, /had acked/),
     edits: [
       {
-        file: 'cluster/replication/log/writer.ts',
+        file: 'cluster/replication/log/batch-writer.ts',
         find: 'const told = tree.write(ops).then(() => {',
         // A copy, since a row's bytes may be used again for the next one.
         put: 'void tree.write(ops.map(({ key, value }) => ({ key, value: value && new Uint8Array(value) }))).catch(fatal);\n    const told = Promise.resolve().then(() => {',
@@ -162,7 +162,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: / voted for .* and for /,
     edits: [
       {
-        file: 'cluster/replication/stepping.ts',
+        file: 'cluster/replication/raft-driver.ts',
         find: 'votedFor: hardState.votedFor };',
         put: 'votedFor: null };',
       },
@@ -268,7 +268,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: either(committedTwice, /had acked|its log ends/),
     edits: [
       {
-        file: 'cluster/replication/recovery/restoring.ts',
+        file: 'cluster/replication/recovery/restore-replicas.ts',
         find: 'return new HostedGroup({ ...from, raft: raftOf(damaged[0]) });',
         put: '(entries as KeptEntry[]).splice(entries.indexOf(damaged[0]!));\n  return new HostedGroup({ ...from, raft: raftOf(undefined) });',
       },
@@ -311,7 +311,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /shown after one of|was there and is not any more|went back/,
     edits: [
       {
-        file: 'cluster/rpc/serving.ts',
+        file: 'cluster/rpc/rpc-server.ts',
         find: 'return this.#elsewhere(from, shard, of, onTo, leftMs, reply);\n    }',
         put: "if (of.is !== 'query') return this.#elsewhere(from, shard, of, onTo, leftMs, reply);\n      of = { is: 'query', request: { ...of.request, local: true } };\n    }",
       },
@@ -359,7 +359,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /has an older disk, and .* lets it in/,
     edits: [
       {
-        file: 'cluster/identity/marks.ts',
+        file: 'cluster/identity/boot-records.ts',
         find: 'let newest = 0;',
         put: 'if (remembered.number > 0) return false;\n  let newest = 0;',
       },
@@ -378,7 +378,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /gets no answer of shard|not done/,
     edits: [
       {
-        file: 'cluster/membership/heard-nodes.ts',
+        file: 'cluster/membership/known-peers.ts',
         find: '!members.includes(peer) && !this.#isRemoved(peer)',
         put: '!members.includes(peer) && this.#isRemoved(peer) && false',
       },

@@ -31,7 +31,7 @@ export const promotionMutants: readonly Mutant[] = [
     seenAs: /not done|was given twice/,
     edits: [
       {
-        file: 'cluster/admin/quorum-recovery/promotions.ts',
+        file: 'cluster/admin/quorum-recovery/promotion-coordinator.ts',
         find: 'const standing = {',
         put: 'await files.writeMembers(identity());\n    const standing = {',
       },
@@ -41,6 +41,6 @@ export const promotionMutants: readonly Mutant[] = [
     name: 'promotion without mending channels',
     given,
     seenAs: /has work|notice from shard/,
-    edits: [{ file: 'cluster/admin/quorum-recovery/carrying-out.ts', find: 'await commit(channels());', put: '' }],
+    edits: [{ file: 'cluster/admin/quorum-recovery/apply-promotion.ts', find: 'await commit(channels());', put: '' }],
   },
 ];

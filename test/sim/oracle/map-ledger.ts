@@ -3,7 +3,7 @@
  * follows from a map is the same on every node.
  */
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
-import { Desired } from '../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 
 interface TrueMap {
@@ -29,7 +29,7 @@ export class MapLedger {
   }
 
   /** @param life which start of the node it is @param desired what the node makes of it */
-  told(node: NodeId, life: number, map: ClusterMap, desired: Pick<Desired, 'goals'>): void {
+  told(node: NodeId, life: number, map: ClusterMap, desired: Pick<DesiredPlacement, 'goals'>): void {
     const { version, nodes } = map;
     const name = `${node} (life ${life})`;
     const before = this.#versions.get(name) ?? 0;
@@ -50,7 +50,7 @@ export class MapLedger {
 
   #first(node: NodeId, map: ClusterMap, text: string, goals: string): void {
     this.#maps.set(map.version, { text, goals, toldFirstBy: node });
-    const expected = JSON.stringify(new Desired(map).goals);
+    const expected = JSON.stringify(new DesiredPlacement(map).goals);
     if (goals !== expected) this.#fail(`${node} makes ${goals} of map ${map.version}, which says ${expected}`);
   }
 }

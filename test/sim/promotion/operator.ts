@@ -1,6 +1,6 @@
 /** `ringpost promote` as an operator gives it (`cluster/admin/cli/promote-row.ts`): the plan first, and then the word. */
 import { isLacking } from '../../../cluster/admin/quorum-recovery/holdings.ts';
-import type { Promotions } from '../../../cluster/admin/quorum-recovery/promotions.ts';
+import type { PromotionCoordinator } from '../../../cluster/admin/quorum-recovery/promotion-coordinator.ts';
 import type { PromotionWish } from '../../../cluster/admin/status/report.ts';
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
 import type { Machine } from '../world/machine.ts';
@@ -8,7 +8,7 @@ import type { SimWorld } from '../world/sim-world.ts';
 import type { Interruptions } from './interruptions.ts';
 import type { PromotableNodes } from './promotable-nodes.ts';
 
-type Answer = Awaited<ReturnType<Promotions['asked']>>;
+type Answer = Awaited<ReturnType<PromotionCoordinator['asked']>>;
 
 export interface Desk {
   readonly world: SimWorld;

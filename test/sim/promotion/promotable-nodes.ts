@@ -1,18 +1,18 @@
 /**
- * Nodes that can be promoted: the real `Promotions` and `Disowning` around each life, tied as `cluster/node/node-cluster.ts` ties them.
+ * Nodes that can be promoted: the real `PromotionCoordinator` and `EvictionDetector` around each life, tied as `cluster/node/node-cluster.ts` ties them.
  *
  * Leaves to others: when a node is cut off (`interruptions.ts`), who asks for it (`operator.ts`).
  */
 import { kinds } from '../../../actors/kinds.ts';
-import { Disowning } from '../../../cluster/node/disowning.ts';
+import { EvictionDetector } from '../../../cluster/node/eviction-detector.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { rememberedOf } from '../../../cluster/identity/remembered-map.ts';
-import type { PeerRefusal } from '../../../cluster/mesh/refusal-book.ts';
+import type { PeerRefusal } from '../../../cluster/mesh/refusal-log.ts';
 import { formatGeneration } from '../../../cluster/membership/metadata/generation.ts';
-import { OwnCommands } from '../../../cluster/membership/own-commands.ts';
-import { readPromotionOf } from '../../../cluster/admin/quorum-recovery/carrying-out.ts';
+import { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
+import { readPromotionOf } from '../../../cluster/admin/quorum-recovery/apply-promotion.ts';
 import type { PromotionFiles } from '../../../cluster/admin/quorum-recovery/promotion-files.ts';
-import { Promotions } from '../../../cluster/admin/quorum-recovery/promotions.ts';
+import { PromotionCoordinator } from '../../../cluster/admin/quorum-recovery/promotion-coordinator.ts';
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import { isWitness } from '../forming.ts';
 import { Oracle } from '../oracle/oracle.ts';
@@ -37,7 +37,10 @@ export class PromotableNodes {
   readonly #laterOracle: Oracle;
   readonly #files = new Map<Machine, SimFiles>();
   /** Of the last life of each. */
-  readonly #parts = new Map<Machine, { readonly promotions: Promotions; readonly disowning: Disowning }>();
+  readonly #parts = new Map<
+    Machine,
+    { readonly promotions: PromotionCoordinator; readonly disowning: EvictionDetector }
+  >();
 
   constructor(world: SimWorld, interruptions: Interruptions, kept: KeptLedger) {
     this.#world = world;
@@ -56,7 +59,7 @@ export class PromotableNodes {
     };
   }
 
-  promotionsOf(machine: Machine): Promotions {
+  promotionsOf(machine: Machine): PromotionCoordinator {
     return this.#parts.get(machine)!.promotions;
   }
 
@@ -79,13 +82,13 @@ export class PromotableNodes {
     const place = this.#watched(placeFor(this.#oracleOf(machine, generation)), files, identity);
     const opened = openNode(place);
     const { parts, cluster } = opened;
-    const promotions = new Promotions({
+    const promotions = new PromotionCoordinator({
       ...{ parts, files, cluster, order: promotion, kinds: [...kinds.values()] },
       ...{ identity: () => identity, generation: () => generation, lostMs: () => null },
       restart: () => void this.#restart(machine),
       log: { warn: (_fields, text) => world.note(`${self}: ${text}`) },
     });
-    const disowning = new Disowning({
+    const disowning = new EvictionDetector({
       ...{ self, map: () => cluster.membership.map, remembered: () => identity.nodes },
       turnedAway: () => cluster.turnedAway(),
       fatal: (error) => (isWitness(world, machine) ? this.#leaveBehind(machine) : parts.fatal(error)),
@@ -95,7 +98,7 @@ export class PromotableNodes {
     await promotions.carryOut();
     const node = assembleNode(place, opened, generation);
     if (generation > 1) this.#interruptions.reached(machine, 'goes on');
-    void promotions.close(new OwnCommands(cluster.router, self, parts.random));
+    void promotions.close(new MetadataClient(cluster.router, self, parts.random));
     return node;
   }
 

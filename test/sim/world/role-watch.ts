@@ -3,7 +3,7 @@
  * comes or goes: nothing that matters to others happens without one.
  */
 import type { GroupHost } from '../../../cluster/replication/host.ts';
-import { channel } from '../../../cluster/mesh/channels.ts';
+import { channel } from '../../../cluster/mesh/channel-multiplexer.ts';
 import type { Frame, Transport } from '../../../cluster/mesh/transport.ts';
 import type { ShardId, Term } from '../../../runtime/base/ids.ts';
 import type { ClusterPlace } from './sim-node.ts';

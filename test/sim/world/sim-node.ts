@@ -5,12 +5,12 @@ import type { CommandRequest, QueryRequest, Settle } from '../../../runtime/acto
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { GroupHost } from '../../../cluster/replication/host.ts';
 import type { GroupStatus } from '../../../cluster/replication/status.ts';
-import type { Marks } from '../../../cluster/identity/marks.ts';
-import type { Desired } from '../../../cluster/placement/desired.ts';
+import type { Marks } from '../../../cluster/identity/boot-records.ts';
+import type { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
-import type { AboutNode } from '../../../cluster/node/about-node.ts';
+import type { AboutNode } from '../../../cluster/node/node-description.ts';
 import type { Transport } from '../../../cluster/mesh/transport.ts';
-import type { OwnCommands } from '../../../cluster/membership/own-commands.ts';
+import type { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
 import type { ShardLog } from '../../../runtime/actor/log.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -67,7 +67,7 @@ export interface ClusterPlace {
   readonly about: AboutNode;
   /** Whom its disk names, for as long as it has no map. */
   readonly known: readonly NodeId[];
-  readonly found: ((commands: OwnCommands) => Promise<void>) | undefined;
+  readonly found: ((commands: MetadataClient) => Promise<void>) | undefined;
   /** Of groups that are not on disk yet; undefined: as the cluster says by itself. */
   readonly configurationOf: ((shard: ShardId) => Configuration) | undefined;
   /** There will never be a map, so nobody moves leaders but this. */
@@ -79,7 +79,7 @@ export interface ClusterPlace {
   readonly movedOff: () => void;
   /** It has stopped to lead, and said that it has gone, or could not. */
   readonly gone: (isKnown: boolean) => void;
-  readonly mapChanged: (map: ClusterMap, desired: Desired) => void;
+  readonly mapChanged: (map: ClusterMap, desired: DesiredPlacement) => void;
   /** For the oracle: what is on disk at the start, what a replica looks like, what leaves. */
   readonly started: (groups: readonly GroupStatus[]) => void;
   readonly looked: (status: GroupStatus) => void;

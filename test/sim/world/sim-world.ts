@@ -2,14 +2,14 @@
  * The world of one seed: machines, the ways between them, and who watches. It has no will of its own: clients
  * (`clients/`) and faults (`faults.ts`) make things happen.
  */
-import { openMarks, type Marks } from '../../../cluster/identity/marks.ts';
+import { openMarks, type Marks } from '../../../cluster/identity/boot-records.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
 import { nodeId, type ShardId } from '../../../runtime/base/ids.ts';
 import { limits as usualLimits } from '../../../runtime/base/limits.ts';
 import type { Store } from '../../../runtime/store/store.ts';
-import { RottenRowError } from '../../../runtime/codec/row.ts';
+import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { ClientNet } from '../clients/client-net.ts';
 import { SimCore } from '../clients/sim-core.ts';
@@ -299,13 +299,13 @@ export class SimWorld {
     if (code === 'nodeUnknown' && !this.isSetUp) return true;
     if (code === 'featureMissing' && isTooLate(this, machine)) return true;
     if (this.damagedRows === 0) return false;
-    if (error instanceof RottenRowError) return true;
+    if (error instanceof CorruptRowError) return true;
     return !(error instanceof InvariantError);
   }
 
   #bug(machine: Machine, what: string, error: unknown): void {
     // A timer that meets it tries again, as a client does.
-    if (this.damagedRows > 0 && (error instanceof RottenRowError || codeOf(error) === 'rowDamaged')) return;
+    if (this.damagedRows > 0 && (error instanceof CorruptRowError || codeOf(error) === 'rowDamaged')) return;
     this.oracle.fail(`${machine.id}: ${what}: ${describe(error)}`);
   }
 }

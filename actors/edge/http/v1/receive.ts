@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import { watchPace } from '../../door/pace.ts';
+import { watchPace } from '../../listener/pace.ts';
 import { readBody } from '../request-body.ts';
 import type { ApiContext } from './api-context.ts';
 import { connectionLost, tooSlow } from './codes.ts';

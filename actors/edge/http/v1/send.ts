@@ -10,7 +10,7 @@ import { errorData } from '../../../../runtime/base/errors.ts';
 import { formatDate } from '../../../mail/received.ts';
 import { foreignAddress } from '../../../routing/own-address.ts';
 import { authorsToOwn } from '../../../routing/redirect.ts';
-import { routeLimits, Router } from '../../../routing/router.ts';
+import { routeLimits, RecipientRouter } from '../../../routing/recipient-router.ts';
 import { type ReceivedLine, type Submission, submit } from '../../../routing/submit.ts';
 import { inTime } from '../in-time.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
@@ -71,7 +71,7 @@ async function submitDraft(
   isSecured: boolean,
 ): Promise<string> {
   const { principal, facts } = caller;
-  const router = new Router(context.core, routeLimits, { principal, timeoutMs: lookUpMsMax }, null);
+  const router = new RecipientRouter(context.core, routeLimits, { principal, timeoutMs: lookUpMsMax }, null);
   const authors = await authorsToOwn(router, context.hostname, draft.authors, draft.resenders);
   const foreign = await foreignAddress(router, facts.mailboxId, [...authors, draft.reversePath]);
   if (foreign !== null) throw notYourAddress(foreign, facts.address);

@@ -1,5 +1,5 @@
 /** AUTHENTICATE PLAIN and LOGIN (RFC 9051 §6.2.2), with an initial response (RFC 4959). */
-import { decodeBase64, parsePlain } from '../../door/sasl-plain.ts';
+import { decodeBase64, parsePlain } from '../../listener/sasl-plain.ts';
 import { command, type Dialogue, Refusal } from '../dialogue.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
 import { logIn, type LoginNames, requirePrivacy } from './log-in.ts';

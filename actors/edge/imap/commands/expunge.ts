@@ -2,7 +2,7 @@
 import { type FolderId, mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
-import { highestModSeqCode } from '../news-lines.ts';
+import { highestModSeqCode } from '../update-lines.ts';
 import { command, type Dialogue, Refusal, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
 
 export const expunge = command({

@@ -7,7 +7,7 @@ export const idle = command({
   async run(dialogue) {
     const folder = dialogue.selection?.folder;
     await folder?.sync();
-    const news = new IdleNews(dialogue);
+    const news = new IdleUpdates(dialogue);
     const end = folder?.onNews(() => news.tell());
     try {
       news.tell();
@@ -22,7 +22,7 @@ export const idle = command({
 });
 
 /** One piece of news behind the other: each moves the numbers of messages. */
-class IdleNews {
+class IdleUpdates {
   told: Promise<void> = Promise.resolve();
   readonly #dialogue: Dialogue;
   #isAsked = false;

@@ -3,7 +3,7 @@ import { command, type Command, type Dialogue, Refusal, requireAccount, type Sel
 import { FlagResponses } from '../flag-responses.ts';
 import { mailboxIdOf } from '../folder-names.ts';
 import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
-import { flagsLine } from '../news-lines.ts';
+import { flagsLine } from '../update-lines.ts';
 import { updateRecent } from '../recent-messages.ts';
 import type { ArgumentReader } from '../syntax/argument-reader.ts';
 import { BadSyntax, shown } from '../syntax/bad-syntax.ts';

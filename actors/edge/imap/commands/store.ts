@@ -3,7 +3,7 @@ import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf, uidLists } from '../chosen-messages.ts';
 import { command, type Dialogue, Refusal, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
-import { flagsLine } from '../news-lines.ts';
+import { flagsLine } from '../update-lines.ts';
 import { parseStore, type StoreRequest } from '../syntax/store-items.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 

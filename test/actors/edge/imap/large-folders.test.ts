@@ -1,7 +1,7 @@
 /** What is done to very many messages at once is done in pieces. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Connection } from '../../../../actors/edge/door/connection.ts';
+import type { Connection } from '../../../../actors/edge/listener/connection.ts';
 import type { ImapEdge } from '../../../../actors/edge/imap/dialogue.ts';
 import { FlagResponses } from '../../../../actors/edge/imap/flag-responses.ts';
 import type { SelectedFolder } from '../../../../actors/edge/imap/mirror/selected-folder.ts';

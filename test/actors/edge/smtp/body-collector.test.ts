@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { MailMemory } from '../../../../actors/edge/door/mail-memory.ts';
+import { MailMemory } from '../../../../actors/edge/listener/mail-memory.ts';
 import { BodyCollector } from '../../../../actors/edge/smtp/body-collector.ts';
 
 const client = '192.0.2.1';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { parsePathArgument } from '../../../../actors/edge/smtp/parameters.ts';
-import { routeLimits, Router } from '../../../../actors/routing/router.ts';
+import { routeLimits, RecipientRouter } from '../../../../actors/routing/recipient-router.ts';
 import { expectReply } from '../../../../drill/harness/smtp-answers.ts';
 import { submissionListener, SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { FakeCore } from '../../../support/smtp-fake-core.ts';
@@ -97,7 +97,7 @@ void test('envelope: a non-ASCII sender is forwarded with SMTPUTF8, also if the 
 
 void test('envelope: a recipient without a domain belongs to the only domain', async () => {
   const core = new FakeCore().domain('example.org').address('ann@example.org', 'm-ann');
-  const router = new Router(core, routeLimits, { principal: { kind: 'anonymous', id: 'smtp' } }, null);
+  const router = new RecipientRouter(core, routeLimits, { principal: { kind: 'anonymous', id: 'smtp' } }, null);
   assert.deepEqual(await router.routeLocalPart('Ann'), { kind: 'taken', mailboxIds: ['m-ann'], remote: [] });
   core.domain('other.example');
   assert.deepEqual(await router.routeLocalPart('Ann'), { kind: 'refused', why: 'unknownUser' });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
-import { checkCertificate } from '../../../../actors/edge/door/certificate.ts';
+import { checkCertificate } from '../../../../actors/edge/listener/certificate.ts';
 import { expectReply, formatAnswer, isReply } from '../../../../drill/harness/smtp-answers.ts';
 import type { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';

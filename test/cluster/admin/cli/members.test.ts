@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type AskedOrder, Operating } from '../../../../cluster/admin/operations/operating.ts';
+import { type AskedOrder, MemberOperations } from '../../../../cluster/admin/operations/member-operations.ts';
 import type { MemberAnswer } from '../../../../cluster/admin/operations/orders.ts';
 import type { ClusterReport } from '../../../../cluster/admin/status/report.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
@@ -129,7 +129,7 @@ void test('replace and move wait for a node that lives until the map has its sta
   const unheard = sample({ nodes: 'n1 n2 n3', dead: 'n3', admitted: 'n4' });
   const started = sample({ nodes: 'n1 n2 n3 n4', dead: 'n3' });
   const heard = { ...started, map: unheard.map };
-  const operating = new Operating({
+  const operating = new MemberOperations({
     ...{ self: id('n1'), clock: systemClock, stepAside: () => undefined },
     commands: { ask: () => assert.fail('a plan changes nothing') },
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 0 }),

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { PromotionOrder } from '../../../../cluster/identity/identity-files.ts';
 import { linkRefusals } from '../../../../cluster/mesh/codes.ts';
 import { Agreement } from '../../../../cluster/admin/quorum-recovery/agreement.ts';
-import { Fields } from '../../../../cluster/rpc/fields.ts';
+import { FrameFields } from '../../../../cluster/rpc/frame-fields.ts';
 import type { Serve } from '../../../../cluster/rpc/peer-calls.ts';
 import { type NodeId, nodeId } from '../../../../runtime/base/ids.ts';
 import { GroupsWorld } from '../../../support/groups-world.ts';
@@ -36,7 +36,7 @@ class Survivors {
         serve: (_, serve) => void this.#serves.set(self, serve),
         call: (to, _kind, fields, _ms, ended) =>
           this.#serves.get(to)!({
-            ...{ from: self, id: 1, fields: new Fields(fields) },
+            ...{ from: self, id: 1, fields: new FrameFields(fields) },
             reply: (value) => ended(this.answers-- > 0 ? { kind: 'answered', value } : { kind: 'lost' }),
           }),
       },

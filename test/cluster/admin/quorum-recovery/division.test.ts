@@ -1,7 +1,7 @@
 /** Two of five nodes are left: each shard goes on from the best copy, wherever that is. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { takeShare } from '../../../../cluster/admin/quorum-recovery/carrying-out.ts';
+import { takeShare } from '../../../../cluster/admin/quorum-recovery/apply-promotion.ts';
 import { type Division, divisionOf } from '../../../../cluster/admin/quorum-recovery/division.ts';
 import { copiesOf, withChannels } from '../../../../cluster/admin/quorum-recovery/holdings.ts';
 import { nodeId, shardId } from '../../../../runtime/base/ids.ts';

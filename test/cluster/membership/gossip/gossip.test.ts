@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { type FirstHand, Gossip } from '../../../../cluster/membership/gossip/gossip.ts';
-import { decodeNews, encodeNews, type NodeNews, newsMax } from '../../../../cluster/membership/gossip/news.ts';
+import { decodeNews, encodeNews, type NodeNews, newsMax } from '../../../../cluster/membership/gossip/gossip-update.ts';
 import { type NodeId, nodeId } from '../../../../runtime/base/ids.ts';
 import { pack, unpack } from '../../../../runtime/codec/codec.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

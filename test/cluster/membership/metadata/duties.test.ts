@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asPlaced, mailHostsOf } from '../../../../cluster/membership/metadata/duties.ts';
 import type { ClusterMap, NodeRecord } from '../../../../cluster/membership/metadata/protocol.ts';
-import { Desired } from '../../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../../cluster/placement/desired-placement.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';
 import { mapOf } from '../../placement/maps.ts';
 
@@ -17,7 +17,7 @@ function mapWith(...names: string[]): ClusterMap {
 
 void test('who keeps no mail gets no shard, and learns the map', () => {
   const map = mapWith('e1', 'n1', 'n2', 's1');
-  const desired = new Desired(asPlaced(map));
+  const desired = new DesiredPlacement(asPlaced(map));
   for (let shard = 0; shard < 16; shard++) {
     assert.deepEqual([...desired.goal(shardId(shard)).voters].sort(), ['n1', 'n2', 's1']);
   }

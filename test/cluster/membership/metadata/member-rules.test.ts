@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { changedMembers, movesMax } from '../../../../cluster/membership/metadata/member-rules.ts';
 import type { ClusterMap, MemberCommand } from '../../../../cluster/membership/metadata/protocol.ts';
-import { Desired } from '../../../../cluster/placement/desired.ts';
+import { DesiredPlacement } from '../../../../cluster/placement/desired-placement.ts';
 import { nodeId, shardId } from '../../../../runtime/base/ids.ts';
 import { mapOf } from '../../placement/maps.ts';
 import { anOperator, foundedBench } from './cluster-bench.ts';
@@ -71,7 +71,7 @@ void test('who replaces a node that was replaced already takes the place from th
   const second = after(first, { kind: 'replace', node: n(1), by: n(4) });
   const placesOf = ({ nodes }: ClusterMap) => nodes.map(({ place }) => place);
   assert.deepEqual(placesOf(second), [undefined, undefined, undefined, 'n1']);
-  for (const goal of new Desired(second).goals) assert.deepEqual([...goal.voters].sort(), ['n2', 'n3', 'n4']);
+  for (const goal of new DesiredPlacement(second).goals) assert.deepEqual([...goal.voters].sort(), ['n2', 'n3', 'n4']);
   assert.equal(changedMembers(second, { kind: 'replace', node: n(1), by: n(4) }, 1), null);
   // As it was left by versions that let both have it.
   const both = { ...second, nodes: second.nodes.map((node) => (node.id === 'n3' ? { ...node, place: 'n1' } : node)) };

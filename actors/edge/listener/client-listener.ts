@@ -1,0 +1,142 @@
+/**
+ * One listening address for the programs that people read mail with: lets clients in and makes a connection of each.
+ *
+ * Promises: who has no room is told so in the protocol's words; a PROXY line is believed from trusted proxies only; what
+ * listens with implicit TLS says nothing before the handshake.
+ * Leaves to others: sessions, and their end (`imap/server.ts`, `pop3/`). SMTP has smtp-server's door (`smtp/listener.ts`).
+ */
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
+import type { Admission, Turnaway } from './admission.ts';
+import { checkCertificate, noCertificate, tlsOptionsOf } from './certificate.ts';
+import { type ConnectionFacts, secured } from './connection.ts';
+import { readProxyLine } from './proxy-line.ts';
+
+export interface DoorListener {
+  /** IP address, `::` for all of both families. */
+  readonly host: string;
+  readonly port: number;
+  /** `implicit`: TLS from the first byte (RFC 8314). */
+  readonly tls: 'none' | 'starttls' | 'implicit';
+  /** Passwords are taken in clear, if `host` is a loopback address. */
+  readonly allowsClearAuth?: boolean;
+  /** Addresses of proxies that send a PROXY line in front of each session; empty for none. */
+  readonly proxiesTrusted?: readonly string[];
+}
+
+/** The certificate of all doors of an edge: for new handshakes, those of STARTTLS included. */
+export class ListenerCertificate {
+  #context: SecureContext | null = null;
+
+  /** @throws {OperationError} `badCertificate` */
+  constructor(certificate: CertificatePem | null) {
+    if (certificate !== null) this.replace(certificate);
+  }
+
+  get context(): SecureContext | null {
+    return this.#context;
+  }
+
+  /** @throws {OperationError} `badCertificate`; the old one then stays */
+  replace(certificate: CertificatePem): void {
+    checkCertificate(certificate);
+    this.#context = createSecureContext(tlsOptionsOf(certificate));
+  }
+}
+
+/** A session is idle for half an hour: routers forget a silent connection sooner, and a client that is gone says nothing. */
+const keepAliveMs = 120_000;
+
+export interface DoorParts extends Omit<ConnectionFacts, 'clientAddress'> {
+  readonly certificate: ListenerCertificate;
+  readonly admission: Admission;
+  /** What somebody reads who is not let in. */
+  turnAway(reason: Turnaway): string;
+  /** The client is in, after the handshake where that comes first. */
+  welcome(socket: Socket, facts: ConnectionFacts, listener: DoorListener): void;
+}
+
+export class ClientListener {
+  readonly #listener: DoorListener;
+  readonly #parts: DoorParts;
+  readonly #server: Server;
+  /** Not yet in: a PROXY line or a handshake is awaited. */
+  readonly #pending = new Set<Socket>();
+
+  /** @throws {OperationError} `noCertificate` */
+  constructor(listener: DoorListener, parts: DoorParts) {
+    if (listener.tls === 'implicit' && parts.certificate.context === null) throw noCertificate();
+    this.#listener = listener;
+    this.#parts = parts;
+    // Who has said all it wants may close its side and still read the answers.
+    const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
+    this.#server = createServer(options, (socket) => void this.#receive(socket));
+  }
+
+  /** @throws what the system says, e.g. EADDRINUSE */
+  open(): Promise<AddressInfo> {
+    const { host, port } = this.#listener;
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', reject);
+      this.#server.listen({ host, port, backlog: 1024 }, () => {
+        this.#server.removeListener('error', reject);
+        this.#server.on('error', () => undefined);
+        resolve(this.#server.address() as AddressInfo);
+      });
+    });
+  }
+
+  /** Lets nobody in any more; settles when the last connection is gone. */
+  close(): Promise<void> {
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    for (const socket of this.#pending) socket.destroy();
+    return closed;
+  }
+
+  async #receive(socket: Socket): Promise<void> {
+    const { clock, handshakeMsMax, unreadMsMax, certificate } = this.#parts;
+    const ignore = (): void => undefined;
+    socket.on('error', ignore);
+    const clientAddress = await this.#clientAddress(socket);
+    if (clientAddress === null || socket.destroyed || !this.#enter(socket, clientAddress)) return;
+    const facts: ConnectionFacts = { clientAddress, clock, handshakeMsMax, unreadMsMax };
+    const { context } = certificate;
+    if (this.#listener.tls !== 'implicit') return this.#parts.welcome(socket, facts, this.#listener);
+    if (context === null) return void socket.destroy();
+    this.#pending.add(socket);
+    const secure = await secured(socket, context, this.#parts);
+    this.#pending.delete(socket);
+    if (secure !== null) this.#parts.welcome(secure, facts, this.#listener);
+  }
+
+  /** Null: it was no client, and is gone. */
+  async #clientAddress(socket: Socket): Promise<string | null> {
+    const address = socket.remoteAddress ?? '';
+    if (this.#listener.proxiesTrusted?.includes(address.replace(/^::ffff:/, '')) !== true) return address;
+    this.#pending.add(socket);
+    const cancel = this.#parts.clock.after(this.#parts.handshakeMsMax, () => socket.destroy());
+    const said = await readProxyLine(socket);
+    cancel();
+    this.#pending.delete(socket);
+    if (said === null) socket.destroy();
+    return said === '' ? address : said;
+  }
+
+  #enter(socket: Socket, address: string): boolean {
+    const { admission } = this.#parts;
+    const reason = admission.enter(address);
+    if (reason === null) {
+      socket.once('close', () => admission.leave(address));
+      return true;
+    }
+    // Where TLS comes first, there is no language in common yet.
+    if (this.#listener.tls === 'implicit') socket.destroy();
+    else {
+      // Read on, since a close with unread bytes would be a reset that takes the words with it.
+      socket.resume();
+      socket.end(this.#parts.turnAway(reason), () => socket.destroySoon());
+    }
+    return false;
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Carries out what an operator orders of the members, after a look at whether it can be done.
+ *
+ *     order, whole report ─> judging.ts ─> forecast.ts ─> answer          a plan ends here
+ *                                             └─> a command to the map, or this node steps aside
+ *
+ * Leaves to others: what follows, which every node does by itself as the map says (`../placement/`), also when whoever ordered it is gone.
+ */
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { factsOf } from '../status/facts.ts';
+import { asPlaced } from '../../membership/metadata/duties.ts';
+import { changedMembers } from '../../membership/metadata/member-rules.ts';
+import { type ClusterMap, type MemberCommand, theCluster } from '../../membership/metadata/protocol.ts';
+import type { MetadataClient } from '../../membership/metadata-client.ts';
+import type { ClusterReport } from '../status/report.ts';
+import { mapUnknown } from './codes.ts';
+import { forecast, forecastJoin, type Measures, type Newcomer } from './forecast.ts';
+import { judgeOrder, refuseWhileStarting } from './safety-checks.ts';
+import type { MemberAnswer, MemberOrder, MemberPlan } from './orders.ts';
+
+export interface OperatingOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly commands: Pick<MetadataClient, 'ask'>;
+  readonly measures: () => Measures;
+  /** This node leads nothing and takes no new sessions until null is said. */
+  readonly stepAside: (reason: string | null) => void;
+}
+
+export interface AskedOrder {
+  readonly order: MemberOrder;
+  readonly isPlan: boolean;
+  /** Of the whole cluster, as far as it answers. */
+  readonly report: ClusterReport;
+}
+
+/** As `status` shows it: what, and its cure behind a semicolon. */
+const drained = 'it is drained; ringpost undrain';
+
+export class MemberOperations {
+  readonly #o: OperatingOptions;
+
+  constructor(options: OperatingOptions) {
+    this.#o = options;
+  }
+
+  /** @throws {OperationError} what is in its way, with the cure */
+  async take({ order, isPlan, report }: AskedOrder): Promise<MemberAnswer> {
+    const { self: node, commands, stepAside } = this.#o;
+    if (report.map === null) throw mapUnknown();
+    const command = this.#commandOf(order);
+    const plan = this.#plan(order, command, report, report.map);
+    if (isPlan) return { node, plan, isOrdered: false, mapVersion: null };
+    if (command !== null) {
+      const { version: mapVersion } = await commands.ask(theCluster, command);
+      return { node, plan, isOrdered: true, mapVersion };
+    }
+    stepAside(order.kind === 'drain' ? drained : null);
+    return { node, plan, isOrdered: true, mapVersion: null };
+  }
+
+  planOfJoin(map: ClusterMap, newcomer: Newcomer): MemberPlan {
+    return forecastJoin(map, newcomer, this.#o.self, this.#o.measures());
+  }
+
+  #plan(order: MemberOrder, command: MemberCommand | null, report: ClusterReport, map: ClusterMap): MemberPlan {
+    const facts = factsOf(report);
+    refuseWhileStarting(order, facts);
+    // Before it is judged: whether there is such a node or shard at all.
+    const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
+    const warnings = judgeOrder(order, facts);
+    if (command !== null) return { ...forecast(facts.shards, asPlaced(next), this.#o.measures()), warnings };
+    const led = facts.members.find(({ isSelf }) => isSelf)?.leads ?? 0;
+    return { copies: 0, bytes: 0, tookMs: 0, leaders: order.kind === 'drain' ? led : 0, warnings };
+  }
+
+  /** Null: it is this node's own affair. */
+  #commandOf(order: MemberOrder): MemberCommand | null {
+    const { self } = this.#o;
+    switch (order.kind) {
+      case 'leave':
+      case 'stay':
+        return { kind: order.kind, node: self };
+      case 'drain':
+      case 'undrain':
+        return null;
+      case 'remove':
+        return { kind: 'remove', node: order.node };
+      case 'replace':
+        return { kind: 'replace', node: order.node, by: order.by };
+      case 'move':
+        return { kind: 'move', shard: order.shard, from: order.from, to: order.to };
+      case 'rebalance':
+        return { kind: 'rebalance' };
+    }
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * A node's report, completed by the leaders of all shards: only a leader knows whose copy lacks something. Above three nodes every node
+ * misses some shards, too, and a replica that was taken out of one is not told, so its own view of it is of the past.
+ *
+ * Promises: who does not answer in a moment is left out, and the report is then what this node knows by itself.
+ */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { clusterSummary } from './screens.ts';
+import { isWitness } from '../../membership/metadata/protocol.ts';
+import { memberOrderTopic } from '../operations/orders.ts';
+import type { ScatterGather } from '../../rpc/scatter-gather.ts';
+import type { ClusterReport, GroupReport } from './report.ts';
+
+/** Topic of a node's own report; and of the groups that it leads, which its peers ask for. */
+export const reportTopic = 'cluster';
+export const ledTopic = 'clusterLed';
+/** Argument of it: where all shards have a copy here, only what a leader alone knows is worth its way. Older nodes tell all. */
+export const lackingOnly = 'lacking';
+/** The cluster in `ringpost status`. */
+const summaryTopic = 'clusterSummary';
+
+/** Whoever looks at a screen waits no longer for a node that may be dying. */
+const askMsMax = 1_000;
+
+export function withWholeReports(
+  target: CoreTarget,
+  gathering: Pick<ScatterGather, 'inspectAt'>,
+  clock: Clock,
+): CoreTarget {
+  return {
+    ...target,
+    async inspect(topic, argument) {
+      if (![reportTopic, summaryTopic, memberOrderTopic].includes(topic)) return await target.inspect(topic, argument);
+      const own = (await target.inspect(reportTopic, null)) as ClusterReport;
+      const report = await wholeReport(own, (node, which) => gathering.inspectAt(node, ledTopic, which), clock);
+      if (topic === summaryTopic) return clusterSummary(report);
+      // Whether a node can be spared is told by those who lead what it holds.
+      return topic === reportTopic ? report : await target.inspect(topic, { ...(argument as object), report });
+    },
+  };
+}
+
+export async function wholeReport(
+  own: ClusterReport,
+  ask: (node: NodeId, which: typeof lackingOnly | null) => Promise<unknown>,
+  clock: Clock,
+): Promise<ClusterReport> {
+  const asked = nodesToAsk(own);
+  if (asked.length === 0) return own;
+  const told = await Promise.all(
+    asked.map((node) =>
+      soon(
+        toldBy(node, () => ask(node, whichOf(own, node))),
+        clock,
+      ),
+    ),
+  );
+  return { ...own, groups: [...own.groups, ...told.flat()] };
+}
+
+/** Living nodes that lead something. */
+function nodesToAsk({ peers, claims }: ClusterReport): NodeId[] {
+  const living = new Set(peers.filter(({ status }) => status === 'alive').map(({ id }) => id));
+  return [...new Set(claims.map(({ node }) => node))].filter((node) => living.has(node));
+}
+
+/** All that it leads, if some of that should have no copy here. A witness votes, and knows of no copies. */
+function whichOf({ self, map, claims, placement }: ClusterReport, asked: NodeId): typeof lackingOnly | null {
+  const hasNone = map?.nodes.some((node) => node.id === self.id && isWitness(node)) === true;
+  const isMissing = claims.some(({ node, shard }) => {
+    return node === asked && placement?.voters[shard]?.includes(self.id) !== true;
+  });
+  return hasNone || isMissing ? null : lackingOnly;
+}
+
+async function toldBy(node: NodeId, ask: () => Promise<unknown>): Promise<readonly GroupReport[]> {
+  try {
+    const value = await ask();
+    return Array.isArray(value) ? (value as unknown[]).filter(isGroup).map((group) => ({ ...group, node })) : [];
+  } catch (error) {
+    // Too old to know the topic, or on its way out: the report goes without it.
+    if (error instanceof OperationError) return [];
+    throw error;
+  }
+}
+
+/** A broken peer must not break a screen. */
+function isGroup(value: unknown): value is GroupReport {
+  if (typeof value !== 'object' || value === null) return false;
+  const {
+    shard,
+    term,
+    committed,
+    applied,
+    role,
+    voters,
+    learners,
+    behind,
+    catchingUp = [],
+  } = value as Record<string, unknown>;
+  const areCounts = [shard, term, committed, applied].every((count) => Number.isSafeInteger(count));
+  return areCounts && role === 'leader' && [voters, learners, behind, catchingUp].every(areNames);
+}
+
+const areNames = (value: unknown): boolean => Array.isArray(value) && value.every((name) => typeof name === 'string');
+
+function soon(told: Promise<readonly GroupReport[]>, clock: Clock): Promise<readonly GroupReport[]> {
+  return new Promise((resolve, reject) => {
+    const cancel = clock.after(askMsMax, () => resolve([]));
+    told.finally(cancel).then(resolve, reject);
+  });
+}

@@ -1,0 +1,193 @@
+/**
+ * What a node says of the cluster when it is asked (`report.ts`), put together from the parts; and the little history that
+ * no part keeps: when a peer was lost, when what it led was led again, and which of its frames were refused.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { Cluster } from '../../cluster.ts';
+import { frameRefused } from '../../membership/codes.ts';
+import type { Gossip } from '../../membership/gossip/gossip.ts';
+import type { GroupStatus } from '../../replication/status.ts';
+import type { LinkRefusal } from '../../mesh/codes.ts';
+import { RefusalLog } from '../../mesh/refusal-log.ts';
+import { meshSettings } from '../../mesh/settings.ts';
+import type { WebSocketTransport } from '../../mesh/websocket-transport.ts';
+import type { ClusterMap } from '../../membership/metadata/protocol.ts';
+import { SingleCopyTracker } from './single-copy-tracker.ts';
+import { keepsUp } from '../../placement/next-move.ts';
+import { moverSettings } from '../../placement/settings.ts';
+import type { ClaimReport, ClusterReport, GroupReport, PeerReport, PlacementReport, TakeoverReport } from './report.ts';
+
+export interface ReportingOptions {
+  readonly clock: Clock;
+  readonly self: NodeId;
+  readonly version: string;
+  readonly incarnation: number;
+  readonly meshAddress: () => string | null;
+  readonly clusterId: string;
+  readonly shardCount: number;
+}
+
+interface Takeover {
+  readonly node: NodeId;
+  readonly atMs: number;
+  readonly shards: number;
+  readonly missing: Set<ShardId>;
+  backMs: number | null;
+}
+
+const takeoversKept = 32;
+const refusalsShown = 32;
+
+export class StatusReporter {
+  meshProblem: string | null = null;
+  unfitReason: string | null = null;
+  readonly #o: ReportingOptions;
+  readonly #startedMs: number;
+  readonly #sinceMs = new Map<NodeId, number>();
+  readonly #oneDisk = new SingleCopyTracker();
+  /** Apart from the door's book, which forgets a peer once it is linked. */
+  readonly #frames = new RefusalLog(meshSettings.refusalLogMs);
+  #takeovers: Takeover[] = [];
+  #placement: PlacementReport | null = null;
+  #parts: { readonly cluster: Cluster; readonly transport: WebSocketTransport; readonly gossip: Gossip } | undefined;
+
+  constructor(options: ReportingOptions) {
+    this.#o = options;
+    this.#startedMs = options.clock.nowMs();
+  }
+
+  of(cluster: Cluster, transport: WebSocketTransport, gossip: Gossip): void {
+    this.#parts = { cluster, transport, gossip };
+  }
+
+  /** @returns whether it is worth a line in the log */
+  refusedFrame(from: NodeId, what: string): boolean {
+    return this.refused(from, frameRefused(what));
+  }
+
+  /** As `refusedFrame`, of whatever else a peer or a joiner did. */
+  refused(of: string, refusal: LinkRefusal): boolean {
+    return this.#frames.note(of, refusal, 'us', this.#o.clock.nowMs());
+  }
+
+  mapChanged(map: ClusterMap): void {
+    const desired = this.#parts?.cluster.desired ?? null;
+    if (desired === null) return;
+    const shards = Array.from({ length: map.shardCount + 1 }, (_, shard) => desired.goal(shard as ShardId));
+    this.#placement = { voters: shards.map(({ voters }) => voters), assigned: shards.map(({ assigned }) => assigned) };
+  }
+
+  alive(node: NodeId, isAlive: boolean): void {
+    const nowMs = this.#o.clock.nowMs();
+    this.#sinceMs.set(node, nowMs);
+    if (isAlive || this.#parts === undefined) return;
+    const { cluster } = this.#parts;
+    this.#oneDisk.lost(node, nowMs, cluster.host.status());
+    const all = Array.from({ length: this.#o.shardCount + 1 }, (_, shard) => shard as ShardId);
+    const led = all.filter((shard) => cluster.leaderOf(shard) === node);
+    if (led.length === 0) return;
+    const takeover = { node, atMs: nowMs, shards: led.length, missing: new Set(led), backMs: null };
+    this.#takeovers = [takeover, ...this.#takeovers.slice(0, takeoversKept - 1)];
+  }
+
+  /** When the node fell silent; null: it lives, or was not heard in this node's life. */
+  lostMs(node: NodeId): number | null {
+    return this.#parts?.cluster.liveness.isAlive(node) === false ? (this.#sinceMs.get(node) ?? null) : null;
+  }
+
+  /** The shards that this node leads now, for others who have no copy of them. @param isLacking only those where a voter lacks mail */
+  ledHere(isLacking: boolean): GroupReport[] {
+    const led = this.#parts!.cluster.host.status().filter((group) => {
+      return group.role === 'leader' && (!isLacking || catchingUp(group).length > 0);
+    });
+    return led.map((group) => this.#groupReport(group));
+  }
+
+  led(shard: ShardId): void {
+    for (const takeover of this.#takeovers) {
+      if (!takeover.missing.delete(shard) || takeover.missing.size > 0) continue;
+      takeover.backMs = this.#o.clock.nowMs() - takeover.atMs;
+    }
+  }
+
+  report(map: ClusterMap | null): ClusterReport {
+    const { clock, self, version, incarnation, meshAddress, clusterId, shardCount } = this.#o;
+    const { cluster, transport, gossip } = this.#parts!;
+    const { meshProblem, unfitReason } = this;
+    // The last pings of a node that has left are refused too, and are no trouble.
+    const removed = new Set<string>(map?.nodes.filter(({ state }) => state === 'removed').map(({ id }) => id));
+    const frames = this.#frames.list().filter(({ of }) => !removed.has(of));
+    // Those of members first: strangers at the door must not push them off the screen.
+    const refusals = [...transport.refusals(), ...frames].reverse().slice(0, refusalsShown);
+    return {
+      ...{ nowMs: clock.nowMs(), clusterId, generation: map?.generation ?? 1, shardCount, map },
+      self: {
+        ...{ id: self, version, incarnation, startedMs: this.#startedMs },
+        ...{ meshAddress: meshAddress(), meshProblem, unfitReason },
+      },
+      peers: this.#peers(),
+      groups: heldBy(cluster).map((group) => this.#groupReport(group)),
+      claims: this.#claims(),
+      loads: gossip.table().map(({ node, load }) => ({ node, load })),
+      placement: this.#placement,
+      takeovers: this.#takeovers.map(takeoverReport),
+      refusals: refusals.map(({ of, code, text, atMs, times }) => ({ atMs, from: of, code, text, count: times })),
+    };
+  }
+
+  #peers(): PeerReport[] {
+    const { cluster, transport } = this.#parts!;
+    const links = new Map(transport.links().map((link) => [link.node, link]));
+    return cluster.liveness.peers().map((peer) => {
+      const link = links.get(peer.node);
+      const refusal = link?.lastRefusal ?? null;
+      return {
+        ...{ id: peer.node, status: peer.status, sinceMs: this.#sinceMs.get(peer.node) ?? null },
+        ...{ incarnation: peer.incarnation, version: link?.version ?? null, isFit: peer.isFit },
+        wallAheadMs: peer.wallAheadMs,
+        repairInMs: cluster.absence.dueInMs(peer.node),
+        isLinked: link?.isLinked ?? false,
+        address: link?.address ?? null,
+        refusal: refusal === null ? null : { atMs: refusal.atMs, code: refusal.code, text: refusal.text },
+      };
+    });
+  }
+
+  #groupReport(group: GroupStatus): GroupReport {
+    const { shard, role, term, leader, isServed, committed, applied, configuration } = group;
+    const { voters, learners, witness } = configuration;
+    const behind = group.followers.filter(({ state, match }) => state === 'snapshot' || match < committed);
+    const newestMs = this.#parts!.cluster.host.appliedTimeMs(shard);
+    return {
+      ...{ node: this.#o.self, shard, role, term, leader, isServed, committed, applied, voters, learners, witness },
+      isInstalling: group.isInstalling,
+      damagedFrom: group.damagedFrom,
+      behind: behind.map((follower) => follower.node),
+      catchingUp: catchingUp(group),
+      isOnOneDisk: this.#oneDisk.isOnOneDisk(group, newestMs),
+    };
+  }
+
+  #claims(): ClaimReport[] {
+    return this.#parts!.cluster.liveness.peers().flatMap(({ node, claims }) =>
+      claims.map(([shard, term]) => ({ node, shard, term })),
+    );
+  }
+}
+
+function catchingUp(group: GroupStatus): NodeId[] {
+  const { voters, witness } = group.configuration;
+  const late = group.followers.filter(({ node, isAlive }) => {
+    const isCopy = voters.includes(node) && node !== witness;
+    return isCopy && isAlive && !keepsUp(group, node, moverSettings.lagEntriesMax);
+  });
+  return late.map(({ node }) => node);
+}
+
+/** What a purged replica remembers is of the time when it was taken out. */
+const heldBy = ({ host }: Cluster): readonly GroupStatus[] => host.status().filter(({ isPurged }) => !isPurged);
+
+const takeoverReport = ({ node, atMs, shards, missing, backMs }: Takeover): TakeoverReport => {
+  return { node, atMs, shards, shardsBack: shards - missing.size, backMs };
+};

@@ -1,0 +1,147 @@
+/**
+ * The member's side of a join: whoever has a token gets a certificate for its key, and a place in the map.
+ *
+ *     request -> may it, and is it fit? (queries) -> certificate, of the CA's key -> admit (command) -> answer
+ *                   └─> the plan: a dry run ends here
+ *
+ * Promises: nothing is answered before it is committed; a request that is repeated, since its answer was lost, gets the same
+ * answer from any member; a stranger without a token costs one look at the map's actor.
+ * Leaves to others: the socket and the size of the body (`../mesh/`), what is allowed (`cluster/membership/metadata/cluster-rules.ts`).
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import { errorData } from '../../runtime/base/errors.ts';
+import { authoritiesOf, authorityName } from '../membership/metadata/authority.ts';
+import { notFounded } from '../membership/metadata/codes.ts';
+import { feature, requireFeature } from '../membership/metadata/features.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { Newcomer } from '../admin/operations/forecast.ts';
+import type { MemberPlan } from '../admin/operations/orders.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
+import { bundleFor } from './authority-bundle.ts';
+import { openCa, sealForNodes } from './ca-key.ts';
+import { issueBeside } from './certificate-thread.ts';
+import { keyHashOf, nodePublicKey } from './certificates.ts';
+import { doorBusy } from './codes.ts';
+import { judgeFitness } from './join-fitness.ts';
+import {
+  decodeJoinRequest,
+  dryRunProtocol,
+  type JoinAnswer,
+  type JoinForecast,
+  type JoinReply,
+} from './join-protocol.ts';
+import { secretHashOf } from './token.ts';
+
+export interface JoinDoorOptions {
+  /** Routed: the cluster's actor may be led elsewhere. */
+  readonly commands: Pick<MetadataClient, 'ask' | 'query'>;
+  readonly clock: Clock;
+  /** The member's own, PEM: the CA's is sealed for it. */
+  key(): string;
+  readonly planOf: (map: ClusterMap, newcomer: Newcomer) => MemberPlan;
+  /** What happened at the door, for the log; no secret is in it. */
+  readonly told?: (news: JoinNews) => void;
+}
+
+export interface JoinNews {
+  /** As far as the request could be read. */
+  readonly node: string | null;
+  /** Null: it was let in. */
+  readonly refusedWith: { readonly code: string; readonly text: string } | null;
+}
+
+/** Of one door. Signing is cheap; what waits for the cluster's actor is what is bounded here. */
+const underWayMax = 8;
+/** The joiner waits a little longer. */
+const askMsMax = 20_000;
+
+/** Never rejects. */
+export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Promise<JoinReply> {
+  let underWay = 0;
+  return async (request) => {
+    if (underWay >= underWayMax) return refusal(doorBusy());
+    underWay++;
+    try {
+      const answer = await answerJoin(request, options);
+      if ('certificate' in answer) options.told?.({ node: nodeOf(request), refusedWith: null });
+      return { status: 200, body: answer };
+    } catch (error) {
+      // Whatever it is, the joiner is told as much of it as is meant for others.
+      const reply = refusal(error);
+      options.told?.({ node: nodeOf(request), refusedWith: reply.body });
+      return reply;
+    } finally {
+      underWay--;
+    }
+  };
+}
+
+/** @throws {OperationError} what keeps the joiner out */
+export async function answerJoin(value: unknown, options: JoinDoorOptions): Promise<JoinAnswer | JoinForecast> {
+  const { commands, clock, key, planOf } = options;
+  const arrivedMs = clock.nowMs();
+  const request = decodeJoinRequest(value);
+  const { secret, node, publicKeyPem, address, zone, host, role = 'full', facts } = request;
+  const keyHash = keyHashOf(nodePublicKey(publicKeyPem));
+  const secretHash = secretHashOf(secret);
+  const may = await commands.query(theCluster, { kind: 'mayAdmit', secretHash, node, keyHash });
+  const before = await commands.query(theCluster, { kind: 'map' });
+  if (before === null) throw notFounded();
+  const unfit = judgeFitness(request, before, arrivedMs);
+  if (unfit !== null) throw unfit;
+  if (role === 'witness') requireFeature(before, feature.witness);
+  const ca = await openCa(commands, key());
+  const plan = planOf(before, { id: node, role, zone, host, keepsMail: facts?.keepsMail ?? true });
+  if (request.protocol === dryRunProtocol) return { plan };
+  const issued =
+    may.certificate ??
+    (await issueBeside({ ca: ca.certificate, caKey: ca.key, node, publicKeyPem, nowMs: clock.nowMs() }));
+  const record = {
+    id: node,
+    ...(role === 'witness' ? { role } : {}),
+    address,
+    zone,
+    host,
+    keyHash,
+    certificate: issued,
+  };
+  // Of two requests at a time one certificate is remembered, and both get that one.
+  const sealedCa = { authority: authorityName(ca.certificate), sealed: sealForNodes(ca.key, [record]) };
+  const order = { kind: 'admit', secretHash, node: record, sealedCa } as const;
+  const { map, certificate } = await commands.ask(theCluster, order, askMsMax);
+  return {
+    clusterId: map.clusterId,
+    generation: map.generation,
+    shardCount: map.shardCount,
+    caCertificate: bundleFor(authoritiesOf(map), certificate),
+    certificate,
+    role: map.nodes.find(({ id }) => id === node)?.role ?? 'full',
+    nodes: map.nodes.filter(({ state }) => state !== 'removed').map((each) => ({ id: each.id, address: each.address })),
+    plan,
+  };
+}
+
+const statusOf: Readonly<Record<string, number>> = {
+  badJoinRequest: 400,
+  badNodeKey: 400,
+  badClusterRecord: 400,
+  tokenUnknown: 403,
+  tokenExpired: 403,
+  tokenUsed: 403,
+  nodeIdTaken: 409,
+  nodeRemoved: 409,
+  keyTaken: 409,
+  tooManyNodes: 409,
+  clockOff: 409,
+  versionUnfit: 409,
+};
+
+function refusal(error: unknown): JoinReply & { readonly body: { readonly code: string; readonly text: string } } {
+  const { code, text, transient } = errorData(error);
+  return { status: statusOf[code] ?? (transient ? 503 : 500), body: { code, text, transient } };
+}
+
+function nodeOf(request: unknown): string | null {
+  const node = typeof request === 'object' && request !== null ? (request as { readonly node?: unknown }).node : null;
+  return typeof node === 'string' ? node.slice(0, 32) : null;
+}

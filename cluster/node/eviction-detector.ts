@@ -1,0 +1,57 @@
+/**
+ * Whether this node has to stop because the others want nothing of it any more: then going on would only be in their way.
+ *
+ * One that refuses it may be wrong; half of the others are believed. A newer generation is believed from anybody who was not removed
+ * from this one: only an operator makes one, and never where the older one is to go on.
+ */
+import { OperationError } from '../../runtime/base/errors.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import type { MemberAddress } from '../identity/identity-files.ts';
+import type { PeerRefusal } from '../mesh/refusal-log.ts';
+import type { ClusterMap } from '../membership/metadata/protocol.ts';
+import { generationOver } from '../admin/quorum-recovery/codes.ts';
+
+export interface DisowningOptions {
+  readonly self: NodeId;
+  /** Null: not read yet by this start. */
+  readonly map: () => Pick<ClusterMap, 'nodes'> | null;
+  /** Who was there in the last life, none of them removed. */
+  readonly remembered: () => readonly MemberAddress[];
+  /** This node was on its way out, and knows what to do. */
+  readonly turnedAway: () => boolean;
+  readonly fatal: (error: OperationError) => void;
+}
+
+export class EvictionDetector {
+  readonly #o: DisowningOptions;
+  /** Who refuses this node for good. */
+  readonly #by = new Set<string>();
+
+  constructor(options: DisowningOptions) {
+    this.#o = options;
+  }
+
+  refused({ of, by, code, text }: PeerRefusal): void {
+    const { self, turnedAway, fatal } = this.#o;
+    const isLeftBehind = code === (by === 'us' ? 'otherGeneration' : 'generationOver');
+    if (isLeftBehind) return this.#isOfOurs(of, by) ? fatal(generationOver(self, of)) : undefined;
+    if (by === 'us' || (code !== 'diskOlder' && code !== 'nodeRemoved')) return;
+    if (code === 'nodeRemoved' && turnedAway()) return;
+    this.#by.add(of);
+    if (2 * this.#by.size >= this.#others()) fatal(new OperationError({ code, transient: false, text }));
+  }
+
+  /** Who was removed may have been promoted since, on a machine that was cut off: that ends no cluster which goes on without it. */
+  #isOfOurs(node: string, by: PeerRefusal['by']): boolean {
+    const map = this.#o.map();
+    if (map === null) return this.#o.remembered().some(({ id }) => id === node);
+    // Our own verdict has looked at that (`cluster/mesh/hello.ts`).
+    return by === 'us' || map.nodes.find(({ id }) => id === node)?.state !== 'removed';
+  }
+
+  /** Who could still refuse this node. */
+  #others(): number {
+    const nodes = this.#o.map()?.nodes.filter(({ state }) => state !== 'removed') ?? this.#o.remembered();
+    return nodes.filter(({ id }) => id !== this.#o.self).length;
+  }
+}

@@ -1,0 +1,56 @@
+/**
+ * Tells the map when this node's disk has too little room for mail: a leader refuses mail then, which its followers could take.
+ *
+ * By the map, and not by stepping aside as a node with a hanging disk does: disks of one size fill together, and where all are low they
+ * have to go on leading and electing, so that mail can be read and deleted.
+ *
+ * Leaves to others: who leads in its place (`./desired-placement.ts`). It still follows, and stops when its disk is full.
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import type { MetadataClient } from '../membership/metadata-client.ts';
+import { PeriodicCheck } from './periodic-check.ts';
+
+export interface RoomWatchOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly commands: Pick<MetadataClient, 'ask'>;
+  readonly map: () => ClusterMap | null;
+  readonly isLow: () => boolean;
+}
+
+/** Near its limit a disk is low and not low by turns, and leaders would go back and forth. */
+const enoughAfterMs = 15_000;
+
+export class FreeSpaceWatch {
+  readonly #o: RoomWatchOptions;
+  readonly #looks: PeriodicCheck;
+  #lowUntilMs = Number.NEGATIVE_INFINITY;
+  #isSaying = false;
+
+  constructor(options: RoomWatchOptions) {
+    this.#o = options;
+    this.#looks = new PeriodicCheck(options.clock, () => void this.#look());
+  }
+
+  start(): void {
+    this.#looks.start();
+  }
+
+  stop(): void {
+    this.#looks.stop();
+  }
+
+  async #look(): Promise<void> {
+    const { self: node, clock, commands, map } = this.#o;
+    if (this.#o.isLow()) this.#lowUntilMs = clock.monotonicMs() + enoughAfterMs;
+    const isLow = clock.monotonicMs() < this.#lowUntilMs;
+    const own = map()?.nodes.find(({ id }) => id === node);
+    if (this.#isSaying || own === undefined || (own.isRoomLow === true) === isLow) return;
+    this.#isSaying = true;
+    // Said again at the next look, where it did not come through.
+    await commands.ask(theCluster, { kind: 'room', node, isLow }).catch(() => undefined);
+    this.#isSaying = false;
+  }
+}

@@ -1,0 +1,219 @@
+/**
+ * One transaction after another: what was gathered goes into it, and what waits for it goes on when it is durable.
+ *
+ *     flush -> take -> compact, attach bodies, sweep -> [bytes of bodies, batch rows] -> tree
+ *                                     |                                 one fsync
+ *              the host's own rows -> active layer         -> persisted, acks, commits, the next one
+ *
+ *     sealed layer -> slice -> tree, past the journal and beside all that (`checkpoints.ts`)
+ *
+ * The host's own rows (heads and candidates of bodies, marks, copied rows) enter the layer when the transaction is *made*:
+ * entries are applied while it is on its way, and recovery must repeat both in one order. So until it is durable the
+ * layer shows rows that nobody may count on; none of them is an actor's, and a write that fails ends the node.
+ */
+import type { GroupCommit } from '../../../runtime/actor/log.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { logIndex, type LogIndex, type ShardId } from '../../../runtime/base/ids.ts';
+import { PackBuffer } from '../../../runtime/codec/codec.ts';
+import type { BodyTracker } from '../../../runtime/store/bodies.ts';
+import { isBodyBytes } from '../../../runtime/store/body-rows.ts';
+import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
+import type { Store, StoreOp } from '../../../runtime/store/store.ts';
+import { batchRows, markRow, outlineOf, type ReplicaMark } from './batch.ts';
+import type { BodyStager } from '../bodies/body-stager.ts';
+import type { Checkpoints } from './checkpoints.ts';
+import type { Compaction } from './compaction.ts';
+import { type GatheredEntry, type PendingBatch, isDirect, type Taken } from './pending-batch.ts';
+import { type HostedGroup, storedHead } from '../hosted-group.ts';
+import type { PayloadParts } from './payload.ts';
+import { storedOps } from './stored-ops.ts';
+
+/** Garbage candidates among the bodies that are looked at in one transaction. */
+const sweepMax = 64;
+
+export interface WriterOptions {
+  readonly tree: Store;
+  readonly store: LayeredStore;
+  readonly bodies: BodyTracker;
+  readonly staging: BodyStager;
+  readonly clock: Clock;
+  readonly gathering: PendingBatch;
+  readonly checkpoints: Checkpoints;
+  readonly compaction: Compaction;
+  readonly groups: readonly HostedGroup[];
+  readonly nextBatch: number;
+  readonly groupCommitBytesMax: number;
+  readonly writing: (bytes: number) => void;
+  readonly observe: (commit: GroupCommit) => void;
+  /** These are durable, and all that was gathered up to `order`. */
+  readonly durable: (entries: readonly GatheredEntry[], order: number) => void;
+  readonly compacted: (upTo: ReadonlyMap<HostedGroup, LogIndex>) => void;
+  /** After `durable`: told to whoever waits for it. */
+  readonly written: () => void;
+  /** After `written`, when the next may be made. */
+  readonly next: () => void;
+  readonly fatal: (error: unknown) => void;
+}
+
+interface Transaction {
+  readonly ops: readonly StoreOp[];
+  readonly taken: Taken;
+  readonly compacted: ReadonlyMap<HostedGroup, LogIndex>;
+}
+
+export class BatchWriter {
+  readonly #o: WriterOptions;
+  #nextBatch: number;
+  isWriting = false;
+  #begunMs = 0;
+  /** Since when something is gathered that waits for the checkpoint. */
+  #waitsSinceMs: number | null = null;
+  readonly #buffer = new PackBuffer();
+
+  constructor(options: WriterOptions) {
+    this.#o = options;
+    this.#nextBatch = options.nextBatch;
+  }
+
+  /** How long the write that is on its way takes by now, or what must wait for the tree waits: 0 when there is neither. */
+  get writingMs(): number {
+    const sinceMs = this.isWriting ? this.#begunMs : this.#waitsSinceMs;
+    return sinceMs === null ? 0 : this.#o.clock.monotonicMs() - sinceMs;
+  }
+
+  /** Writes what there is to write. False: nothing. */
+  write(): boolean {
+    const { checkpoints } = this.#o;
+    if (!this.isWriting) this.#writeNext();
+    this.#writeSlice();
+    return this.isWriting || checkpoints.isSlicing;
+  }
+
+  #writeNext(): void {
+    const { gathering, checkpoints, clock } = this.#o;
+    if (checkpoints.mustWait(this.#nextBatch - 1)) {
+      // Told to liveness: a tree that hangs stops all that this node leads.
+      if (gathering.hasWork) this.#waitsSinceMs ??= clock.monotonicMs();
+      return;
+    }
+    this.#waitsSinceMs = null;
+    if (gathering.hasWork) {
+      checkpoints.isBusy();
+      this.#writeBatch();
+    } else if (checkpoints.isDue) {
+      // The tree must not be ahead of what the log says to be applied.
+      if (gathering.hasApplied) this.#writeBatch();
+      if (!checkpoints.isSealed) this.#begin();
+    }
+  }
+
+  #writeBatch(): void {
+    const { clock, tree, bodies, checkpoints, writing, observe, durable, compacted, written, next, fatal } = this.#o;
+    const { ops, taken, compacted: upTo } = this.#transaction();
+    const { entries, bytes, order } = taken;
+    const begunMs = clock.monotonicMs();
+    this.#begunMs = begunMs;
+    this.isWriting = true;
+    // Once in the log's row and once in the tree; bodies once, so this errs on the safe side.
+    writing(2 * bytes);
+    const told = tree.write(ops).then(() => {
+      this.isWriting = false;
+      observe({ entries: entries.length, rows: ops.length, bytes, tookMs: clock.monotonicMs() - begunMs });
+      bodies.written();
+      compacted(upTo);
+      durable(entries, order);
+      for (const done of taken.whenDurable) done();
+      if (checkpoints.isFull) this.#begin();
+      checkpoints.waitForIdle();
+      written();
+    });
+    // A step of its own: answers that this set free leave for their threads before the next transaction is made, which takes as
+    // long as all of their clients need to read them. What goes wrong in either nobody else would hear of.
+    told.then(next).catch(fatal);
+  }
+
+  /** All that is in the layer goes into the tree, with the rows of the last batch that was made. */
+  #begin(): void {
+    const { checkpoints, gathering, groups } = this.#o;
+    const batch = this.#nextBatch - 1;
+    checkpoints.begin(batch, gathering.hasApplied ? batch + 1 : batch, (shard) => groups[shard]!.applied);
+  }
+
+  #writeSlice(): void {
+    const { tree, checkpoints, groups, written, next, fatal } = this.#o;
+    const durable = this.isWriting ? this.#nextBatch - 2 : this.#nextBatch - 1;
+    const ops = checkpoints.slice(durable);
+    if (ops === undefined) return;
+    // Their bytes came through the journal, so what takes them away has to come behind them.
+    const behind = ops.filter(({ key }) => isBodyBytes(key));
+    // First they, since the last slice says that all is done.
+    const slice =
+      behind.length === 0
+        ? tree.writeApart(ops)
+        : tree.write(behind).then(() => tree.writeApart(ops.filter(({ key }) => !isBodyBytes(key))));
+    const settled = slice.then(() => {
+      for (const [shard, { index }] of checkpoints.sliceWritten() ?? []) {
+        const group = groups[shard]!;
+        // Less when the state was given up for a copy meanwhile.
+        group.treeApplied = logIndex(Math.min(index, group.applied.index));
+      }
+      checkpoints.waitForIdle();
+      written();
+      next();
+    });
+    settled.catch(fatal);
+  }
+
+  #transaction(): Transaction {
+    const { gathering, bodies, compaction, checkpoints, store, groupCommitBytesMax } = this.#o;
+    const batch = this.#nextBatch++;
+    const { ops: deletes, upTo } = compaction.compact(batch);
+    const taken = gathering.take(groupCommitBytesMax);
+    const direct: StoreOp[] = [...taken.direct];
+    const own: StoreOp[] = [...taken.rows];
+    const sort = (ops: readonly StoreOp[]): void => {
+      for (const op of ops) (isDirect(op) ? direct : own).push(op);
+    };
+    for (const { hash, bytes } of taken.bodies) sort(bodies.attach(hash, bytes));
+    for (const { entry } of taken.entries) this.#attach(entry, sort);
+    for (const [group, index] of upTo) {
+      for (const { hashes } of group.compact(index)) for (const hash of hashes) sort(bodies.entryReleases(hash));
+    }
+    const marks = taken.marked.map(({ shard, mark }) => [shard, mark] as const);
+    for (const [shard, mark] of marks) own.push(markRow(shard, mark));
+    sort(bodies.sweep(sweepMax));
+    store.apply(own);
+    const rows = this.#batchRows(batch, taken, marks, own);
+    compaction.written({ batch, entries: taken.entries });
+    checkpoints.batchMade(own.length + gathering.takeAppliedRows());
+    return { ops: [...direct, ...deletes, ...rows], taken, compacted: upTo };
+  }
+
+  #attach({ hashes, payload }: GatheredEntry['entry'], sort: (ops: readonly StoreOp[]) => void): void {
+    const { bodies, staging } = this.#o;
+    if (payload !== null) for (const body of payload.bodies) sort(bodies.attach(body.hash, body.bytes));
+    if (staging.count > 0) for (const hash of hashes) sort(staging.claim(hash));
+  }
+
+  #batchRows(
+    batch: number,
+    { entries, truncations, applied, givenUp }: Taken,
+    marks: readonly (readonly [ShardId, ReplicaMark])[],
+    own: readonly StoreOp[],
+  ): readonly StoreOp[] {
+    const payloads: (Uint8Array | PayloadParts | null)[] = [];
+    const heads = entries.map(({ group, entry, isCarried }) => {
+      const { payload } = entry;
+      entry.batch = batch;
+      if (payload === null) payloads.push(null);
+      else if (group.isAlone && !payload.isPacked) payloads.push(payload.parts);
+      else {
+        payloads.push(payload.isWhole ? payload.packed : null);
+        entry.sum = payload.sum;
+      }
+      return storedHead(group.shard, entry, isCarried);
+    });
+    const head = { entries: heads, truncations, marks, applied, givenUp };
+    return batchRows(batch, head, { payloads, rows: storedOps(own), outline: outlineOf(head) }, this.#buffer);
+  }
+}

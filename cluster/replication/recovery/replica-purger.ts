@@ -1,0 +1,142 @@
+/**
+ * What this node holds of shards that it was taken out of, and how it learns that.
+ *
+ *     leader applies the removal ── removed ──> the one that is gone: gives up log and state (durable mark)
+ *     a replica that should not be here ── memberAsked ──> leader ── removed, or nothing      └─> rows go, one transaction after another
+ *
+ * Promises: nothing is given up before the removal is committed; nor by who was taken in again since, however late he hears of
+ * it: his log goes on behind the removal then. From the mark on the replica gives no vote, since it forgets what it acked: an
+ * old voter who lags could otherwise win with its help and undo what the others have committed since. After a restart rows go on going.
+ * Leaves to others: who should be a member (`placement/`); copying anew for who is one again (`cluster/replication/snapshot/snapshot-receiver.ts`).
+ */
+import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { BodyTracker } from '../../../runtime/store/bodies.ts';
+import type { RowKey } from '../../../runtime/store/keys.ts';
+import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
+import { isNewer } from '../../raft/log-heads.ts';
+import type { Configuration, Position } from '../../raft/protocol.ts';
+import { readKnown, referenceOf } from '../snapshot/snapshot-parts.ts';
+import type { PendingBatch } from '../log/pending-batch.ts';
+import type { HostedGroup } from '../hosted-group.ts';
+import type { MessageSender } from '../wire/message-sender.ts';
+import type { ShardBodies } from '../bodies/shard-bodies.ts';
+import { encodeHost } from '../wire/wire.ts';
+
+export interface PurgingOptions {
+  readonly store: LayeredStore;
+  readonly shardBodies: ShardBodies;
+  readonly bodies: BodyTracker;
+  readonly gathering: PendingBatch;
+  readonly outgoing: MessageSender;
+  /** By the newest map it is to be here: it will be a member again in a moment. */
+  readonly isWanted: (shard: ShardId) => boolean;
+  /** Else nothing is said: whoever is no member asks again when all can. */
+  readonly mayTell: () => boolean;
+  readonly release: (group: HostedGroup, configuration: Configuration) => void;
+  readonly wake: () => void;
+}
+
+/** One pass over the rows of each group. */
+interface Pass {
+  readonly groups: readonly HostedGroup[];
+  at: number;
+  cursor: string | null;
+}
+
+export class ReplicaPurger {
+  readonly #o: PurgingOptions;
+  #waiting = new Set<HostedGroup>();
+  #pass: Pass | null = null;
+
+  constructor(options: PurgingOptions) {
+    this.#o = options;
+  }
+
+  /** Leader: a change of members is committed and applied. */
+  changed({ shard, raft }: HostedGroup, before: Configuration, now: Configuration, at: Position): void {
+    if (raft.role !== 'leader' || !this.#o.mayTell()) return;
+    const gone = membersOf(before).filter((node) => node !== raft.self && !membersOf(now).includes(node));
+    for (const node of gone) this.#tell(shard, node, at, now);
+  }
+
+  ask(group: HostedGroup): void {
+    const { leader, self } = group.raft;
+    if (leader === null || leader === self || group.isPurged || !this.#o.mayTell()) return;
+    this.#o.outgoing.send(leader, 'control', encodeHost(group.shard, { kind: 'memberAsked' }), 0);
+  }
+
+  /** By a replica that nobody told, e.g. since it was away. */
+  asked(group: HostedGroup, from: NodeId): void {
+    const { shard, raft } = group;
+    // By a removal that is not committed it may yet be one of those that hold a mail.
+    if (raft.role !== 'leader' || !raft.serves || raft.isChanging || group.hasMember(from)) return;
+    this.#tell(shard, from, raft.log.positionAt(raft.committed), raft.configuration);
+  }
+
+  told(group: HostedGroup, at: Position, configuration: Configuration): void {
+    const { raft } = group;
+    if (membersOf(configuration).includes(raft.self) || group.isPurged || this.#o.isWanted(group.shard)) return;
+    // Whoever was taken in again and counts has acked the entry that says so, which lies behind `at`.
+    if (raft.role === 'leader' || isNewer(raft.lastPosition, at)) return;
+    this.#o.release(group, configuration);
+    this.begin(group);
+  }
+
+  /** Its rows go, beginning with the next pass. */
+  begin(group: HostedGroup): void {
+    this.#waiting.add(group);
+    if (this.#pass === null) this.#next();
+  }
+
+  #tell(shard: ShardId, node: NodeId, at: Position, configuration: Configuration): void {
+    this.#o.outgoing.send(node, 'log', encodeHost(shard, { kind: 'removed', at, configuration }), 0);
+  }
+
+  #next(): void {
+    const groups = [...this.#waiting];
+    this.#waiting = new Set();
+    this.#pass = groups.length === 0 ? null : { groups, at: 0, cursor: null };
+    // What was applied may be gathered and not in the store yet, where this would not see it.
+    if (this.#pass !== null) this.#later(this.#pass);
+  }
+
+  #later(pass: Pass): void {
+    const { gathering, shardBodies } = this.#o;
+    gathering.whenDurable(() => shardBodies.whenKnown(() => this.#step(pass)));
+    this.#o.wake();
+  }
+
+  #step(pass: Pass): void {
+    const { gathering, bodies } = this.#o;
+    const { groups } = pass;
+    // Those that are copied anew meanwhile clear by themselves.
+    while (groups[pass.at]?.isPurged === false) {
+      pass.at++;
+      pass.cursor = null;
+    }
+    const group = groups[pass.at];
+    if (group !== undefined) {
+      const { rows, next, isLast } = readKnown(this.#o, group.shard, pass.cursor);
+      for (const { key } of rows) this.#drop(key, gathering, bodies);
+      if (isLast) pass.at++;
+      pass.cursor = isLast ? null : next;
+      return this.#later(pass);
+    }
+    // One that was a member meanwhile may have new rows, which go with the next pass.
+    for (const each of groups) if (each.isPurged && !this.#waiting.has(each)) this.#cleared(each);
+    this.#next();
+  }
+
+  #drop(key: RowKey, gathering: PendingBatch, bodies: BodyTracker): void {
+    const reference = referenceOf(key);
+    if (reference === null) gathering.row({ key, value: null });
+    else gathering.add(bodies.release(reference.hash, reference.owner));
+  }
+
+  #cleared(group: HostedGroup): void {
+    group.setInstalling({ ...group.mark.installing!, isCleared: true });
+    this.#o.gathering.marked(group);
+  }
+}
+
+const membersOf = ({ voters, learners }: Configuration): readonly NodeId[] => [...voters, ...learners];

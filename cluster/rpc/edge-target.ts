@@ -1,0 +1,56 @@
+/** What a node offers its edges, made into what the cluster offers: any actor, body and list, wherever it is. */
+import type { LogParts } from '../../runtime/actor/log.ts';
+import { shardOf } from '../../runtime/actor/shard.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import { bodyInfo } from '../../runtime/store/body-rows.ts';
+import type { CoreTarget } from '../../runtime/threads/core-target.ts';
+import type { GroupHost } from '../replication/host.ts';
+import type { LeaderHints } from './leader-hints.ts';
+import type { Liveness } from '../membership/liveness/liveness.ts';
+import { clusterTarget } from './cluster-target.ts';
+import { ScatterGather } from './scatter-gather.ts';
+import type { PeerCalls } from './peer-calls.ts';
+import { RemoteBodies } from './remote-bodies.ts';
+import type { ShardRouter } from './shard-router.ts';
+import { RowUpdates, rowMarksTopic } from './row-updates.ts';
+import { ledTopic, withWholeReports } from '../admin/status/merged-report.ts';
+
+export interface WholeParts {
+  readonly parts: Pick<LogParts, 'self' | 'clock' | 'shardCount' | 'store'>;
+  readonly calls: PeerCalls;
+  readonly leaders: LeaderHints;
+  readonly host: GroupHost;
+  readonly liveness: Liveness;
+  readonly router: ShardRouter;
+}
+
+export function wholeTarget(
+  local: CoreTarget,
+  { parts, calls, leaders, host, liveness, router }: WholeParts,
+): CoreTarget {
+  const { self, clock, shardCount, store } = parts;
+  const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
+  const members = (): readonly NodeId[] => liveness.peers().map(({ node }) => node);
+  const bodies = new RemoteBodies({
+    ...{ calls, isAlive, members },
+    readHere: (hash, range) => local.readBody(hash, range),
+    sizeHere: (hash) => bodyInfo(store, hash)?.sizeBytes,
+  });
+  const gathering = new ScatterGather({
+    ...{ self, clock, calls, shardCount, isAlive, members },
+    serves: (shard) => host.serves(shard),
+    leaderOf: (shard) => leaders.of(shard),
+    inspectHere: (topic, argument) =>
+      topic === rowMarksTopic ? Promise.resolve(news.marksOf(argument)) : local.inspect(topic, argument),
+    alsoAsked: new Set([ledTopic, rowMarksTopic]),
+  });
+  const news = new RowUpdates({
+    ...{ clock, store },
+    shardOf: (kind, key) => shardOf(kind, key, shardCount),
+    holds: (shard) => host.holds(shard),
+    appliedIndex: (shard) => host.committedIndex(shard),
+    leaderOf: (shard) => leaders.of(shard),
+    inspectAt: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
+  });
+  return withWholeReports(clusterTarget(local, { router, bodies, gathering, news }), gathering, clock);
+}

@@ -1,0 +1,143 @@
+/**
+ * What was asked of peers and is not answered yet.
+ *
+ * Promises: each ends exactly once: by the answer of the peer that was asked, by the loss of the link to it, by its
+ * deadline, by suspicion of that peer unless it is patient, or by nobody when it was forgotten before. Bounded in all and
+ * for each peer. One timer serves all deadlines.
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { NodeId } from '../../runtime/base/ids.ts';
+import { PassingMap } from '../../runtime/base/passing-map.ts';
+
+export type Ending<T> = { readonly kind: 'answered'; readonly value: T } | { readonly kind: 'lost' | 'late' };
+
+export interface Wait {
+  readonly timeoutMs: number;
+  /** It goes on when the peer falls suspect: nobody else can answer, or whoever asks sees to that himself. */
+  readonly isPatient: boolean;
+}
+
+interface Waiting<T> {
+  readonly to: NodeId;
+  readonly deadlineMs: number;
+  readonly isPatient: boolean;
+  readonly end: (ending: Ending<T>) => void;
+}
+
+export interface InFlightOptions {
+  readonly clock: Clock;
+  readonly max: number;
+  readonly perPeerMax: number;
+}
+
+/** The sweep wakes at most so often, however close together the deadlines lie. */
+const sweepMsMin = 20;
+const lost = { kind: 'lost' } as const;
+const late = { kind: 'late' } as const;
+
+export class InFlightCalls<T> {
+  readonly #o: InFlightOptions;
+  readonly #waiting = new PassingMap<number, Waiting<T>>();
+  readonly #perPeer = new Map<NodeId, number>();
+  #lastId = 0;
+  #sweepAtMs = Number.POSITIVE_INFINITY;
+  #cancelSweep: (() => void) | undefined;
+
+  constructor(options: InFlightOptions) {
+    this.#o = options;
+  }
+
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** @returns its id (1, 2, 3 …); null: too many wait already */
+  add(to: NodeId, { timeoutMs, isPatient }: Wait, end: (ending: Ending<T>) => void): number | null {
+    const { clock, max, perPeerMax } = this.#o;
+    const ofPeer = this.#perPeer.get(to) ?? 0;
+    if (this.#waiting.size >= max || ofPeer >= perPeerMax) return null;
+    const deadlineMs = clock.monotonicMs() + timeoutMs;
+    const id = ++this.#lastId;
+    this.#waiting.add(id, { to, deadlineMs, isPatient, end });
+    this.#perPeer.set(to, ofPeer + 1);
+    if (deadlineMs < this.#sweepAtMs) this.#sweepAt(deadlineMs);
+    return id;
+  }
+
+  isWaiting(id: number): boolean {
+    return this.#waiting.has(id);
+  }
+
+  impatientFor(peer: NodeId): readonly [number, Waiting<T>][] {
+    return this.#of(peer).filter(([, { isPatient }]) => !isPatient);
+  }
+
+  /** @returns false when nothing with that id waits for an answer of that peer: it comes too late, or is made up */
+  answered(from: NodeId, id: number, value: T): boolean {
+    const waiting = this.#waiting.get(id);
+    if (waiting === undefined || waiting.to !== from) return false;
+    this.forget(id);
+    waiting.end({ kind: 'answered', value });
+    return true;
+  }
+
+  /** Nobody is told. */
+  forget(id: number): void {
+    const waiting = this.#waiting.take(id);
+    if (waiting === undefined) return;
+    const ofPeer = (this.#perPeer.get(waiting.to) ?? 1) - 1;
+    if (ofPeer === 0) this.#perPeer.delete(waiting.to);
+    else this.#perPeer.set(waiting.to, ofPeer);
+  }
+
+  unlinked(peer: NodeId): void {
+    this.#endAll(this.#of(peer), lost);
+  }
+
+  /** The link to a machine that has lost its power stands for seconds more, and another node may answer long before. */
+  suspected(peer: NodeId): void {
+    this.#endAll(this.impatientFor(peer), lost);
+  }
+
+  /** All that wait are told that they are lost. */
+  stop(): void {
+    this.#stopSweep();
+    this.#endAll(this.#waiting.entries(), lost);
+  }
+
+  #of(peer: NodeId): [number, Waiting<T>][] {
+    return this.#perPeer.has(peer) ? this.#waiting.entries().filter(([, { to }]) => to === peer) : [];
+  }
+
+  /** All are forgotten before the first is told, since who is told may ask again at once. */
+  #endAll(of: readonly [number, Waiting<T>][], ending: Ending<T>): void {
+    for (const [id] of of) this.forget(id);
+    for (const [, { end }] of of) end(ending);
+  }
+
+  #sweepAt(atMs: number): void {
+    this.#stopSweep();
+    this.#sweepAtMs = atMs;
+    const delayMs = Math.max(sweepMsMin, atMs - this.#o.clock.monotonicMs());
+    this.#cancelSweep = this.#o.clock.after(delayMs, () => this.#sweep());
+  }
+
+  #stopSweep(): void {
+    this.#cancelSweep?.();
+    this.#cancelSweep = undefined;
+    this.#sweepAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  #sweep(): void {
+    this.#stopSweep();
+    const nowMs = this.#o.clock.monotonicMs();
+    const over: [number, Waiting<T>][] = [];
+    let earliestMs = Number.POSITIVE_INFINITY;
+    for (const [id, waiting] of this.#waiting.entries()) {
+      if (waiting.deadlineMs <= nowMs) over.push([id, waiting]);
+      else earliestMs = Math.min(earliestMs, waiting.deadlineMs);
+    }
+    if (earliestMs < Number.POSITIVE_INFINITY) this.#sweepAt(earliestMs);
+    this.#endAll(over, late);
+  }
+}
