@@ -80,7 +80,9 @@ export class Cluster implements CoreCluster {
     });
     this.liveness = this.#newLiveness();
     this.#heard = new KnownPeers({
-      ...{ self: options.parts.self, known: options.known, map: () => this.membership.map },
+      self: options.parts.self,
+      known: options.known,
+      map: () => this.membership.map,
       changed: (nodes) => this.liveness.members(nodes),
     });
     this.#channels.of(channel.liveness).listen({
@@ -147,8 +149,12 @@ export class Cluster implements CoreCluster {
   wholeTarget(local: CoreTarget): CoreTarget {
     const { host, liveness, router } = this;
     return wholeTarget(local, {
-      ...{ host, liveness, router },
-      ...{ parts: this.#o.parts, calls: this.calls, leaders: this.#leaders },
+      host,
+      liveness,
+      router,
+      parts: this.#o.parts,
+      calls: this.calls,
+      leaders: this.#leaders,
     });
   }
 
@@ -171,7 +177,9 @@ export class Cluster implements CoreCluster {
     const { self, clock } = this.#o.parts;
     this.mover.stop();
     await handOver({
-      ...{ self, clock, host: this.host },
+      self,
+      clock,
+      host: this.host,
       candidates: (shard, configuration) => candidatesOf(this.#desired, shard, configuration),
       isAlive: (node) => this.liveness.isAlive(node),
     });
@@ -221,8 +229,11 @@ export class Cluster implements CoreCluster {
     const { self, shardCount, ...others } = parts;
     const alone = { voters: found === undefined ? [] : [self], learners: [], witness: null };
     return new GroupHost({
-      ...{ self, ...others, ...host },
-      ...{ shardCount: groupCount(shardCount), transport: this.#channels.of(channel.groups) },
+      self,
+      ...others,
+      ...host,
+      shardCount: groupCount(shardCount),
+      transport: this.#channels.of(channel.groups),
       configurationOf: configurationOf ?? (() => alone),
       // The metadata are no mail: each node reads the map from its own disk.
       mayTrail: (shard) => shard !== metadataShard(shardCount),
@@ -263,7 +274,10 @@ export class Cluster implements CoreCluster {
     const { parts, incarnation, known, events, work } = this.#o;
     const { self, clock, random } = parts;
     return new Liveness({
-      ...{ self, incarnation, clock, random },
+      self,
+      incarnation,
+      clock,
+      random,
       members: [self, ...known.filter((node) => node !== self)],
       transport: this.#channels.of(channel.liveness),
       work: work ?? (() => ({ commitMs: this.host.writingMs, turnMs: 0 })),
@@ -313,7 +327,11 @@ export class Cluster implements CoreCluster {
   #newRouter(): ShardRouter {
     const { self, clock, random, shardCount, limits } = this.#o.parts;
     return new ShardRouter({
-      ...{ self, clock, random, limits, calls: this.calls },
+      self,
+      clock,
+      random,
+      limits,
+      calls: this.calls,
       engine: {
         ask: (request, settle) => this.#engine!.ask(request, settle),
         query: (request, settle) => this.#engine!.query(request, settle),
@@ -331,7 +349,9 @@ export class Cluster implements CoreCluster {
     const { parts, events } = this.#o;
     const { self, clock, store, shardCount } = parts;
     return new NoticeTransport({
-      ...{ self, clock, valueBounds: this.calls.valueBounds },
+      self,
+      clock,
+      valueBounds: this.calls.valueBounds,
       transport: this.#channels.of(channel.notices),
       shards: groupCount(shardCount),
       serves: (shard) => this.host.serves(shard),
@@ -352,7 +372,8 @@ export class Cluster implements CoreCluster {
 
   #newMover(): Mover {
     return new Mover({
-      ...{ ...this.#o.parts, host: this.host },
+      ...this.#o.parts,
+      host: this.host,
       desired: () => this.#desired,
       peers: () => this.liveness.peers(),
       mayLead: () => this.liveness.mayLead,
@@ -362,7 +383,9 @@ export class Cluster implements CoreCluster {
   #newAbsence(commands: MetadataClient): AbsenceWatch {
     const { self, clock, shardCount } = this.#o.parts;
     return new AbsenceWatch({
-      ...{ self, clock, repairAfterMs: this.#o.repairAfterMs ?? (() => 0) },
+      self,
+      clock,
+      repairAfterMs: this.#o.repairAfterMs ?? (() => 0),
       isAlive: (node) => this.liveness.isAlive(node),
       leadsMetadata: () => this.host.serves(metadataShard(shardCount)),
       map: () => this.membership.map,
@@ -373,7 +396,10 @@ export class Cluster implements CoreCluster {
   #newDeparture(commands: MetadataClient): Departure {
     const { self, clock, shardCount } = this.#o.parts;
     return new Departure({
-      ...{ self, clock, commands, metadataShard: metadataShard(shardCount) },
+      self,
+      clock,
+      commands,
+      metadataShard: metadataShard(shardCount),
       status: () => this.host.status(),
       movedOff: () => this.#o.events.movedOff?.(),
     });
@@ -383,7 +409,13 @@ export class Cluster implements CoreCluster {
     const { parts, about, incarnation, marks, found, events } = this.#o;
     const { self, clock, fatal } = parts;
     return new Membership({
-      ...{ self, clock, about, incarnation, marks, commands, fatal },
+      self,
+      clock,
+      about,
+      incarnation,
+      marks,
+      commands,
+      fatal,
       readMap: () => this.#readMap(),
       found: found === undefined ? undefined : () => found(commands),
       changed: (map) => this.#mapChanged(map),

@@ -81,10 +81,15 @@ async function cluster<Result>(options: DrillOptions, { run, json, table, isPass
 }
 
 const faultsDrill: Told<ClusterDrillResult> = {
-  ...{ run: runClusterDrill, json: formatClusterJson, table: formatClusterTable, isPassed: isClusterPassed },
+  run: runClusterDrill,
+  json: formatClusterJson,
+  table: formatClusterTable,
+  isPassed: isClusterPassed,
 };
 const membershipDrill: Told<MembershipResult> = {
-  ...{ run: runMembershipDrill, json: formatMembershipJson, table: formatMembershipTable },
+  run: runMembershipDrill,
+  json: formatMembershipJson,
+  table: formatMembershipTable,
   isPassed: isMembershipPassed,
 };
 

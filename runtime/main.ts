@@ -169,7 +169,10 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
     async openLog(parts) {
       opened = await NodeCluster.open(
         {
-          ...{ config, isDefaultListen: isDefaultMeshListen(loaded), log, kinds: [...allKinds.values()] },
+          config,
+          isDefaultListen: isDefaultMeshListen(loaded),
+          log,
+          kinds: [...allKinds.values()],
           ...programWith(allKinds.values()),
           closeFor: (reason) => node.closeFor(reason),
           restart: () => end.toBeginAgain(),
@@ -179,7 +182,8 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
       );
       return opened.cluster;
     },
-    ...{ log, edges },
+    log,
+    edges,
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
     topics(core) {
@@ -367,7 +371,10 @@ async function otherCommands(): Promise<Pick<CliSpec, 'rows' | 'nouns'>> {
     import('../actors/admin/cli-rows.ts'),
   ]);
   const ofCluster = clusterCliRows({
-    ...{ version, splitSets, settingNames, keepFirstSettings },
+    version,
+    splitSets,
+    settingNames,
+    keepFirstSettings,
     async features() {
       const [{ kinds }, { clusterActor }] = await Promise.all([
         import('../actors/kinds.ts'),
@@ -394,5 +401,8 @@ const others = ofNode.some(({ name }) => name === words[0]) ? { rows: [], nouns:
 process.exitCode = await runCli(words, {
   rows: [...ofNode, ...others.rows],
   nouns: new Map([...nodeNouns, ...others.nouns]),
-  ...{ version, io, clock: systemClock, random: systemRandom },
+  version,
+  io,
+  clock: systemClock,
+  random: systemRandom,
 });

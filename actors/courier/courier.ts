@@ -100,13 +100,23 @@ class Courier implements CourierHandle {
     this.#principal = { kind: 'node', id: options.courier.node };
     this.#line = new DomainScheduler(limits.domainsWaitingMax);
     this.#reports = new ReportClient({
-      ...{ core, clock, limits, hostname, log: options.log, submit: options.submit },
+      core,
+      clock,
+      limits,
+      hostname,
+      log: options.log,
+      submit: options.submit,
       principal: this.#principal,
       settled: (domain) => this.#due(domain),
       count: (fate) => void this.#counts.reports[fate]++,
     });
     this.#desk = new QueueClient({
-      ...{ core, clock, limits, principal: this.#principal, courier: options.courier, log: options.log },
+      core,
+      clock,
+      limits,
+      principal: this.#principal,
+      courier: options.courier,
+      log: options.log,
       settings: () => this.#settings!,
       isStopping: () => this.#isStopping,
       hasGivenUp: () => this.#hasGivenUp,

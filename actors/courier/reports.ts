@@ -122,7 +122,9 @@ function withoutTargets(report: Report): Report {
       ...recipient,
       address: orcpt.slice(orcpt.indexOf(';') + 1),
       enhanced: enhanced === '' ? statusOf(code, kinds[report.kind].status) : enhanced,
-      ...{ code: 0, text: 'this address leads on to another one, where the mail was not taken', mx: '' },
+      code: 0,
+      text: 'this address leads on to another one, where the mail was not taken',
+      mx: '',
     };
   });
   return { ...report, recipients };

@@ -6,7 +6,10 @@ import { noReply, type Reply, resultOf } from './reply.ts';
 export type Place = Pick<AttemptResult, 'mx' | 'ip' | 'tls' | 'source' | 'tookMs' | 'dsnPassedOn' | 'hadSession'>;
 
 export const nowhere: Omit<Place, 'tookMs'> = {
-  ...{ mx: '', ip: null, tls: { policy: '', outcome: '' }, source: null },
+  mx: '',
+  ip: null,
+  tls: { policy: '', outcome: '' },
+  source: null,
   dsnPassedOn: false,
 };
 

@@ -35,15 +35,27 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
   const context = { core, clock: systemClock, random: systemRandom, hostname };
   const report = ({ to, bytes, smtpUtf8, contentHash }: ReportMail): Promise<unknown> =>
     submit(context, {
-      ...{ reversePath: '', submitter: null, received: null, sentCopy: null, signs: true },
+      reversePath: '',
+      submitter: null,
+      received: null,
+      sentCopy: null,
+      signs: true,
       // RFC 3461 §6.2: a report asks for none about itself.
-      ...{ recipients: [{ address: to, notify: ['never'], orcpt: null }], dsn: { ret: null, envelopeId: null } },
-      ...{ bytes, smtpUtf8, contentHash, principal },
+      recipients: [{ address: to, notify: ['never'], orcpt: null }],
+      dsn: { ret: null, envelopeId: null },
+      bytes,
+      smtpUtf8,
+      contentHash,
+      principal,
     });
   const ownAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   const courier = startCourier({
     ...context,
-    ...{ dnsServers, connectionsMax, sources, submit: report, listening: doorsOf(config.listening, ownAddresses) },
+    dnsServers,
+    connectionsMax,
+    sources,
+    submit: report,
+    listening: doorsOf(config.listening, ownAddresses),
     courier: { node: nodeId, start: randomText(systemRandom, 26) },
     log: threadLogger(name, logLevel),
   });

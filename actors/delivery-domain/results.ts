@@ -157,7 +157,13 @@ function record(
     recipients: settled.length,
     to: settled.length === 1 ? first.result.address : null,
     attempt: item.state.attempts + 1,
-    ...{ mx, ip, source, code, enhanced, text: text.slice(0, replyCharactersMax), tookMs },
+    mx,
+    ip,
+    source,
+    code,
+    enhanced,
+    text: text.slice(0, replyCharactersMax),
+    tookMs,
     tls: tls.outcome,
   };
   queue.turn.record({ subject: item.row.message.mailId, kind, detail });

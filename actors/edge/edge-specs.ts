@@ -85,7 +85,11 @@ function imapSpecs({ config, certificate, version }: EdgeFacts): EdgeSpec[] {
   });
   const { messageBytesMax, dataBufferBytesMax: uploadBytesMax } = limits;
   const own = (): ImapWorkerConfig => ({
-    ...{ listeners, hostname, version, logLevel: log.level, tls: certificate() },
+    listeners,
+    hostname,
+    version,
+    logLevel: log.level,
+    tls: certificate(),
     limits: { messageBytesMax, uploadBytesMax, connectionsMax, connectionsPerClientMax },
   });
   return listeners.length === 0

@@ -131,7 +131,15 @@ export class BenchNode {
     const store = new LayeredStore(tree);
     const guard = new SpaceGuard({ store, clock });
     const host = new GroupHost({
-      ...{ self, tree, store, bodies: new BodyTracker(store), shardCount, clock, random, limits, fatal },
+      self,
+      tree,
+      store,
+      bodies: new BodyTracker(store),
+      shardCount,
+      clock,
+      random,
+      limits,
+      fatal,
       transport: this.#transport(),
       configurationOf: () => ({ voters: members, learners: [], witness: null }),
       hearsLeader: (shard) => this.#liveness.hearsLeader(shard),
@@ -174,7 +182,12 @@ export class BenchNode {
     const { self, members, clock, random, fatal } = this.#o;
     const host = this.#host;
     return new Liveness({
-      ...{ self, members, clock, random, transport: this.#mesh, incarnation: 1 },
+      self,
+      members,
+      clock,
+      random,
+      transport: this.#mesh,
+      incarnation: 1,
       work: () => ({ commitMs: this.#tree.oldestWriteMs, turnMs: 0 }),
       events: {
         alive: (node, isAlive) => {

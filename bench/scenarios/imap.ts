@@ -54,8 +54,11 @@ export const imap: Scenario = {
       return report(
         settings,
         running.map((server, index) => ({
-          ...{ server: server.name, label: serverLabel(server), rounds: rounds[index]! },
-          ...{ ...filled.get(server.name)!, rssAnonMib: costOf(server).rssAnonBytes / 2 ** 20 },
+          server: server.name,
+          label: serverLabel(server),
+          rounds: rounds[index]!,
+          ...filled.get(server.name)!,
+          rssAnonMib: costOf(server).rssAnonBytes / 2 ** 20,
         })),
       );
     };

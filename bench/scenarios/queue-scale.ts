@@ -99,9 +99,13 @@ function routesTo(sink: RunningSink): ReadonlyMap<string, string> {
 
 function liveLoad(settings: Settings) {
   return {
-    ...{ sessions: settings.sessions[0] ?? 10, sizeBytes: (settings.sizesKib[0] ?? 2) * 1024 },
+    sessions: settings.sessions[0] ?? 10,
+    sizeBytes: (settings.sizesKib[0] ?? 2) * 1024,
     mode: 'open',
-    ...{ mails: liveMails, seconds: settings.seconds, warmupSeconds: 0, pick: settings.pick },
+    mails: liveMails,
+    seconds: settings.seconds,
+    warmupSeconds: 0,
+    pick: settings.pick,
     recipients: outboundRecipients(100, liveDomains),
   } as const;
 }

@@ -81,8 +81,14 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
   const { fillBytes, sizeBytes } = sizesOf(settings.sizesKib);
   const load = (of: RunningServer, options: object): Promise<LoadResult> =>
     spawnLoad({
-      ...{ host: '127.0.0.1', port: of.smtpPort, ports: of.nodes?.map(({ smtpPort }) => smtpPort) ?? [of.smtpPort] },
-      ...{ mode: 'open', recipients: benchAddresses(accounts), pick: 'round-robin', sizeBytes, warmupSeconds: 0 },
+      host: '127.0.0.1',
+      port: of.smtpPort,
+      ports: of.nodes?.map(({ smtpPort }) => smtpPort) ?? [of.smtpPort],
+      mode: 'open',
+      recipients: benchAddresses(accounts),
+      pick: 'round-robin',
+      sizeBytes,
+      warmupSeconds: 0,
       ...options,
     }).then((result) => mustBeClean('ringpost', result));
 

@@ -43,7 +43,9 @@ export async function withServer<T>(
   const [nodes = 1] = settings.nodes;
   try {
     const server = await servers[name]({
-      ...{ dataDir, accounts, sets: settings.sets },
+      dataDir,
+      accounts,
+      sets: settings.sets,
       ...(nodes > 1 ? { nodes } : {}),
       ...further,
     });

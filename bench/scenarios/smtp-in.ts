@@ -79,8 +79,11 @@ function measure(settings: Settings, names: readonly ServerName[], combination: 
       const own = rounds[index] ?? [];
       return {
         ...combination,
-        ...{ server: server.name, label: serverLabel(server), nodes: server.rootPids.length },
-        ...{ median: medianRound(own), rounds: own },
+        server: server.name,
+        label: serverLabel(server),
+        nodes: server.rootPids.length,
+        median: medianRound(own),
+        rounds: own,
       };
     });
   });

@@ -62,8 +62,13 @@ function measure(
   const domains = Array.from({ length: settings.domains }, (_, i) => outboundDomain(i));
   const routes = new Map(domains.map((domain) => [domain, `127.0.0.1:${sink.port}`]));
   const load = {
-    ...{ sessions, sizeBytes: sizeKib * 1024, mode: settings.modes[0] ?? 'open', mails: settings.mails },
-    ...{ seconds: settings.seconds, warmupSeconds: 0, pick: settings.pick },
+    sessions,
+    sizeBytes: sizeKib * 1024,
+    mode: settings.modes[0] ?? 'open',
+    mails: settings.mails,
+    seconds: settings.seconds,
+    warmupSeconds: 0,
+    pick: settings.pick,
     recipients: outboundRecipients(Math.max(settings.recipients, settings.domains), settings.domains),
   } as const;
   const round = async (server: RunningServer): Promise<OutboundRound> => {

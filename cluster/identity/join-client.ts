@@ -134,7 +134,15 @@ async function askMember(
   const { token, to, node } = parseOptions(options);
   const { address, meshAddress, zone, host, role = 'full', keepsMail, version, features, clock } = options;
   const request: JoinRequest = {
-    ...{ protocol, secret: token.secret, node, publicKeyPem, address: meshAddress, zone, host, role, version },
+    protocol,
+    secret: token.secret,
+    node,
+    publicKeyPem,
+    address: meshAddress,
+    zone,
+    host,
+    role,
+    version,
     facts: { nowMs: clock.nowMs(), meshProtocol: ownProtocol, features, keepsMail },
   };
   const { status, body } = await callMember({ to, address, caHash: token.caHash, body: request, clock });

@@ -44,7 +44,10 @@ export class JoinService {
     this.#o = options;
     const { commands, clock, log, identity, planOf, staleToken } = options;
     this.door = openJoinDoor({
-      ...{ commands, clock, planOf, key: () => identity().key },
+      commands,
+      clock,
+      planOf,
+      key: () => identity().key,
       told: ({ node, refusedWith }) => {
         const peer = node ?? 'a stranger';
         if (refusedWith === null) log.info({ peer }, `${peer} was let into the cluster`);

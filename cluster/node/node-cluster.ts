@@ -102,8 +102,11 @@ export class NodeCluster {
     const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
     this.#reporting = new StatusReporter({ ...own, shardCount, clusterId: directory.header.clusterId });
     this.#disowning = new EvictionDetector({
-      ...{ self, fatal: parts.fatal, turnedAway: () => this.cluster.turnedAway() },
-      ...{ map: () => this.#map, remembered: () => this.#identity.nodes },
+      self,
+      fatal: parts.fatal,
+      turnedAway: () => this.cluster.turnedAway(),
+      map: () => this.#map,
+      remembered: () => this.#identity.nodes,
     });
     this.#seeds = this.#newSeeds();
     this.#transport = this.#newTransport();
@@ -113,24 +116,41 @@ export class NodeCluster {
     this.#reporting.of(this.cluster, this.#transport, this.#gossip);
     this.#keeper = this.#newKeeper();
     this.#joining = new JoinService({
-      ...{ clock, random: parts.random, commands: this.#commands, log: o.log, address, directory: directory.path },
+      clock,
+      random: parts.random,
+      commands: this.#commands,
+      log: o.log,
+      address,
+      directory: directory.path,
       identity: () => this.#identity,
       staleToken: (refusal) => void this.#reporting.refused('a joiner', refusal),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
     this.#spares = new SpareCopies({
-      ...{ clock, log: o.log, status: () => this.cluster.host.status() },
+      clock,
+      log: o.log,
+      status: () => this.cluster.host.status(),
       isAlive: (node) => this.cluster.liveness.isAlive(node),
     });
     const isLow = (): boolean => parts.isRoomLow?.(false) === true;
     this.#room = new FreeSpaceWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
     this.#promotions = new PromotionCoordinator({
-      ...{ parts, order: promotion, cluster: this.cluster, log: o.log, restart: o.restart, kinds: o.kinds },
+      parts,
+      order: promotion,
+      cluster: this.cluster,
+      log: o.log,
+      restart: o.restart,
+      kinds: o.kinds,
       lostMs: (peer) => this.#reporting.lostMs(peer),
-      ...{ generation: () => this.#generation, identity: () => this.#identity, files: promotionFiles(directory.path) },
+      generation: () => this.#generation,
+      identity: () => this.#identity,
+      files: promotionFiles(directory.path),
     });
     this.#operating = new MemberOperations({
-      ...{ self, clock, commands: this.#commands, stepAside: (reason) => this.stepAside(reason) },
+      self,
+      clock,
+      commands: this.#commands,
+      stepAside: (reason) => this.stepAside(reason),
       measures: () => ({ ...this.#copySettings, shardBytes: this.#shardBytes() }),
     });
   }
@@ -281,7 +301,9 @@ export class NodeCluster {
   #newSeeds(): Seeds {
     const { config, log } = this.#o;
     return new Seeds({
-      ...{ entries: config.mesh.seeds, clock: this.#parts.clock, lookUp: seedLookup(dnsServersOf(config)) },
+      entries: config.mesh.seeds,
+      clock: this.#parts.clock,
+      lookUp: seedLookup(dnsServersOf(config)),
       isAlone: () => this.#transport.links().length > 0 && this.#transport.stats().links === 0,
       changed: () => this.#findPeers(),
       failed: (seed, err) => log.warn({ seed, err }, `the seed ${seed} leads to no node`),
@@ -291,7 +313,10 @@ export class NodeCluster {
   #newKeeper(): AuthorityKeeper {
     const { clock, self: node, directory } = this.#parts;
     return new AuthorityKeeper({
-      ...{ node, dataDirectory: directory.path, commands: this.#commands, clock },
+      node,
+      dataDirectory: directory.path,
+      commands: this.#commands,
+      clock,
       identity: () => this.#identity,
       changed: (identity) => {
         this.#identity = identity;
@@ -311,12 +336,18 @@ export class NodeCluster {
     const { clusterId } = directory.header;
     const { log, config } = this.#o;
     return new WebSocketTransport({
-      ...{ clock, random, log },
+      clock,
+      random,
+      log,
       listen: config.mesh.listen,
       own: () => ({
-        ...{ clusterId, generation: this.#generation, node: self },
-        ...{ incarnation: this.#marks.incarnation, marks: this.#marks.marks() },
-        ...{ address: this.#about.address, version: this.#about.version },
+        clusterId,
+        generation: this.#generation,
+        node: self,
+        incarnation: this.#marks.incarnation,
+        marks: this.#marks.marks(),
+        address: this.#about.address,
+        version: this.#about.version,
       }),
       identity: () => {
         const { certificate, key, caCertificate } = this.#identity;
@@ -340,8 +371,11 @@ export class NodeCluster {
     return new Cluster({
       // What a witness takes of copies is small, and its disk may be.
       parts: isWitness ? { ...parts, isRoomLow: () => false } : parts,
-      ...{ transport: this.#transport, about: this.#about, hintedKinds },
-      ...{ incarnation: this.#marks.incarnation, marks: () => this.#marks.marks() },
+      transport: this.#transport,
+      about: this.#about,
+      hintedKinds,
+      incarnation: this.#marks.incarnation,
+      marks: () => this.#marks.marks(),
       known: nodes.map(({ id }) => id),
       repairAfterMs: () => this.#copySettings.repairAfterMs,
       host: { copyBytesPerSecond: () => this.#copySettings.copyBytesPerSecond },
@@ -382,7 +416,10 @@ export class NodeCluster {
     const { self, clock } = this.#parts;
     const transport = this.cluster.channel(channel.gossip);
     const gossip = new Gossip({
-      ...{ self, clock, transport, incarnation: this.#marks.incarnation },
+      self,
+      clock,
+      transport,
+      incarnation: this.#marks.incarnation,
       helloOf: (peer) => this.#transport.helloOf(peer),
       changed: () => this.#findPeers(),
       refused: (from, reason) => toldEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),

@@ -24,6 +24,9 @@ export function aboutNode(
     get address() {
       return meshAddress({ mesh }, ownAddress) ?? '';
     },
-    ...{ zone: node.zone, host: node.host, ...program, duties },
+    zone: node.zone,
+    host: node.host,
+    ...program,
+    duties,
   };
 }

@@ -86,7 +86,10 @@ export class HostParts {
     const settings = settingsOf(options);
     const dropped: string[] = [];
     this.groups = restoreReplicas(recovered, {
-      ...{ self, cache: this.cache, settings, keepsPositions: (shard) => this.#keepsPositions(shard) },
+      self,
+      cache: this.cache,
+      settings,
+      keepsPositions: (shard) => this.#keepsPositions(shard),
       dropped: (hashes) => dropped.push(...hashes),
     });
     for (const { entries } of this.groups) {
@@ -108,7 +111,9 @@ export class HostParts {
     this.applying = this.#newApplying();
     this.stepping = this.#newStepping();
     this.#catchingUp = new CatchUpThrottle({
-      ...{ outgoing, clock, event: calls.event },
+      outgoing,
+      clock,
+      event: calls.event,
       sendAgain: (group, node) => this.stepping.step(group, { kind: 'heldBack', node }),
     });
     this.reads = new ReadRounds((group, token) => this.#read(group, token));
@@ -116,12 +121,18 @@ export class HostParts {
     this.intake = this.#newIntake();
     this.fetching = this.#newFetching();
     this.bodyGiving = new BodyProvider({
-      ...{ store, outgoing, groups: this.groups, event: calls.event },
+      store,
+      outgoing,
+      groups: this.groups,
+      event: calls.event,
       damaged: (hash) => this.stepping.bodyDamaged(this.groups, hash),
     });
     this.copying = this.#newCopying();
     this.giving = new SnapshotSender({
-      ...{ store, shardBodies: this.shardBodies, outgoing, clock },
+      store,
+      shardBodies: this.shardBodies,
+      outgoing,
+      clock,
       rotten: (group, key) => {
         const isGivenUp = this.quarantine.rotten(group);
         options.rotten?.(group.shard, JSON.stringify(keyParts(key)), isGivenUp);
@@ -130,11 +141,23 @@ export class HostParts {
     });
     const { applying, roles, reads, copying } = this;
     this.quarantine = new Quarantine({
-      ...{ settings, gathering, outgoing, applying, roles, reads, bodies, copying },
+      settings,
+      gathering,
+      outgoing,
+      applying,
+      roles,
+      reads,
+      bodies,
+      copying,
       watch: options.watch,
     });
     this.purging = new ReplicaPurger({
-      ...{ store, shardBodies: this.shardBodies, bodies, gathering, outgoing, wake: calls.wake },
+      store,
+      shardBodies: this.shardBodies,
+      bodies,
+      gathering,
+      outgoing,
+      wake: calls.wake,
       isWanted: options.isWanted ?? (() => false),
       mayTell: options.mayTellRemoved ?? (() => true),
       release: (group, configuration) => this.quarantine.release(group, configuration),
@@ -308,7 +331,10 @@ export class HostParts {
       entries: entries.map(([shard, entry]) => ({ group: groups[shard]!, entry })),
     }));
     const compaction = new Compaction(batches, {
-      ...{ groups, checkpoints, gathering, cache: this.cache },
+      groups,
+      checkpoints,
+      gathering,
+      cache: this.cache,
       batchesKept: this.#o.batchesKept,
       awayBatchesKept: this.#o.awayBatchesKept,
     });

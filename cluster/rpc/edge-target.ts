@@ -32,12 +32,19 @@ export function wholeTarget(
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
   const members = (): readonly NodeId[] => liveness.peers().map(({ node }) => node);
   const bodies = new RemoteBodies({
-    ...{ calls, isAlive, members },
+    calls,
+    isAlive,
+    members,
     readHere: (hash, range) => local.readBody(hash, range),
     sizeHere: (hash) => bodyInfo(store, hash)?.sizeBytes,
   });
   const gathering = new ScatterGather({
-    ...{ self, clock, calls, shardCount, isAlive, members },
+    self,
+    clock,
+    calls,
+    shardCount,
+    isAlive,
+    members,
     serves: (shard) => host.serves(shard),
     leaderOf: (shard) => leaders.of(shard),
     inspectHere: (topic, argument) =>
@@ -45,7 +52,8 @@ export function wholeTarget(
     alsoAsked: new Set([ledTopic, rowMarksTopic]),
   });
   const news = new RowUpdates({
-    ...{ clock, store },
+    clock,
+    store,
     shardOf: (kind, key) => shardOf(kind, key, shardCount),
     holds: (shard) => host.holds(shard),
     appliedIndex: (shard) => host.committedIndex(shard),

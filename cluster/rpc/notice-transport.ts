@@ -153,7 +153,10 @@ export class NoticeTransport implements NoticeRoute {
       done('failed');
     };
     const isQueued = this.#sending.send({
-      ...{ to, id, bodies: sources, isWanted: () => this.#inFlight.isWaiting(id) },
+      to,
+      id,
+      bodies: sources,
+      isWanted: () => this.#inFlight.isWaiting(id),
       done: (isWhole) => (isWhole ? sendNotice() : giveUp()),
     });
     if (!isQueued) giveUp();

@@ -55,7 +55,8 @@ class ClusterDrill {
     const cluster = await this.#form();
     const { nodes } = cluster;
     const traffic = await MailTraffic.prepare({
-      ...{ options: this.#options, directory: this.#directory },
+      options: this.#options,
+      directory: this.#directory,
       open: () => nodes,
     });
     this.#traffic = traffic;
@@ -83,7 +84,10 @@ class ClusterDrill {
     const imapSets = mailProgram ? ['imap.allowClearAuth=true'] : [];
     this.#progress(`forming a cluster of ${nodes}`);
     this.#cluster = await startCluster({
-      ...{ nodes, directory: this.#directory, proxies: true, sets: ['submission.allowClearAuth=true', ...imapSets] },
+      nodes,
+      directory: this.#directory,
+      proxies: true,
+      sets: ['submission.allowClearAuth=true', ...imapSets],
       doors: mailProgram ? ['imap'] : [],
       spec: programSpec(this.#options),
     });
@@ -93,7 +97,10 @@ class ClusterDrill {
   #rounds(cluster: ProcessCluster, traffic: MailTraffic): FaultRounds {
     const { books, addresses, maker } = traffic;
     return new FaultRounds({
-      ...{ cluster, books, progress: this.#progress, kinds: this.#kinds().kinds },
+      cluster,
+      books,
+      progress: this.#progress,
+      kinds: this.#kinds().kinds,
       shardOfBox: addresses.shardOfBox,
       makeProbeMail: (address) => maker.makeProbe(address),
       chance: new Chance(this.#options.seed + 1),
@@ -127,7 +134,8 @@ class ClusterDrill {
     const address = `program@${domain}`;
     await addAccount(nodes[0]!.life, address);
     this.#program = new MailProgram({
-      ...{ address, directory: join(this.#directory, 'mail-program') },
+      address,
+      directory: join(this.#directory, 'mail-program'),
       nodes: () => nodes.filter(({ isRunning }) => isRunning),
     });
     await this.#program.start();

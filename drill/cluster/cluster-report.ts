@@ -44,12 +44,17 @@ export function formatClusterJson(result: ClusterDrillResult): string {
   const { nodes, minutes, seed, records, failures, skipped, mailProgram } = result;
   const { count: _, ...failover } = failoverOf(records, faultKinds);
   return JSON.stringify({
-    ...{ passed: isClusterPassed(result), seed, nodes, minutes },
+    passed: isClusterPassed(result),
+    seed,
+    nodes,
+    minutes,
     faults: { total: records.length, ...Object.fromEntries(faultKinds.map((kind) => [kind, countOf(records, kind)])) },
     failover,
     failoverOf: Object.fromEntries(faultKinds.map((kind) => [kind, failoverOf(records, [kind])])),
     backAfter: percentiles(backTimes(records)),
-    ...{ skipped, failures, mailProgram },
+    skipped,
+    failures,
+    mailProgram,
     ...mailJson(result),
   });
 }

@@ -28,8 +28,14 @@ export interface PlannedFault {
 }
 
 const shares: Readonly<Record<FaultKind, number>> = {
-  ...{ kill: 0.3, stop: 0.14, restart: 0.1, partition: 0.16 },
-  ...{ cutPair: 0.08, oneWay: 0.1, delay: 0.07, diskStall: 0.05 },
+  kill: 0.3,
+  stop: 0.14,
+  restart: 0.1,
+  partition: 0.16,
+  cutPair: 0.08,
+  oneWay: 0.1,
+  delay: 0.07,
+  diskStall: 0.05,
 };
 
 /** Longest and shortest; most are short, so that many fit in. */

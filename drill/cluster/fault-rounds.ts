@@ -111,8 +111,14 @@ export class FaultRounds {
     const { kind } = fault;
     const nr = this.records.length + 1;
     this.records.push({
-      ...{ nr, kind, victim: victim.id, text: inflicted.text, atMs, healedMs },
-      ...{ backMs, probes: results },
+      nr,
+      kind,
+      victim: victim.id,
+      text: inflicted.text,
+      atMs,
+      healedMs,
+      backMs,
+      probes: results,
     });
     const when = fault.atReply === null ? '' : `, at a 250,`;
     const lasted = `${seconds(healedMs - atMs)} s${when} back after ${backMs === null ? 'NEVER' : `${seconds(backMs - healedMs)} s`}`;

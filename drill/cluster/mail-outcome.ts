@@ -46,9 +46,14 @@ export function mailJson(outcome: MailOutcome) {
   const { inbound, outbound, putOff, faults, ...counts } = outcome;
   return {
     ...totals(outcome),
-    ...{ inDoubt: counts.inDoubt, isSettled: counts.isSettled, wrongBytes: counts.wrongBytes },
-    ...{ vanished: counts.vanished, differing: counts.differing, wrongAnswers: counts.wrongAnswers },
-    ...{ wrong: faults, putOff: Object.fromEntries(putOff) },
+    inDoubt: counts.inDoubt,
+    isSettled: counts.isSettled,
+    wrongBytes: counts.wrongBytes,
+    vanished: counts.vanished,
+    differing: counts.differing,
+    wrongAnswers: counts.wrongAnswers,
+    wrong: faults,
+    putOff: Object.fromEntries(putOff),
     inbound: countsOf(inbound),
     outbound: outbound === null ? null : countsOf(outbound),
   };

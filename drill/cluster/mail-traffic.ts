@@ -50,14 +50,12 @@ export class MailTraffic {
     const { options, open } = this.#place;
     this.#load = new ClusterLoad({
       doors: () => open().map(({ id, smtpPort }) => ({ node: id, port: smtpPort })),
-      ...{
-        sessions: options.sessions,
-        thinkMs,
-        maker: this.maker,
-        books: this.books,
-        chance: this.#chance,
-        onAccepted,
-      },
+      sessions: options.sessions,
+      thinkMs,
+      maker: this.maker,
+      books: this.books,
+      chance: this.#chance,
+      onAccepted,
     });
     this.#out = options.inOnly ? undefined : await OutboundSide.start(this.#place, onAccepted);
   }
@@ -94,8 +92,13 @@ export class MailTraffic {
     const wrong = await compareBytes(node, books.ledger, mailboxes, maker, this.#chance, sample);
     const out = (await this.#out?.judge(living.at(-1)!.life)) ?? null;
     return {
-      ...{ inbound, outbound: out?.verdict ?? null, isSettled: out?.isSettled ?? true, inDoubt: out?.inDoubt ?? 0 },
-      ...{ wrongBytes: wrong.length, vanished: gone.length, differing: differing.length },
+      inbound,
+      outbound: out?.verdict ?? null,
+      isSettled: out?.isSettled ?? true,
+      inDoubt: out?.inDoubt ?? 0,
+      wrongBytes: wrong.length,
+      vanished: gone.length,
+      differing: differing.length,
       wrongAnswers: (this.#load?.wrongCount ?? 0) + (out?.wrongCount ?? 0),
       putOff: this.#load?.putOff ?? new Map(),
       faults: [

@@ -76,7 +76,10 @@ export class OutboundSide {
       // Another seed: its Message-IDs are not those of the inbound mails.
       maker: new OutboundMailMaker(options.seed + 1, sender, domains),
       chance: new Chance(options.seed + 2),
-      ...{ thinkMs, login, books, onAccepted },
+      thinkMs,
+      login,
+      books,
+      onAccepted,
     });
     return new OutboundSide(sink, arrived, directory, books, load);
   }
@@ -90,7 +93,9 @@ export class OutboundSide {
     const traces = await readTraces(node, join(this.#directory, 'arrived'), sender, join(this.#directory, 'mbox'));
     const verdict = judgeOutbound(this.#books.ledger, traces);
     return {
-      ...{ verdict, isSettled, wrongCount: this.#load.wrongCount },
+      verdict,
+      isSettled,
+      wrongCount: this.#load.wrongCount,
       inDoubt: [...traces.values()].filter(({ doubts }) => doubts > 0).length,
       faults: [...verdict.faults, ...this.#load.wrong.slice(0, 5)],
     };

@@ -129,8 +129,15 @@ export class ProcessCluster {
       const dials = links.filter(({ from }) => from === id).map(({ to, proxy }) => `${to}=127.0.0.1:${proxy.port}`);
       const toIt = links.filter(({ to }) => to === id);
       return new ClusterNode({
-        ...{ id, dir: join(directory, id), isWitness: id === witness, spec },
-        ...{ meshPort: mesh, smtpPort: smtp, submissionPort: submission, httpPort: http, morePorts: more },
+        id,
+        dir: join(directory, id),
+        isWitness: id === witness,
+        spec,
+        meshPort: mesh,
+        smtpPort: smtp,
+        submissionPort: submission,
+        httpPort: http,
+        morePorts: more,
         sets: [
           ...[`mesh.listen=127.0.0.1:${mesh}`, `submission.listen=127.0.0.1:${submission}`],
           ...[...more].map(([door, port]) => `${door}.listen=127.0.0.1:${port}`),

@@ -85,8 +85,11 @@ export class MailProgram {
     while (!isDone && systemClock.monotonicMs() < untilMs) isDone = await this.#sync();
     const faults = [...this.#watch.faults, ...(isDone ? [] : ['mbsync does not come to its end any more'])];
     return {
-      ...{ runs: this.#runs, brokenOff: this.#brokenOff, lastWords: this.#lastWords },
-      ...{ mails: this.#watch.mails, faults },
+      runs: this.#runs,
+      brokenOff: this.#brokenOff,
+      lastWords: this.#lastWords,
+      mails: this.#watch.mails,
+      faults,
     };
   }
 

@@ -30,7 +30,11 @@ type Progress = (line: string) => void;
 export function runMembershipDrill(options: DrillOptions, progress: Progress): Promise<MembershipResult> {
   return inSandbox(options, progress, async (directory) => {
     const cluster = await ProcessCluster.lay({
-      ...{ nodes: nodesInAll, witness, directory, proxies: false, sets: ['submission.allowClearAuth=true'] },
+      nodes: nodesInAll,
+      witness,
+      directory,
+      proxies: false,
+      sets: ['submission.allowClearAuth=true'],
       spec: programSpec({ ...options, program: options.program ?? asInstalled }),
     });
     const chosen = steps.slice(options.steps.first - 1, options.steps.last);
@@ -85,7 +89,12 @@ async function run(seed: number, drill: Drill): Promise<MembershipResult> {
   const living = open().filter(({ isRunning }) => isRunning);
   const mail = await traffic.judge(living, (fault) => withStep(fault, traffic, records));
   return {
-    ...{ ...mail, seed, steps: records, failures, moves: stage.moves, drains: stage.drains },
+    ...mail,
+    seed,
+    steps: records,
+    failures,
+    moves: stage.moves,
+    drains: stage.drains,
     wrongAnswers: mail.wrongAnswers + watch.wrong.length,
     faults: [...mail.faults, ...watch.wrong.slice(0, wrongToldMax)],
   };

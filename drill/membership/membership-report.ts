@@ -36,11 +36,17 @@ const seconds = (ms: number): number => Math.round(ms) / 1000;
 export function formatMembershipJson(result: MembershipResult): string {
   const { seed, steps, failures, moves, drains } = result;
   return JSON.stringify({
-    ...{ passed: isMembershipPassed(result), seed },
+    passed: isMembershipPassed(result),
+    seed,
     steps: steps.map(({ name, tookMs, pauseMs, shortage }) => ({
-      ...{ name, took: seconds(tookMs), longestPause: seconds(pauseMs), shortage: Math.round(100 * shortage) / 100 },
+      name,
+      took: seconds(tookMs),
+      longestPause: seconds(pauseMs),
+      shortage: Math.round(100 * shortage) / 100,
     })),
-    ...{ leaderMoves: percentiles(moves), drains: percentiles(drains), failures },
+    leaderMoves: percentiles(moves),
+    drains: percentiles(drains),
+    failures,
     ...mailJson(result),
   });
 }

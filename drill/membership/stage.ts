@@ -108,8 +108,10 @@ export class Stage {
   /** Until all members are there, and every shard is served and has its copies where they belong. */
   async whole(): Promise<void> {
     await this.#o.cluster.waitServed({
-      ...{ through: this.members, isAtGoal: true },
-      ...{ timeoutMs: copiesMsMax, everyMs: lookMs },
+      through: this.members,
+      isAtGoal: true,
+      timeoutMs: copiesMsMax,
+      everyMs: lookMs,
     });
   }
 

@@ -61,8 +61,19 @@ export function isOutboundClean(verdict: OutboundVerdict): boolean {
 }
 
 const noCounts = {
-  ...{ resent: 0, torn: 0, delivered: 0, reported: 0, queued: 0, leftInDoubt: 0, lost: 0, doubledInDoubt: 0 },
-  ...{ doubled: 0, reportedTwice: 0, contradicted: 0, refusedFound: 0, strays: 0 },
+  resent: 0,
+  torn: 0,
+  delivered: 0,
+  reported: 0,
+  queued: 0,
+  leftInDoubt: 0,
+  lost: 0,
+  doubledInDoubt: 0,
+  doubled: 0,
+  reportedTwice: 0,
+  contradicted: 0,
+  refusedFound: 0,
+  strays: 0,
 };
 
 class Judge {

@@ -39,7 +39,10 @@ export class LedgerFile {
   enter(mail: SinkMail, atMs: number): void {
     const number = headerField(mail.header, 'X-Mail-Number');
     const line: LedgerLine = {
-      ...{ atMs, from: mail.from, to: mail.to, messageId: headerField(mail.header, 'Message-ID') ?? '' },
+      atMs,
+      from: mail.from,
+      to: mail.to,
+      messageId: headerField(mail.header, 'Message-ID') ?? '',
       number: number === null ? null : Number(number),
     };
     for (let lines = this.#linesOf(line); lines > 0; lines--) writeSync(this.#file, `${JSON.stringify(line)}\n`);

@@ -90,7 +90,8 @@ export class ShardState {
   #outboxLastByOthers(target: ShardId): number | undefined {
     const [kept] = this.#store.range({
       ...below(rowKey([keyspace.outbox, this.shard, target])),
-      ...{ limit: 1, reverse: true },
+      limit: 1,
+      reverse: true,
     });
     if (kept !== undefined) return keyParts(kept.key).at(-1) as number;
     const heard = this.#log.serves(target) ? this.#store.get(rowKey([keyspace.inbox, target, this.shard])) : undefined;

@@ -12,7 +12,11 @@ export function describeConfig(keys: readonly ConfigKey[] = configKeys(thisMachi
 /** For programs: a JSON array, one object a key. */
 export function describeConfigJson(keys: readonly ConfigKey[] = configKeys(thisMachine())): string {
   const rows = keys.map(({ key, variable, defaultText, form, does }) => ({
-    ...{ key, environment: variable, default: defaultText, allowed: form, description: does },
+    key,
+    environment: variable,
+    default: defaultText,
+    allowed: form,
+    description: does,
   }));
   return JSON.stringify(rows, null, 2);
 }

@@ -110,7 +110,15 @@ export async function openCore(options: CoreOptions): Promise<Core> {
     const guard = new SpaceGuard({ store, clock, ...(freeBytesMin === undefined ? {} : { freeBytesMin }) });
     const bodies = new BodyTracker(store);
     const cluster = await options.openLog({
-      ...{ self: nodeId, directory, tree, store, bodies, shardCount, clock, random, limits },
+      self: nodeId,
+      directory,
+      tree,
+      store,
+      bodies,
+      shardCount,
+      clock,
+      random,
+      limits,
       writing: (bytes) => guard.noteWrite(bytes),
       isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
       observe: options.observe,

@@ -85,7 +85,10 @@ export class EdgeWorker {
   async start(target: CoreTarget, config: unknown): Promise<void> {
     const { name, clock, log } = this.#o;
     this.#server = new CoreServer({
-      ...{ port: this.#port, target, clock, peer: name },
+      port: this.#port,
+      target,
+      clock,
+      peer: name,
       onBug: (error) => log.error({ thread: name, err: error }, 'the core failed to answer a worker'),
     });
     try {

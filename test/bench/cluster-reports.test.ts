@@ -14,15 +14,32 @@ import { scenarios } from '../../bench/scenarios/scenarios.ts';
 const server = { name: 'ringpost', version: '1 of 3 nodes' } as const;
 
 const node = (name: string): NodeRound => ({
-  ...{ name, leads: 85, cpuUsPerMail: 400, rssAnonMib: 120, mails: 300 },
-  ...{ entriesPerCommit: 7, meshKibPerMail: 21 },
+  name,
+  leads: 85,
+  cpuUsPerMail: 400,
+  rssAnonMib: 120,
+  mails: 300,
+  entriesPerCommit: 7,
+  meshKibPerMail: 21,
 });
 
 function round(changes: Partial<Round> = {}): Round {
   return {
-    ...{ mailsPerSecond: 1_000, p50Ms: 20, p99Ms: 60, maxMs: 90, sinceDueP99Ms: 70, sinceDueMaxMs: 100 },
-    ...{ serverCpuUsPerMail: 1_200, loadCpuUsPerMail: 85, rssAnonMib: 360, settleMs: 0, mails: 4_000, othersShare: 0 },
-    ...{ copies: { '2/3': 3_000, '3/3': 1_000 }, elections: 0, nodes: ['n1', 'n2', 'n3'].map(node) },
+    mailsPerSecond: 1_000,
+    p50Ms: 20,
+    p99Ms: 60,
+    maxMs: 90,
+    sinceDueP99Ms: 70,
+    sinceDueMaxMs: 100,
+    serverCpuUsPerMail: 1_200,
+    loadCpuUsPerMail: 85,
+    rssAnonMib: 360,
+    settleMs: 0,
+    mails: 4_000,
+    othersShare: 0,
+    copies: { '2/3': 3_000, '3/3': 1_000 },
+    elections: 0,
+    nodes: ['n1', 'n2', 'n3'].map(node),
     ...changes,
   };
 }
@@ -77,8 +94,13 @@ void test('scaling: a row a cluster and a row a node; a lone node has no majorit
 });
 
 const idle = (changes: Partial<IdleNode> = {}): IdleNode => ({
-  ...{ name: 'n1', leads: 85, cpuShare: 0.02, rssAnonBytes: 120 * 2 ** 20 },
-  ...{ bytesInPerSecond: 4_000, bytesOutPerSecond: 5_000, commitsPerSecond: 0 },
+  name: 'n1',
+  leads: 85,
+  cpuShare: 0.02,
+  rssAnonBytes: 120 * 2 ** 20,
+  bytesInPerSecond: 4_000,
+  bytesOutPerSecond: 5_000,
+  commitsPerSecond: 0,
   ...changes,
 });
 
@@ -111,16 +133,26 @@ void test('idle: an election of a cluster at rest does not hold', () => {
 
 void test('rebalance: a new node takes a quarter of three copies; more bytes than that, or slower mail, do not hold', () => {
   const result = (p99Ms: number) => ({
-    ...{ mails: 500, mailsAll: 500, seconds: 5, mailsPerSecond: 100, copies: {}, failures: 0, failureTexts: [] },
-    ...{ loadCpuUsPerMail: 80, loadCpuMsAll: 40 },
-    ...{
-      latency: { count: 500, p50Ms: 5, p99Ms, maxMs: p99Ms },
-      sinceDue: { count: 500, p50Ms: 5, p99Ms, maxMs: p99Ms },
-    },
+    mails: 500,
+    mailsAll: 500,
+    seconds: 5,
+    mailsPerSecond: 100,
+    copies: {},
+    failures: 0,
+    failureTexts: [],
+    loadCpuUsPerMail: 80,
+    loadCpuMsAll: 40,
+    latency: { count: 500, p50Ms: 5, p99Ms, maxMs: p99Ms },
+    sinceDue: { count: 500, p50Ms: 5, p99Ms, maxMs: p99Ms },
   });
   const of = (movedBytes: number, p99Ms: number): Report =>
     rebalanceReport(server, {
-      ...{ nodes: 3, heldBytes: 10_000_000, sizeBytes: 10_000, perSecond: 100, tookMs: 9_000, movedBytes },
+      nodes: 3,
+      heldBytes: 10_000_000,
+      sizeBytes: 10_000,
+      perSecond: 100,
+      tookMs: 9_000,
+      movedBytes,
       rounds: [
         { when: 'before', result: result(20) },
         { when: 'while it joins', result: result(p99Ms) },

@@ -11,8 +11,12 @@ const seen = (alive: readonly boolean[], served = 4): ClusterView => ({
 const all = ['n1', 'n2', 'n3'];
 /** Four shards with all copies, and the metadata behind them. */
 const whole = [0, 1, 2, 3, 4].map((shard) => ({
-  ...{ shard, by: 'n1', leader: 'n1', term: 2 },
-  ...{ voters: all, desired: ['n3', 'n1', 'n2'] },
+  shard,
+  by: 'n1',
+  leader: 'n1',
+  term: 2,
+  voters: all,
+  desired: ['n3', 'n1', 'n2'],
 }));
 
 void test('shape: nothing is missing when all nodes live and every shard is served with all its copies', () => {

@@ -92,8 +92,17 @@ void test('store: says how many votes and no-ops each transaction held', async (
   const store = new LayeredStore(tree);
   const transport = { listen: () => undefined, send: () => undefined, isLinked: () => false, bytesInFlight: () => 0 };
   const host = new GroupHost({
-    ...{ self: ann, tree, store, bodies: new BodyTracker(store), shardCount: 5, transport, limits },
-    ...{ clock: systemClock, random: systemRandom, observe: () => undefined, fatal: assert.ifError },
+    self: ann,
+    tree,
+    store,
+    bodies: new BodyTracker(store),
+    shardCount: 5,
+    transport,
+    limits,
+    clock: systemClock,
+    random: systemRandom,
+    observe: () => undefined,
+    fatal: assert.ifError,
     configurationOf: () => ({ voters: [ann], learners: [], witness: null }),
     hearsLeader: () => false,
   });

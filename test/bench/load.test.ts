@@ -91,8 +91,15 @@ void test('load: one connection for each mail when that is asked for', async (t)
 void test('load: a run by time stops by itself and does not count the warm-up', async (t) => {
   const sink = await startSink(t);
   const result = await runLoad({
-    ...{ host: '127.0.0.1', port: sink.port, sessions: 1, sizeBytes: 1024, mode: 'open', pick: 'uniform' },
-    ...{ recipients: ['ann@bench.example'], seconds: 0.2, warmupSeconds: 0.2 },
+    host: '127.0.0.1',
+    port: sink.port,
+    sessions: 1,
+    sizeBytes: 1024,
+    mode: 'open',
+    pick: 'uniform',
+    recipients: ['ann@bench.example'],
+    seconds: 0.2,
+    warmupSeconds: 0.2,
   });
   assert.equal(result.failures, 0);
   assert.ok(result.mails > 0 && result.mails < result.mailsAll);
@@ -255,8 +262,16 @@ async function startHaltingServer(t: TestContext): Promise<number> {
 void test('load: copies are known also from an answer that comes in two pieces', async (t) => {
   const port = await startHaltingServer(t);
   const result = await runLoad({
-    ...{ host: '127.0.0.1', port, sessions: 1, sizeBytes: 2048, mode: 'open', seconds: 1, warmupSeconds: 0 },
-    ...{ mails: 2, recipients: ['ann@bench.example'], pick: 'round-robin' },
+    host: '127.0.0.1',
+    port,
+    sessions: 1,
+    sizeBytes: 2048,
+    mode: 'open',
+    seconds: 1,
+    warmupSeconds: 0,
+    mails: 2,
+    recipients: ['ann@bench.example'],
+    pick: 'round-robin',
   });
   assert.equal(result.failures, 0, result.failureTexts.join());
   assert.deepEqual(result.copies, { '3/5': 2 });

@@ -17,8 +17,11 @@ import {
 
 const cost = (cpuMs: number, mib: number) => ({ cpuMs, rssAnonBytes: mib * 2 ** 20, processCount: 1 });
 const counts = (mails: number, commits: number, entries: number, kib: number) => ({
-  ...{ mails, commits, entries },
-  ...{ meshBytesIn: kib * 1024, meshBytesOut: 2 * kib * 1024 },
+  mails,
+  commits,
+  entries,
+  meshBytesIn: kib * 1024,
+  meshBytesOut: 2 * kib * 1024,
 });
 const leaders = (...of: string[]) => of.map((leader, shard) => ({ shard, leader, term: 1 }));
 
@@ -35,12 +38,22 @@ const looks: readonly [NodeLook, NodeLook] = [
 void test("nodes: a node's CPU is that until it has settled, for each mail of the cluster; memory is that under load", () => {
   const [one, other] = nodeRounds(['n1', 'n2'], costs, looks, 1_000);
   assert.deepEqual(one, {
-    ...{ name: 'n1', leads: 1, cpuUsPerMail: 500, rssAnonMib: 120 },
-    ...{ mails: 600, entriesPerCommit: 8, meshKibPerMail: 0.3 },
+    name: 'n1',
+    leads: 1,
+    cpuUsPerMail: 500,
+    rssAnonMib: 120,
+    mails: 600,
+    entriesPerCommit: 8,
+    meshKibPerMail: 0.3,
   });
   assert.deepEqual(other, {
-    ...{ name: 'n2', leads: 2, cpuUsPerMail: 250, rssAnonMib: 110 },
-    ...{ mails: 400, entriesPerCommit: 2, meshKibPerMail: 0 },
+    name: 'n2',
+    leads: 2,
+    cpuUsPerMail: 250,
+    rssAnonMib: 110,
+    mails: 400,
+    entriesPerCommit: 2,
+    meshKibPerMail: 0,
   });
 });
 

@@ -20,7 +20,10 @@ const mails = 20;
 /** From the mails' own bytes, which the node has to get from another one. */
 async function subjectsByImap(node: ClusterNode): Promise<string[]> {
   const client = new ImapFlow({
-    ...{ host: '127.0.0.1', port: node.portOf('imaps'), secure: true, tls: { rejectUnauthorized: false } },
+    host: '127.0.0.1',
+    port: node.portOf('imaps'),
+    secure: true,
+    tls: { rejectUnauthorized: false },
     auth: { user: ann, pass: testPassword },
     logger: false,
   });

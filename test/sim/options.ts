@@ -41,8 +41,14 @@ export function parseOptions(
   const { values } = parseArgs({
     args: [...words],
     options: {
-      ...{ seeds: text, from: text, nodes: text, workers: text, mix: text, forming: text },
-      ...{ fresh: { type: 'boolean' }, verbose: { type: 'boolean' } },
+      seeds: text,
+      from: text,
+      nodes: text,
+      workers: text,
+      mix: text,
+      forming: text,
+      fresh: { type: 'boolean' },
+      verbose: { type: 'boolean' },
     },
   });
   if (values.mix === 'promotion' && (Number(values.nodes) === 1 || (values.forming ?? 'founded') !== 'founded'))

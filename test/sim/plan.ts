@@ -170,7 +170,10 @@ export function drawPlan(seed: number, given: Given): Plan {
   const late = new Set(faults.filter(({ kind }) => kind === 'membership' && !isMapless).map(({ machine }) => machine));
   const first = Array.from({ length: isMapless && count === 4 ? 3 : count }, (_, i) => i).filter((i) => !late.has(i));
   return {
-    ...{ seed, profile, forming, isUpgraded },
+    seed,
+    profile,
+    forming,
+    isUpgraded,
     machines: Array.from({ length: count }, (_, i) => {
       return { ...drawMachine(dice.split(`machine ${i}`), i, skews), isLate: late.has(i) };
     }),

@@ -61,7 +61,11 @@ function resultOf(world: SimWorld): SeedResult {
   world.count('events', world.timeline.events);
   world.count('virtual seconds', Math.round(world.nowMs / 1_000));
   return {
-    ...{ seed: plan.seed, hash: trace.hash, broken: oracle.broken, story, faultKinds: [...happened] },
+    seed: plan.seed,
+    hash: trace.hash,
+    broken: oracle.broken,
+    story,
+    faultKinds: [...happened],
     counts: Object.fromEntries(counts),
   };
 }

@@ -13,9 +13,22 @@ import { type FakeDns, startFakeDns } from './fake-dns.ts';
 /** Far shorter than real ones, far longer than loopback needs. */
 export const shortLimits: CourierLimits = {
   ...courierLimits,
-  ...{ connectMsMax: 400, greetingMsMax: 400, openMsMax: 600, commandMsMax: 400, dataMsMax: 400, blockMsMax: 400 },
-  ...{ dotMsMax: 400, quitMsMax: 100, attemptMarginMs: 10, repeatMsMin: 5, repeatMsMax: 40, confirmMsMax: 200 },
-  ...{ silentMs: 100, dnsMsMax: 400, askAgainMs: 20, resultWaitMs: 50 },
+  connectMsMax: 400,
+  greetingMsMax: 400,
+  openMsMax: 600,
+  commandMsMax: 400,
+  dataMsMax: 400,
+  blockMsMax: 400,
+  dotMsMax: 400,
+  quitMsMax: 100,
+  attemptMarginMs: 10,
+  repeatMsMin: 5,
+  repeatMsMax: 40,
+  confirmMsMax: 200,
+  silentMs: 100,
+  dnsMsMax: 400,
+  askAgainMs: 20,
+  resultWaitMs: 50,
 };
 
 export interface CourierWorld {
@@ -64,7 +77,12 @@ export async function courierWorld(
     await Promise.all([dns.stop(), ...remotes.map((remote) => remote.stop())]);
   });
   return {
-    ...{ core, dns, courier, submitted, logged, port },
+    core,
+    dns,
+    courier,
+    submitted,
+    logged,
+    port,
     async remote(domain, script = {}, { preference = 10, ...rest } = {}) {
       const ip = rest.ip ?? `127.0.1.${remotes.length}`;
       const remote = new Remote(script, { port, ...rest, ip });

@@ -46,7 +46,13 @@ export class ImapWorld {
     const core = withNews(admin.context.core);
     const { tls = null, clock = systemClock, limits = {} } = options;
     const edge = await startImapEdge({
-      ...{ core, clock, limits, tls, random: systemRandom, hostname: 'mail.test', version: '1.2.3' },
+      core,
+      clock,
+      limits,
+      tls,
+      random: systemRandom,
+      hostname: 'mail.test',
+      version: '1.2.3',
       listeners: [
         { host: '127.0.0.1', port: 0, tls: 'starttls', allowsClearAuth: true },
         ...(tls === null ? [] : [{ host: '127.0.0.1', port: 0, tls: 'implicit' } as const]),

@@ -83,19 +83,23 @@ export class FakeCore implements CoreApi {
     accountId = `a-${mailboxId}`,
   ): this {
     const facts = {
-      ...{
-        exists: true,
-        accountId,
-        address,
-        mailboxId,
-        displayName: '',
-        enabled: true,
-        createdMs: 0,
-        savesSent: false,
-      },
+      exists: true,
+      accountId,
+      address,
+      mailboxId,
+      displayName: '',
+      enabled: true,
+      createdMs: 0,
+      savesSent: false,
     };
     const credential: Credential = {
-      ...{ id: 'c', kind: 'password', label: '', scopes, hash, createdMs: 0, expiresMs: null },
+      id: 'c',
+      kind: 'password',
+      label: '',
+      scopes,
+      hash,
+      createdMs: 0,
+      expiresMs: null,
     };
     this.#accounts.set(accountId, { facts, credential, isCredentialGone: false });
     return this;

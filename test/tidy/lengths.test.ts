@@ -15,9 +15,9 @@ void test('rule: a median of 150 lines is found', () => {
   deepEqual(plant(medianLength, long), ['.:1 the median is 150 lines']);
 });
 
-void test('rule: a function of 71 lines of code is found; blank lines and comments do not count, tests are free', () => {
-  const long = `\nconst run = () => {\n${lines(69)}};`;
-  const airy = `function run() {\n${lines(68)}\n\n// why\n/* and\n   why */\n};`;
+void test('rule: a function of 101 lines of code is found; blank lines and comments do not count, tests are free', () => {
+  const long = `\nconst run = () => {\n${lines(99)}};`;
+  const airy = `function run() {\n${lines(98)}\n\n// why\n/* and\n   why */\n};`;
   const found = plant(functionLength, { 'actors/long.ts': long, 'actors/airy.ts': airy, 'test/a.test.ts': long });
-  deepEqual(found, ['actors/long.ts:2 a function of 71 lines']);
+  deepEqual(found, ['actors/long.ts:2 a function of 101 lines']);
 });

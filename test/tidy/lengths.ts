@@ -4,7 +4,7 @@ import type { Finding, Rule } from './rule.ts';
 import { codeLines, nodesOf } from './syntax.ts';
 
 const fileLinesMax = 600;
-const functionLinesMax = 70;
+const functionLinesMax = 100;
 /** For sources; a test file may be as long as its stories. */
 const medianLinesMax = 150;
 

@@ -174,8 +174,14 @@ const inDoubt: CliRow = {
         { title: 'MX', cell: (row) => row.mx ?? '-' },
       ],
       json: ({ mailId, itemId, entryId, attemptId, atMs, begunAtMs, domain, ...rest }) => ({
-        ...{ id: mailId, item: itemId, entry: entryId, attempt: attemptId, domain: domainOf(domain) },
-        ...{ at: formatTime(atMs), begunAt: formatTime(begunAtMs), ...rest },
+        id: mailId,
+        item: itemId,
+        entry: entryId,
+        attempt: attemptId,
+        domain: domainOf(domain),
+        at: formatTime(atMs),
+        begunAt: formatTime(begunAtMs),
+        ...rest,
       }),
       empty: 'Nothing was in doubt in the last 30 days.',
     });

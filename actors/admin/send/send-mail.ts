@@ -59,7 +59,10 @@ async function wholeMail(context: AdminContext, mail: MailToSend, content: Uint8
     to: mail.to.map(asMailbox),
     subject: mail.subject,
     text: Buffer.from(content).toString('utf8'),
-    ...{ cc: [], replyTo: [], attachments: [], headers: {} },
+    cc: [],
+    replyTo: [],
+    attachments: [],
+    headers: {},
   };
   return { bytes: await compose(parts, messageId, { id, atMs: nowMs }), isInternational: false };
 }

@@ -63,7 +63,11 @@ const tokenList = adminRow({
     const nowMs = context.clock.nowMs();
     const tokens = await tokensOf(context, accountId);
     return tokens.map(({ id, label, scopes, createdMs, expiresMs }) => ({
-      ...{ id, label, scopes, createdAtMs: createdMs, expiresAtMs: expiresMs },
+      id,
+      label,
+      scopes,
+      createdAtMs: createdMs,
+      expiresAtMs: expiresMs,
       isExpired: expiresMs !== null && expiresMs <= nowMs,
     }));
   },

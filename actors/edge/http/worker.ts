@@ -41,11 +41,18 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     return makeServices(core, config, bug);
   });
   const http = await startHttpEdge({
-    ...{ core, listeners: config.listeners, tls: config.tls, clock: systemClock, bug },
+    core,
+    listeners: config.listeners,
+    tls: config.tls,
+    clock: systemClock,
+    bug,
     api: async () => (await services()).pages,
   });
   const admin = await startAdminApi({
-    ...{ socketPath: config.adminSocketPath, clock: systemClock, random: systemRandom, bug },
+    socketPath: config.adminSocketPath,
+    clock: systemClock,
+    random: systemRandom,
+    bug,
     commands: async () => (await services()).commands,
   });
   for (const address of http.addresses) log.info({ ...address }, 'HTTP listens');

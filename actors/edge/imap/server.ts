@@ -64,7 +64,9 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const admission = new Admission(edge.limits);
   const sessions = new Set<ImapSession>();
   const parts: DoorParts = {
-    ...{ certificate, admission, clock },
+    certificate,
+    admission,
+    clock,
     handshakeMsMax: edge.limits.handshakeMsMax,
     unreadMsMax: edge.limits.unreadMsMax,
     turnAway(reason) {
@@ -115,7 +117,14 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
   const limits: ImapLimits = { ...defaultLimits, ...options.limits };
   checkLimits(limits);
   return {
-    ...{ core, clock, random, log, hostname, version, limits, mirrors },
+    core,
+    clock,
+    random,
+    log,
+    hostname,
+    version,
+    limits,
+    mirrors,
     throttle: new LoginThrottle(clock),
     structures: new StructureMemory(core),
     searches: new SearchMemory(searchBytesMax),

@@ -48,13 +48,15 @@ const turnedAway: Readonly<Record<Turnaway, string>> = {
 export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPop3Edge> {
   const { core, clock, hostname, bug } = options;
   const edge: Pop3Edge = {
-    ...{ core, clock, hostname, bug, isStopping: false },
-    ...{
-      throttle: new LoginThrottle(clock),
-      lists: new KnownLists(core),
-      greetedMsMax: 60_000,
-      silenceMsMax: 10 * 60_000,
-    },
+    core,
+    clock,
+    hostname,
+    bug,
+    isStopping: false,
+    throttle: new LoginThrottle(clock),
+    lists: new KnownLists(core),
+    greetedMsMax: 60_000,
+    silenceMsMax: 10 * 60_000,
   };
   const admission = new Admission(admissionLimits);
   const certificate = new ListenerCertificate(options.tls);
@@ -62,7 +64,11 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
   const doors = options.listeners.map(
     (listener) =>
       new ClientListener(listener, {
-        ...{ certificate, admission, clock, handshakeMsMax, unreadMsMax },
+        certificate,
+        admission,
+        clock,
+        handshakeMsMax,
+        unreadMsMax,
         turnAway: (reason) => turnedAway[reason],
         welcome(socket, facts, { tls }) {
           const makeHost = (connection: Connection): Pop3Session => {

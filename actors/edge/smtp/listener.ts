@@ -53,7 +53,7 @@ export class SmtpListenerServer extends SMTPServer {
       useProxy: [...(listener.proxiesTrusted ?? [])],
       socketTimeout: edge.limits.silenceMsMax,
       // A client may close its side behind a pipelined mail and still wants the reply. Passed on to node:net.
-      ...{ allowHalfOpen: true },
+      allowHalfOpen: true,
     });
     this.edge = edge;
     this.offersTls = listener.tls === 'starttls' && certificate !== null;

@@ -92,7 +92,10 @@ export async function joinCluster(order: JoinOrder): Promise<Formed & Pick<Joine
   if (!holdsNode(config.data)) keep(order, config);
   const { plan, ...joined } = await join(options);
   return {
-    ...{ ...joined, dataDirectory: config.data, meshAddress: options.meshAddress, nodeFile: keep(order, config) },
+    ...joined,
+    dataDirectory: config.data,
+    meshAddress: options.meshAddress,
+    nodeFile: keep(order, config),
     plan: plan === null ? null : againstRoom(plan, roomBytes),
   };
 }
@@ -107,8 +110,18 @@ export async function planJoining(order: JoinOrder): Promise<{ readonly node: st
 function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: Config) {
   const { id: node, zone, host, keepsMail } = config.node;
   const options: JoinOptions = {
-    ...{ address, token, role, version, features, clock, node, zone, host, keepsMail },
-    ...{ dataDirectory: config.data, meshAddress: requireReachable(config, address) },
+    address,
+    token,
+    role,
+    version,
+    features,
+    clock,
+    node,
+    zone,
+    host,
+    keepsMail,
+    dataDirectory: config.data,
+    meshAddress: requireReachable(config, address),
   };
   parseToken(token);
   // A directory that holds a node is refused for that, whatever its disk.

@@ -70,7 +70,11 @@ export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId,
 
 /** Blank in all that placement does not look at. */
 const asStarted = ({ keepsMail: keeps, ...labels }: Newcomer): NodeRecord => ({
-  ...{ ...labels, address: '', keyHash: '', certificate: '', admittedMs: 0 },
+  ...labels,
+  address: '',
+  keyHash: '',
+  certificate: '',
+  admittedMs: 0,
   state: 'member',
   started: { incarnation: 1, mark: { number: 1, nonce: '' }, atMs: 0, version: '' },
   duties: { keepsMail: keeps, takesMail: false, hostname: '' },

@@ -57,7 +57,10 @@ export class PromotionCoordinator {
     const prepared = order?.isPrepared ? order : null;
     this.#order = prepared === null ? order : null;
     this.#agreement = new Agreement({
-      ...{ ...parts, host: cluster.host, calls: cluster.calls, prepared },
+      ...parts,
+      host: cluster.host,
+      calls: cluster.calls,
+      prepared,
       isAlive: (node) => cluster.liveness.isAlive(node),
       living: () => this.#living(),
       write: (written) => {

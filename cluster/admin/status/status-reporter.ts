@@ -121,10 +121,19 @@ export class StatusReporter {
     // Those of members first: strangers at the door must not push them off the screen.
     const refusals = [...transport.refusals(), ...frames].reverse().slice(0, refusalsShown);
     return {
-      ...{ nowMs: clock.nowMs(), clusterId, generation: map?.generation ?? 1, shardCount, map },
+      nowMs: clock.nowMs(),
+      clusterId,
+      generation: map?.generation ?? 1,
+      shardCount,
+      map,
       self: {
-        ...{ id: self, version, incarnation, startedMs: this.#startedMs },
-        ...{ meshAddress: meshAddress(), meshProblem, unfitReason },
+        id: self,
+        version,
+        incarnation,
+        startedMs: this.#startedMs,
+        meshAddress: meshAddress(),
+        meshProblem,
+        unfitReason,
       },
       peers: this.#peers(),
       groups: heldBy(cluster).map((group) => this.#groupReport(group)),
@@ -143,8 +152,12 @@ export class StatusReporter {
       const link = links.get(peer.node);
       const refusal = link?.lastRefusal ?? null;
       return {
-        ...{ id: peer.node, status: peer.status, sinceMs: this.#sinceMs.get(peer.node) ?? null },
-        ...{ incarnation: peer.incarnation, version: link?.version ?? null, isFit: peer.isFit },
+        id: peer.node,
+        status: peer.status,
+        sinceMs: this.#sinceMs.get(peer.node) ?? null,
+        incarnation: peer.incarnation,
+        version: link?.version ?? null,
+        isFit: peer.isFit,
         wallAheadMs: peer.wallAheadMs,
         repairInMs: cluster.absence.dueInMs(peer.node),
         isLinked: link?.isLinked ?? false,
@@ -160,7 +173,17 @@ export class StatusReporter {
     const behind = group.followers.filter(({ state, match }) => state === 'snapshot' || match < committed);
     const newestMs = this.#parts!.cluster.host.appliedTimeMs(shard);
     return {
-      ...{ node: this.#o.self, shard, role, term, leader, isServed, committed, applied, voters, learners, witness },
+      node: this.#o.self,
+      shard,
+      role,
+      term,
+      leader,
+      isServed,
+      committed,
+      applied,
+      voters,
+      learners,
+      witness,
       isInstalling: group.isInstalling,
       damagedFrom: group.damagedFrom,
       behind: behind.map((follower) => follower.node),

@@ -158,7 +158,12 @@ export class Liveness implements TransportEvents {
       const { node, status, incarnation, unfitSinceMs, wallAheadMs } = peer;
       const claims = peer.claims.list();
       return {
-        ...{ node, status, incarnation, isFit: unfitSinceMs === null, groupsLed: claims.length, claims },
+        node,
+        status,
+        incarnation,
+        isFit: unfitSinceMs === null,
+        groupsLed: claims.length,
+        claims,
         wallAheadMs: wallAheadMs === null ? null : wallAheadMs - ownAheadMs,
       };
     });

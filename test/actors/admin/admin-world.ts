@@ -108,7 +108,9 @@ export async function adminWorld(
   };
   const bugs: unknown[] = [];
   const api = await startAdminApi({
-    ...{ clock: context.clock, random: context.random, socketPath: adminSocketPath(directory) },
+    clock: context.clock,
+    random: context.random,
+    socketPath: adminSocketPath(directory),
     commands: () => Promise.resolve({ ...context, rows: adminRows }),
     bug: (what, error) => void bugs.push({ what, error }),
   });

@@ -191,7 +191,9 @@ void describe('mailbox list, show, import, export', () => {
       assert.equal((await world.json(['mailbox', 'import', account, path])).imported, before.length);
       const after = await world.json(['mailbox', 'list', account]);
       const kept = ({ folder, subject, size, receivedAt, flags }: any) => ({
-        ...{ folder, subject, size },
+        folder,
+        subject,
+        size,
         ...(format === 'eml'
           ? {}
           : { receivedAt, flags: flags.filter((f: string) => format === 'mbox' || f[0] === '\\') }),

@@ -57,14 +57,18 @@ async function listed(
   const socketPath = adminSocketPath(data);
   const bug = (what: string, error: unknown) => assert.fail(`${what}: ${String(error)}`);
   const api = await startAdminApi({
-    ...{ ...chance, socketPath, bug },
+    ...chance,
+    socketPath,
+    bug,
     commands: () => Promise.resolve({ ...context, ...chance, rows: queueAdmin }),
   });
   const io = {
     out: (chunk: string | Uint8Array) => Promise.resolve(out(String(chunk), asked.pages)),
     err: (text: string) => assert.fail(text),
     stdin: (async function* () {})(),
-    ...{ isErrTerminal: false, isInTerminal: false, environment: {} },
+    isErrTerminal: false,
+    isInTerminal: false,
+    environment: {},
   };
   const spec = { rows: mailCliRows, nouns: mailNouns, version: '1', io, ...chance };
   const status = await runCli(['queue', 'list', ...words, '--data', data], spec);

@@ -66,7 +66,13 @@ async function attempt({ context }: AdminWorld, domain: string, outcome: 'deferr
     { principal },
   );
   const results = jobs.map(({ itemId, attemptId, recipients }) => ({
-    ...{ itemId, attemptId, source: null, mx: 'mx.test', ip: null, tls: { policy: '', outcome: 'none' }, tookMs: 5 },
+    itemId,
+    attemptId,
+    source: null,
+    mx: 'mx.test',
+    ip: null,
+    tls: { policy: '', outcome: 'none' },
+    tookMs: 5,
     dsnPassedOn: false,
     recipients: recipients.map(({ address }) => ({
       address,
@@ -260,8 +266,18 @@ void describe('queue: changing', () => {
 });
 
 const nodeStatus = {
-  ...{ node: 'n1', version: '0', dataDirectory: 'd', startedAtMs: 0, shards: 8, store: {}, problems: [] },
-  ...{ sessions: 0, accepted: 0, refused: 0, pending: 0, deadLetters: 0 },
+  node: 'n1',
+  version: '0',
+  dataDirectory: 'd',
+  startedAtMs: 0,
+  shards: 8,
+  store: {},
+  problems: [],
+  sessions: 0,
+  accepted: 0,
+  refused: 0,
+  pending: 0,
+  deadLetters: 0,
 };
 
 void test('status has the numbers of the queue, and says so when there are too many domains to sum up', async () => {

@@ -47,7 +47,11 @@ void test('451 is deferred, and the next attempt delivers: greylisting', async (
   const first = core.mail('there.example', { to: 'bob@there.example' });
   await until(() => core.resultOf(first) !== undefined);
   assert.deepEqual(core.resultOf(first), {
-    ...{ address: 'bob@there.example', outcome: 'deferred', code: 451, enhanced: '4.7.1', text: 'come back' },
+    address: 'bob@there.example',
+    outcome: 'deferred',
+    code: 451,
+    enhanced: '4.7.1',
+    text: 'come back',
   });
   const second = core.mail('there.example', { to: 'bob@there.example' });
   await until(() => core.resultOf(second)?.outcome === 'delivered');

@@ -51,16 +51,16 @@ async function realCore(t: TestContext): Promise<CoreApi> {
   };
   const bug = (what: string, error: unknown): never => fatal(new Error(what, { cause: error }));
   const core = await openCore({
-    ...{
-      dataPath: join(directory, 'node'),
-      nodeId: nodeId('n1'),
-      mayCreate: true,
-      kinds,
-      limits,
-      fatal,
-      openLog: openLoneCore,
-    },
-    ...{ clock: systemClock, random: systemRandom, observe: () => undefined },
+    dataPath: join(directory, 'node'),
+    nodeId: nodeId('n1'),
+    mayCreate: true,
+    kinds,
+    limits,
+    fatal,
+    openLog: openLoneCore,
+    clock: systemClock,
+    random: systemRandom,
+    observe: () => undefined,
     reports: { bug, turn: () => undefined, slow: () => undefined, noticeFailed: fatal },
   });
   t.after(async () => {
@@ -124,12 +124,19 @@ async function realWorld(
   const common = { submitter: null, received: null, sentCopy: null, signs: false, principal } as const;
   const courier = startCourier({
     ...context,
-    ...{ courier: { node: 'n1', start: 's' }, dnsServers: [], connectionsMax: 5, limits: shortLimits },
+    courier: { node: 'n1', start: 's' },
+    dnsServers: [],
+    connectionsMax: 5,
+    limits: shortLimits,
     log: openLogger({ node: 'n1', level: 'silent' }),
     submit: ({ to, bytes, smtpUtf8, contentHash }) =>
       submit(context, {
         ...common,
-        ...{ reversePath: '', bytes, smtpUtf8, contentHash, dsn: { ret: null, envelopeId: null } },
+        reversePath: '',
+        bytes,
+        smtpUtf8,
+        contentHash,
+        dsn: { ret: null, envelopeId: null },
         recipients: [{ address: to, notify: ['never'], orcpt: null }],
       }),
   });
@@ -142,7 +149,9 @@ async function realWorld(
       const text = `From: ann@here.example\r\nMessage-ID: <${id}@here.example>\r\nSubject: hello\r\n\r\n.text\r\n`;
       await submit(context, {
         ...common,
-        ...{ reversePath: 'ann@here.example', bytes: new Uint8Array(Buffer.from(text)), smtpUtf8: false },
+        reversePath: 'ann@here.example',
+        bytes: new Uint8Array(Buffer.from(text)),
+        smtpUtf8: false,
         dsn: { ret: null, envelopeId: 'E1' },
         recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
       });

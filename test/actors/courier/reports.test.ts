@@ -24,8 +24,14 @@ function reportOf(changes: Partial<Report> = {}): Report {
     arrivedAtMs: Date.UTC(2026, 10, 3, 14, 3, 0),
     recipients: [
       {
-        ...{ address: 'bob@there.example', outcome: 'failed', code: 550, enhanced: '5.1.1', text: 'who is that?' },
-        ...{ orcpt: 'rfc822;Bob@there.example', mx: 'mx.there.example', willRetryUntilMs: null },
+        address: 'bob@there.example',
+        outcome: 'failed',
+        code: 550,
+        enhanced: '5.1.1',
+        text: 'who is that?',
+        orcpt: 'rfc822;Bob@there.example',
+        mx: 'mx.there.example',
+        willRetryUntilMs: null,
       },
     ],
     ...changes,

@@ -53,13 +53,24 @@ void test('what is not tried since the courier stops is no attempt', async (t) =
 });
 
 const report: Report = {
-  ...{ reportId: 'r', kind: 'failure', atMs: 0, mailId: 'm', arrivedAtMs: 0 },
+  reportId: 'r',
+  kind: 'failure',
+  atMs: 0,
+  mailId: 'm',
+  arrivedAtMs: 0,
   envelope: { reversePath: 'ann@here.example', submitter: null, tenant: null, stream: null, tags: [] },
-  ...{ dsn: { ret: null, envelopeId: null }, body: { hash: 'h', sizeBytes: 10 } },
+  dsn: { ret: null, envelopeId: null },
+  body: { hash: 'h', sizeBytes: 10 },
   recipients: [
     {
-      ...{ address: 'bob@there.example', outcome: 'failed', code: 550, enhanced: '5.1.1', text: 'no' },
-      ...{ orcpt: null, mx: 'mx', willRetryUntilMs: null },
+      address: 'bob@there.example',
+      outcome: 'failed',
+      code: 550,
+      enhanced: '5.1.1',
+      text: 'no',
+      orcpt: null,
+      mx: 'mx',
+      willRetryUntilMs: null,
     },
   ],
 };

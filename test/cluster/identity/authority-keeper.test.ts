@@ -30,7 +30,10 @@ async function memberOf(of: IdentityWorld, node: NodeId): Promise<Member> {
   const commands = node === n1 ? of.commands : new MetadataClient(of.asked, node, systemRandom);
   let identity = (await readIdentity(of.place(node)))!;
   const keeper = new AuthorityKeeper({
-    ...{ node, dataDirectory: of.place(node), commands, clock: of.clock },
+    node,
+    dataDirectory: of.place(node),
+    commands,
+    clock: of.clock,
     identity: () => identity,
     changed: (changed) => {
       identity = changed;

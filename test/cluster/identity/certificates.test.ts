@@ -32,7 +32,11 @@ async function issued(days?: number) {
   const { key, publicKey } = newNodeKey();
   const length = days === undefined ? {} : { days };
   const pem = await issueNodeCertificate({
-    ...{ ca: ca.certificate, caKey: ca.key, node, publicKeyPem: publicKey, nowMs },
+    ca: ca.certificate,
+    caKey: ca.key,
+    node,
+    publicKeyPem: publicKey,
+    nowMs,
     ...length,
   });
   return { ca, key, publicKey, pem };
@@ -91,13 +95,17 @@ void test('a CA that is called like a node is none, and a forged certificate tha
   const common = { notBefore: new Date(0), notAfter: new Date(4e12), signingAlgorithm: algorithm };
   const named = await X509CertificateGenerator.createSelfSigned({
     ...common,
-    ...{ name: 'CN=n2', keys, extensions: [new BasicConstraintsExtension(true, 0, true)] },
+    name: 'CN=n2',
+    keys,
+    extensions: [new BasicConstraintsExtension(true, 0, true)],
   });
   assert.throws(() => nodeOfCertificate(named.toString('pem')), { code: 'badNodeCertificate', message: /CA/ });
   const real = new X509CertificateOfLibrary(ca.certificate);
   const forged = await X509CertificateGenerator.create({
     ...common,
-    ...{ subject: 'CN=n2', issuer: real.subjectName, signingKey: keys.privateKey },
+    subject: 'CN=n2',
+    issuer: real.subjectName,
+    signingKey: keys.privateKey,
     publicKey: await webcrypto.subtle.importKey('spki', derOf(publicKey), algorithm, true, ['verify']),
     extensions: [await AuthorityKeyIdentifierExtension.create(real.publicKey)],
   });

@@ -58,7 +58,12 @@ export async function identityWorld(context: TestContext): Promise<IdentityWorld
     create: () => ({ clusterId, nodeId: n1, shardCount: 8 }),
   }).close();
   return {
-    ...{ world, clock, commands, asked, root, founderDirectory },
+    world,
+    clock,
+    commands,
+    asked,
+    root,
+    founderDirectory,
     place: (name) => joinPath(root, name),
     map: () => commands.query(theCluster, { kind: 'map' }),
   };
@@ -91,7 +96,10 @@ export async function started(of: IdentityWorld, node: NodeId, features?: readon
 
 export const foundingOf = ({ clock, commands, founderDirectory }: IdentityWorld) => ({
   dataDirectory: founderDirectory,
-  ...{ clusterId, node: n1, clock, commands },
+  clusterId,
+  node: n1,
+  clock,
+  commands,
   address: '127.0.0.1:2580',
   shardCount: 8,
   replicas: 3,
@@ -148,7 +156,10 @@ export async function openDoor(context: TestContext, of: IdentityWorld, options:
   );
   const address = `127.0.0.1:${await listening(context, server)}`;
   return {
-    ...{ address, identity, news, requests },
+    address,
+    identity,
+    news,
+    requests,
     async token(expiresMs) {
       const secret = newSecret(systemRandom);
       const secretHash = secretHashOf(secret);
@@ -156,7 +167,10 @@ export async function openDoor(context: TestContext, of: IdentityWorld, options:
       return formatToken({ caHash: caHash(identity.caCertificate), secret });
     },
     options: (node, token) => ({
-      ...{ address, token, node, clock },
+      address,
+      token,
+      node,
+      clock,
       dataDirectory: of.place(node),
       meshAddress: `${node}.example.org:2580`,
       zone: 'east',

@@ -48,7 +48,8 @@ void test('a full disk is refused before anything is written or sent', async (t)
   if (fullAtBytes > 2 ** 40) return;
   const door = await openDoor(t, of);
   const order: JoinOrder = {
-    ...{ ...door.options('n2', await door.token()), random: systemRandom },
+    ...door.options('n2', await door.token()),
+    random: systemRandom,
     role: 'full',
     sources: { sets: [`data=${data}`, 'store.freeBytesMin=1024GiB'] },
   };

@@ -120,13 +120,20 @@ async function stranger(t: TestContext, withTheCa: boolean): Promise<{ door: Doo
   const ca = await newCa('the-cluster', of.clock.nowMs());
   const { key, publicKey } = newNodeKey();
   const certificate = await issueNodeCertificate({
-    ...{ ca: ca.certificate, caKey: ca.key, publicKeyPem: publicKey },
+    ca: ca.certificate,
+    caKey: ca.key,
+    publicKeyPem: publicKey,
     node: nodeId('n1'),
     nowMs: of.clock.nowMs(),
   });
   const identity: Identity = {
-    ...{ key, certificate, caCertificate: ca.certificate },
-    ...{ clusterId: 'the-cluster', generation: 1, role: 'founder', nodes: [] },
+    key,
+    certificate,
+    caCertificate: ca.certificate,
+    clusterId: 'the-cluster',
+    generation: 1,
+    role: 'founder',
+    nodes: [],
   };
   if (!withTheCa) {
     const door = await openDoor(t, of, { identity });
@@ -202,8 +209,14 @@ void test('what is no request is refused by its field, and a bug is answered wit
   const of = await identityWorld(t);
   const answer = openJoinDoor({ commands: of.commands, clock: of.clock, planOf, key: noKey });
   const whole = {
-    ...{ protocol: 1, secret: 'x'.repeat(27), node: 'n2', publicKeyPem: newNodeKey().publicKey },
-    ...{ address: '', zone: '', host: '', version: '1' },
+    protocol: 1,
+    secret: 'x'.repeat(27),
+    node: 'n2',
+    publicKeyPem: newNodeKey().publicKey,
+    address: '',
+    zone: '',
+    host: '',
+    version: '1',
   };
   const code = async (request: unknown) => {
     const { status, body } = await answer(request);
@@ -230,8 +243,14 @@ void test('eight may be on their way in at a time', async (t) => {
   const waits = { query: () => new Promise(() => undefined), ask: () => new Promise(() => undefined) };
   const answer = openJoinDoor({ commands: waits as never, clock: of.clock, planOf, key: noKey });
   const whole = {
-    ...{ protocol: 1, secret: 'x'.repeat(27), node: 'n2', publicKeyPem: newNodeKey().publicKey },
-    ...{ address: '', zone: '', host: '', version: '1' },
+    protocol: 1,
+    secret: 'x'.repeat(27),
+    node: 'n2',
+    publicKeyPem: newNodeKey().publicKey,
+    address: '',
+    zone: '',
+    host: '',
+    version: '1',
   };
   for (let i = 0; i < 8; i++) void answer(whole);
   const { status, body } = await answer(whole);

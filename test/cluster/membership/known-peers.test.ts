@@ -5,15 +5,24 @@ import type { NodeRecord, NodeState } from '../../../cluster/membership/metadata
 import { nodeId } from '../../../runtime/base/ids.ts';
 
 const node = (id: string, state: NodeState = 'member'): NodeRecord => ({
-  ...{ id: nodeId(id), state, address: '', zone: '', host: '', keyHash: '', certificate: '' },
-  ...{ admittedMs: 0, started: null },
+  id: nodeId(id),
+  state,
+  address: '',
+  zone: '',
+  host: '',
+  keyHash: '',
+  certificate: '',
+  admittedMs: 0,
+  started: null,
 });
 
 function heard(known: readonly string[]) {
   let map: { readonly nodes: readonly NodeRecord[] } | null = null;
   let told = '';
   const nodes = new KnownPeers({
-    ...{ self: nodeId('n1'), known: known.map((id) => nodeId(id)), map: () => map },
+    self: nodeId('n1'),
+    known: known.map((id) => nodeId(id)),
+    map: () => map,
     changed: (all) => {
       told = all.join(' ');
     },

@@ -73,7 +73,11 @@ export class FakeCluster {
     this.#records.set(id, { id, zone: `z${this.#chance(3)}` });
     this.#newMap();
     this.nodes.set(id, {
-      ...{ id, isAlive: true, isFit: true, aliveSinceMs: this.nowMs, desired: this.#newest },
+      id,
+      isAlive: true,
+      isFit: true,
+      aliveSinceMs: this.nowMs,
+      desired: this.#newest,
       memory: new Map(),
     });
   }
@@ -254,7 +258,9 @@ export class FakeCluster {
   #nodesOf({ id: self, isFit: mayLead }: FakeNode): NodesView {
     const since = (node: NodeId): number => this.nodes.get(node)?.aliveSinceMs ?? this.nowMs;
     return {
-      ...{ self, mayLead, isAlive: this.#isAlive },
+      self,
+      mayLead,
+      isAlive: this.#isAlive,
       isSteady: (node) => this.#isAlive(node) && this.nowMs - since(node) >= moverSettings.steadyMs,
       isFit: (node) => this.nodes.get(node)?.isFit === true,
     };
@@ -262,7 +268,11 @@ export class FakeCluster {
 
   #groupsOf({ id }: FakeNode): GroupView[] {
     return this.groups.map(({ shard, voters, learners, leader, term: at, copying, isChanging }) => ({
-      ...{ shard, leader, isServed: leader === id, isChanging, transferTo: null },
+      shard,
+      leader,
+      isServed: leader === id,
+      isChanging,
+      transferTo: null,
       role: leader === id ? 'leader' : 'follower',
       term: term(at),
       committed: logIndex(committed),

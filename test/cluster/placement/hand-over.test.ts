@@ -19,7 +19,10 @@ function stopping(shards: number, matchOfN2: number) {
     return { shard, role: 'leader', committed: 1_000, followers, transferTo: null as NodeId | null };
   });
   const done = handOver({
-    ...{ self: n1, clock, candidates: () => [n1, n2, n3], isAlive: () => true },
+    self: n1,
+    clock,
+    candidates: () => [n1, n2, n3],
+    isAlive: () => true,
     host: {
       status: () => groups as unknown as GroupStatus[],
       transfer: (shard, to) => void (groups[shard]!.transferTo = to),

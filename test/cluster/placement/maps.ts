@@ -41,7 +41,10 @@ export function mapOf({
   const records = nodes.map((node) => recordOf(typeof node === 'string' ? { id: node } : node));
   return {
     clusterId: 'c',
-    ...{ generation, shardCount, replicas, version },
+    generation,
+    shardCount,
+    replicas,
+    version,
     caCertificate: '',
     nodes: records.sort((a, b) => (a.id < b.id ? -1 : 1)),
     ...(moves === undefined ? {} : { moves: moves.map(moveOf) }),
@@ -59,7 +62,9 @@ function recordOf(words: NodeWords): NodeRecord {
   return {
     id: nodeId(id),
     ...(role === undefined ? {} : { role }),
-    ...{ state, zone, host },
+    state,
+    zone,
+    host,
     address: `${id}.example.org:2600`,
     keyHash: '',
     certificate: '',

@@ -53,11 +53,15 @@ function sceneOf(is: string, nodes: readonly string[], assigned = 'n1') {
     done(scene.refusal === null ? null : { event: 'changeConfiguration', reason: scene.refusal });
   };
   scene.mover = new Mover({
-    ...{ self, clock, random: { bytes: (count) => new Uint8Array(count).fill(127) } },
+    self,
+    clock,
+    random: { bytes: (count) => new Uint8Array(count).fill(127) },
     desired: () => scene.desired,
     peers: () =>
       [...scene.alive].map(([node, incarnation]) => ({
-        ...{ node: nodeId(node), incarnation, status: 'alive' as const },
+        node: nodeId(node),
+        incarnation,
+        status: 'alive' as const,
         isFit: !scene.unfit.has(node),
       })),
     mayLead: () => scene.mayLead,

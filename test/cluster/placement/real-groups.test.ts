@@ -22,7 +22,9 @@ function moved() {
   const movers = names.map((name) => {
     const node = world.node(name);
     return new Mover({
-      ...{ self: node.id, clock: world.clock, random: { bytes: (count) => new Uint8Array(count).fill(127) } },
+      self: node.id,
+      clock: world.clock,
+      random: { bytes: (count) => new Uint8Array(count).fill(127) },
       host: {
         status: () => node.host.status(),
         changeConfiguration: (shard, change, done) => node.host.changeConfiguration(shard, change, done),

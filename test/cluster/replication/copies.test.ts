@@ -294,8 +294,18 @@ void test('copies: an entry that bears no time, and came while a copy was under 
   const configuration = { voters: [nodeId('n1')], learners: [], witness: null };
   const mark = { term: 1, votedFor: null, configuration, installing };
   const change = (index: number): KeptEntry => ({
-    ...{ index: logIndex(index), term: term(1), previousTerm: term(1), kind: 'configuration', bytes: 0, timeMs: 0 },
-    ...{ hashes: [], configuration, sum: 0, batch: 1, payload: null, pendingBytes: 0 },
+    index: logIndex(index),
+    term: term(1),
+    previousTerm: term(1),
+    kind: 'configuration',
+    bytes: 0,
+    timeMs: 0,
+    hashes: [],
+    configuration,
+    sum: 0,
+    batch: 1,
+    payload: null,
+    pendingBytes: 0,
   });
   const atEnd = appliedWith({ ...base, timeMs: 0, hash: 0 }, change(6), mark);
   assert.equal(atEnd.timeMs, 9_000);

@@ -43,12 +43,19 @@ class RoutedCluster {
     const leaderOf = (shard: number): NodeId | null => host.status()[shard]!.leader;
     const refusedFrame = (_from: NodeId, error: unknown): void => void this.refused.push(error);
     const calls = new PeerCalls({
-      ...{ transport: this.calls.transport(name), clock, limits },
+      transport: this.calls.transport(name),
+      clock,
+      limits,
       reports: { refusedFrame },
     });
     const isAlive = (): boolean => true;
     const notices = new NoticeTransport({
-      ...{ self, transport: this.notices.transport(name), clock, shards: groupCount(shardCount), leaderOf, isAlive },
+      self,
+      transport: this.notices.transport(name),
+      clock,
+      shards: groupCount(shardCount),
+      leaderOf,
+      isAlive,
       valueBounds: calls.valueBounds,
       linkedPeers: () => this.notices.peersOf(name),
       serves: (shard) => host.serves(shard),
@@ -60,7 +67,13 @@ class RoutedCluster {
       reports: { refusedFrame, undeliverable: (error) => void this.refused.push(error) },
     });
     const engine = new Engine({
-      ...{ kinds: new Map([['counter', counterKind]]), shardCount, store, log: host, clock, random, limits },
+      kinds: new Map([['counter', counterKind]]),
+      shardCount,
+      store,
+      log: host,
+      clock,
+      random,
+      limits,
       hasBody: (hash) => bodies.isExpected(hash),
       isStorageFull: () => false,
       route: notices,
@@ -74,7 +87,14 @@ class RoutedCluster {
     });
     this.engines.set(name, engine);
     const router = new ShardRouter({
-      ...{ self, clock, random, calls, engine, leaderOf, isAlive, limits },
+      self,
+      clock,
+      random,
+      calls,
+      engine,
+      leaderOf,
+      isAlive,
+      limits,
       shardOf: (kind, key) => shardOf(kind, key, shardCount),
       serves: (shard) => host.serves(shard),
       holds: () => true,
@@ -100,8 +120,15 @@ class RoutedCluster {
     const id: CommandId = { caller: at, seq: ++this.#seq };
     this.routers.get(at)!.ask(
       {
-        ...{ kind: 'counter', key, command, id, settledBelow: 0, principal: { kind: 'operator', id: 'test' } },
-        ...{ trace: 'test', bodies: [], timeoutMs: 30_000 },
+        kind: 'counter',
+        key,
+        command,
+        id,
+        settledBelow: 0,
+        principal: { kind: 'operator', id: 'test' },
+        trace: 'test',
+        bodies: [],
+        timeoutMs: 30_000,
         ...more,
       },
       (outcome) => {

@@ -15,7 +15,11 @@ import { FakeMesh } from './fake-mesh.ts';
 type Notice = ReceivedNotice['notice'];
 
 const noticeOf = (bodies: Notice['bodies'] = []): Notice => ({
-  ...{ kind: 'mailbox', key: 'm1', notice: { kind: 'deliver', at: 7 } as never, bodies, trace: 'mail-1' },
+  kind: 'mailbox',
+  key: 'm1',
+  notice: { kind: 'deliver', at: 7 } as never,
+  bodies,
+  trace: 'mail-1',
 });
 
 class NoticeWorld {
@@ -40,7 +44,10 @@ class NoticeWorld {
     const received: ReceivedNotice[] = [];
     this.received.set(name, received);
     const mail = new NoticeTransport({
-      ...{ self: nodeId(name), transport: this.mesh.transport(name), clock: this.clock, shards: 8 },
+      self: nodeId(name),
+      transport: this.mesh.transport(name),
+      clock: this.clock,
+      shards: 8,
       valueBounds: { bytesMax: 6 * 1024 * 1024, depthMax: 12 },
       leaderOf: () => (this.beliefs.has(name) ? this.beliefs.get(name)! : this.leader),
       isAlive: () => true,

@@ -30,18 +30,27 @@ export class ReadingNode {
     const { mesh, clock } = world;
     const members = (): NodeId[] => names.filter((other) => other !== name).map(nodeId);
     const calls = new PeerCalls({
-      ...{ transport: mesh.transport(name), clock, limits },
+      transport: mesh.transport(name),
+      clock,
+      limits,
       reports: { refusedFrame: (_from, error) => void this.refusedFrames.push((error as OperationError).code) },
     });
     this.calls = calls;
     const isAlive = (node: NodeId): boolean => !world.dead.has(node);
     this.remote = new RemoteBodies({
-      ...{ calls, isAlive, members },
+      calls,
+      isAlive,
+      members,
       sizeHere: (hash) => this.bodies.get(hash)?.byteLength,
       readHere: (hash, range) => Promise.resolve().then(() => this.#read(hash, range)),
     });
     this.gathering = new ScatterGather({
-      ...{ self: this.id, calls, clock, shardCount, isAlive, members },
+      self: this.id,
+      calls,
+      clock,
+      shardCount,
+      isAlive,
+      members,
       serves: (shard) => this.serves.has(shard),
       leaderOf: (shard) => world.leaders.get(shard) ?? null,
       inspectHere: (topic, argument) => Promise.resolve().then(() => this.#inspect(topic, argument)),

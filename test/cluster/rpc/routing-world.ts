@@ -157,8 +157,15 @@ export class RoutingWorld {
     const seq = ++this.#seq;
     const asked: Asked = { outcome: undefined, settled: 0, atMs: Number.NaN };
     const request: CommandRequest = {
-      ...{ kind: 'counter', key: `${shard}.a`, command: { kind: 'add' }, id: { caller: 'edge', seq } },
-      ...{ settledBelow: 1, principal: { kind: 'operator', id: 'test' }, trace: 't', bodies: [], timeoutMs: 5_000 },
+      kind: 'counter',
+      key: `${shard}.a`,
+      command: { kind: 'add' },
+      id: { caller: 'edge', seq },
+      settledBelow: 1,
+      principal: { kind: 'operator', id: 'test' },
+      trace: 't',
+      bodies: [],
+      timeoutMs: 5_000,
       ...more,
     };
     this.node(at).router.ask(request, (outcome) => {
@@ -172,7 +179,10 @@ export class RoutingWorld {
   query(at: string, shard: number, more: Partial<QueryRequest> = {}): Asked {
     const asked: Asked = { outcome: undefined, settled: 0, atMs: Number.NaN };
     const request: QueryRequest = {
-      ...{ kind: 'counter', key: `${shard}.a`, query: { kind: 'value' }, principal: { kind: 'operator', id: 'test' } },
+      kind: 'counter',
+      key: `${shard}.a`,
+      query: { kind: 'value' },
+      principal: { kind: 'operator', id: 'test' },
       ...more,
     };
     this.node(at).router.query(request, (outcome) => {

@@ -40,9 +40,14 @@ const hash = fc.uint8Array({ minLength: 1, maxLength: 9 }).map(bodyHash);
 
 void test('a command arrives as it was sent', () => {
   const request = record({
-    ...{ kind: text, key: text, command: record({ kind: text, by: count }) },
-    ...{ id: record({ caller: text, seq: count }), settledBelow: count, principal, trace: text },
-    ...{ bodies: fc.uniqueArray(record({ hash, bytes }), { selector: (body) => body.hash, maxLength: 3 }) },
+    kind: text,
+    key: text,
+    command: record({ kind: text, by: count }),
+    id: record({ caller: text, seq: count }),
+    settledBelow: count,
+    principal,
+    trace: text,
+    bodies: fc.uniqueArray(record({ hash, bytes }), { selector: (body) => body.hash, maxLength: 3 }),
     timeoutMs: count.map((ms) => ms % 1_000_000),
   });
   fc.assert(

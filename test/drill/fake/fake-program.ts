@@ -8,8 +8,14 @@ const text = { type: 'string' } as const;
 export const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    ...{ data: text, node: text, token: text, to: text, set: { type: 'string', multiple: true } },
-    ...{ json: { type: 'boolean' }, raw: { type: 'boolean' }, 'password-stdin': { type: 'boolean' } },
+    data: text,
+    node: text,
+    token: text,
+    to: text,
+    set: { type: 'string', multiple: true },
+    json: { type: 'boolean' },
+    raw: { type: 'boolean' },
+    'password-stdin': { type: 'boolean' },
   },
 });
 

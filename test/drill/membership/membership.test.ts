@@ -26,7 +26,9 @@ void test('watch: a mailbox that takes no mail stands still from the first try t
   const maker = new ClusterMailMaker(1, new Map(boxes.map((box) => [box, box])), 'x');
   const sinceMs = awakeMs();
   const watch = new Watch({
-    ...{ boxes, books, makeMail: (box) => maker.makeProbe(box) },
+    boxes,
+    books,
+    makeMail: (box) => maker.makeProbe(box),
     doors: () => [{ node: 'sink', port: sink.port }],
   });
   await watch.allServed();
@@ -44,9 +46,20 @@ void test('watch: a mailbox that takes no mail stands still from the first try t
 });
 
 const sound = {
-  ...{ inbound: compare(new Books().ledger, new Map()), outbound: null, isSettled: true, inDoubt: 0 },
-  ...{ wrongBytes: 0, vanished: 0, differing: 0, wrongAnswers: 0, faults: [], putOff: new Map() },
-  ...{ seed: 7, failures: [], moves: [40, 90, 310], drains: [200] },
+  inbound: compare(new Books().ledger, new Map()),
+  outbound: null,
+  isSettled: true,
+  inDoubt: 0,
+  wrongBytes: 0,
+  vanished: 0,
+  differing: 0,
+  wrongAnswers: 0,
+  faults: [],
+  putOff: new Map(),
+  seed: 7,
+  failures: [],
+  moves: [40, 90, 310],
+  drains: [200],
   steps: [{ name: '1 -> 2 nodes', fromMs: 1_000, tookMs: 8_500, pauseMs: 210, shortage: 0.254 }],
 };
 

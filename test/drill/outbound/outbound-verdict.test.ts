@@ -24,7 +24,11 @@ const accepted = (ledger: Ledger): void => ledger.enter(mail(1, 'a', 'b', 'c'), 
 
 void test('outbound: an accepted recipient is delivered, queued, reported, or held in doubt', () => {
   const verdict = judged((ledger) => ledger.enter(mail(1, 'a', 'b', 'c', 'd'), 'accepted'), {
-    ...{ arrived: ['a'], queued: ['b'], reported: ['c'], doubts: ['d'], doubtsThatEnd: ['d'] },
+    arrived: ['a'],
+    queued: ['b'],
+    reported: ['c'],
+    doubts: ['d'],
+    doubtsThatEnd: ['d'],
   });
   equal(isOutboundClean(verdict), true);
   const { delivered, queued, reported, leftInDoubt } = verdict;

@@ -18,7 +18,11 @@ export async function imapflow(world: ClientWorld): Promise<void> {
     changes: (event: ExpungeEvent) => void = () => undefined,
   ): Promise<ImapFlow> => {
     const client = new ImapFlow({
-      ...{ host: 'localhost', port: node.portOf('imaps'), secure: true, logger: false, qresync: true },
+      host: 'localhost',
+      port: node.portOf('imaps'),
+      secure: true,
+      logger: false,
+      qresync: true,
       auth: { user: address, pass: testPassword },
       tls: { ca: readFileSync(world.certificatePath) },
       expungeHandler: changes,

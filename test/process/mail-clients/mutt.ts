@@ -12,13 +12,16 @@ export async function mutt(world: ClientWorld): Promise<void> {
   const rules = join(world.directory, 'muttrc');
   const folder = `imaps://localhost:${n2.portOf('imaps')}/`;
   const settings = {
-    ...{ folder, spoolfile: '+INBOX', record: '+Sent', postponed: '+Drafts', mbox: '+Archive', from: address },
-    ...{
-      imap_user: address,
-      imap_pass: testPassword,
-      smtp_pass: testPassword,
-      certificate_file: world.certificatePath,
-    },
+    folder,
+    spoolfile: '+INBOX',
+    record: '+Sent',
+    postponed: '+Drafts',
+    mbox: '+Archive',
+    from: address,
+    imap_user: address,
+    imap_pass: testPassword,
+    smtp_pass: testPassword,
+    certificate_file: world.certificatePath,
     smtp_url: `smtp://${address}@localhost:${n3.submissionPort}/`,
   };
   const flags = [

@@ -28,7 +28,9 @@ export async function clientWorld(t: TestContext): Promise<ClientWorld> {
   const nodes = cluster.nodes as unknown as ClientWorld['nodes'];
   expectDone(await nodes[0].cli(['domain', 'add', 'example.org']), 'domain add');
   return {
-    ...{ nodes, directory, certificatePath },
+    nodes,
+    directory,
+    certificatePath,
     leaders: () => cluster.leaders(),
     served: () => cluster.waitServed(),
   };

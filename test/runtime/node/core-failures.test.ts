@@ -12,8 +12,13 @@ import { directoryOf } from '../store/temporary-directory.ts';
 void test('a core that cannot be opened leaves nothing open: the next process may take its directory at once', async (t) => {
   const told: string[] = [];
   const options = {
-    ...{ dataPath: directoryOf(t), nodeId: nodeId('n1'), mayCreate: true, kinds: new Map() },
-    ...{ clock: systemClock, random: systemRandom, limits },
+    dataPath: directoryOf(t),
+    nodeId: nodeId('n1'),
+    mayCreate: true,
+    kinds: new Map(),
+    clock: systemClock,
+    random: systemRandom,
+    limits,
     reports: { bug: () => undefined, turn: () => undefined, slow: () => undefined, noticeFailed: () => undefined },
     observe: () => undefined,
     fatal: (error: unknown) => void told.push(String(error)),

@@ -7,7 +7,9 @@ import { type MetricsOptions, readMetrics } from '../../../runtime/observe/metri
 import { metricsText } from '../../../runtime/observe/metrics-text.ts';
 
 const readings: Readings = {
-  ...{ ringpost_backlog_commands: 3, ringpost_pending_bytes: 0, ringpost_store_free_bytes: null },
+  ringpost_backlog_commands: 3,
+  ringpost_pending_bytes: 0,
+  ringpost_store_free_bytes: null,
   ringpost_queue_mails: [
     ['queued', 5],
     ['held', 0],

@@ -151,8 +151,12 @@ class World {
     this.releases = [];
     this.tree = new MemoryStore({ disk: this.disk, settle: (apply) => this.releases.push(apply) });
     const opening = openJournaledStore({
-      ...{ tree: this.tree, path: join(this.directory.path, 'journal'), checkpointBytes: 4_000, preparedBytes: 0 },
-      ...{ ...common, clock: this.#clock },
+      tree: this.tree,
+      path: join(this.directory.path, 'journal'),
+      checkpointBytes: 4_000,
+      preparedBytes: 0,
+      ...common,
+      clock: this.#clock,
     });
     const progress = { isOpen: false };
     void opening.then(() => (progress.isOpen = true));

@@ -19,8 +19,14 @@ import { directoryOf, temporaryDirectory } from './temporary-directory.ts';
 const fatal = (error: unknown): void => assert.fail(String(error));
 const openOver = (tree: Store, directory: string, checkpointBytes: number): Promise<JournaledStore> =>
   openJournaledStore({
-    ...{ tree, path: join(directory, 'journal'), checkpointBytes, transactionRows: 3, preparedBytes: 1_000_000 },
-    ...{ clock: systemClock, random: systemRandom, fatal },
+    tree,
+    path: join(directory, 'journal'),
+    checkpointBytes,
+    transactionRows: 3,
+    preparedBytes: 1_000_000,
+    clock: systemClock,
+    random: systemRandom,
+    fatal,
   });
 
 async function openIn(path: string, checkpointBytes: number, remove: () => void): Promise<OpenedStore> {

@@ -22,8 +22,13 @@ const store =
   checkpointBytes === undefined
     ? tree
     : await openJournaledStore({
-        ...{ tree, path: `${path}-journal`, checkpointBytes: Number(checkpointBytes), transactionRows: 5 },
-        ...{ clock: systemClock, random: systemRandom, fatal },
+        tree,
+        path: `${path}-journal`,
+        checkpointBytes: Number(checkpointBytes),
+        transactionRows: 5,
+        clock: systemClock,
+        random: systemRandom,
+        fatal,
       });
 
 process.on('unhandledRejection', (error) => say(`unhandled ${String(error)}`));

@@ -66,8 +66,14 @@ for (const [way, make, kept] of [
     assert.deepEqual(
       { ...first, id: first?.id.seq },
       {
-        ...{ kind: 'echo', key: 'k', command: { kind: 'echo', value: { a: [1] } }, id: 1, settledBelow: 1, principal },
-        ...{ trace: 't', timeoutMs: first?.timeoutMs },
+        kind: 'echo',
+        key: 'k',
+        command: { kind: 'echo', value: { a: [1] } },
+        id: 1,
+        settledBelow: 1,
+        principal,
+        trace: 't',
+        timeoutMs: first?.timeoutMs,
         bodies: [{ hash: 'h', bytes: new Uint8Array(10).fill(3), ...kept }],
       },
     );

@@ -45,8 +45,15 @@ export class Courier {
     this.#remote = remote;
     this.#dice = world.dice.split(`courier ${machine.id} ${life.number}`);
     this.#policy = {
-      ...{ concurrency: 2, perMinute: 0, retryMs: [1_000, 3_000], expireMs: 5 * 86_400_000, delayWarnMs: 0 },
-      ...{ attemptTimeoutMs: 8_000, inDoubt: world.plan.mix.inDoubt, source: null, lanes: 1 },
+      concurrency: 2,
+      perMinute: 0,
+      retryMs: [1_000, 3_000],
+      expireMs: 5 * 86_400_000,
+      delayWarnMs: 0,
+      attemptTimeoutMs: 8_000,
+      inDoubt: world.plan.mix.inDoubt,
+      source: null,
+      lanes: 1,
     };
   }
 
@@ -146,8 +153,15 @@ export class Courier {
 
   #result(job: Job, recipients: readonly RecipientResult[]): AttemptResult {
     return {
-      ...{ itemId: job.itemId, attemptId: job.attemptId, recipients, source: null, mx: 'mx.example', ip: null },
-      ...{ tls: { policy: 'none', outcome: 'none' }, dsnPassedOn: false, tookMs: 1 },
+      itemId: job.itemId,
+      attemptId: job.attemptId,
+      recipients,
+      source: null,
+      mx: 'mx.example',
+      ip: null,
+      tls: { policy: 'none', outcome: 'none' },
+      dsnPassedOn: false,
+      tookMs: 1,
     };
   }
 
@@ -204,7 +218,8 @@ export class Courier {
 class Died extends Error {}
 
 const resultOf = (address: string, outcome: RecipientResult['outcome']): RecipientResult => ({
-  ...{ address, outcome },
+  address,
+  outcome,
   ...(outcome === 'delivered'
     ? { code: 250, enhanced: '2.0.0', text: 'ok' }
     : outcome === 'failed'

@@ -185,18 +185,29 @@ export class ImapClient {
     const body = { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.length };
     const flags = this.#dice.chance(0.5) ? ['\\Seen'] : [];
     const mail = oracle.mails.enter({
-      ...{ body, hasMessageId: true, flags, report: null, sender: '', remote: [] },
+      body,
+      hasMessageId: true,
+      flags,
+      report: null,
+      sender: '',
+      remote: [],
       mailboxIds: [this.#ledger.mailboxId],
     });
     const message = {
-      ...{ mailId: `append-${id}`, body, header: { subject: `append ${id}`, from: '', messageId: null } },
+      mailId: `append-${id}`,
+      body,
+      header: { subject: `append ${id}`, from: '', messageId: null },
       envelope: { reversePath: '', submitter: null, tenant: null, stream: null, tags: [] },
       receivedAtMs: this.#edge.clock.nowMs(),
     };
     const command: MailboxCommand = {
       kind: 'append',
-      ...{ folder: 'INBOX', message, flags, internalDateMs: message.receivedAtMs },
-      ...{ fingerprint: `import-${id}`, createFolder: false },
+      folder: 'INBOX',
+      message,
+      flags,
+      internalDateMs: message.receivedAtMs,
+      fingerprint: `import-${id}`,
+      createFolder: false,
     };
     oracle.mails.opened(mail);
     for (let attempt = 1; attempt <= 3 && mail.outcome === 'open'; attempt++) {

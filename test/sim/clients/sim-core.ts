@@ -63,7 +63,14 @@ export class SimCore implements CoreApi {
     const { principal, bodies = [], timeoutMs = 30_000, trace = `${this.#o.name}-${seq}` } = options;
     const { kind, key } = ref;
     const request: CommandRequest = {
-      ...{ kind, key, command, settledBelow, principal, trace, bodies, timeoutMs },
+      kind,
+      key,
+      command,
+      settledBelow,
+      principal,
+      trace,
+      bodies,
+      timeoutMs,
       id: { caller, seq },
     };
     try {

@@ -58,8 +58,12 @@ export class SmtpClient {
     const bytes = this.#bytes(id, draft, hasMessageId);
     const mail = this.#world.oracle.mails.enter({
       body: { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.length },
-      ...{ hasMessageId, flags: [], report: null },
-      ...{ sender: draft.sender, mailboxIds: draft.mailboxIds, remote: draft.remote },
+      hasMessageId,
+      flags: [],
+      report: null,
+      sender: draft.sender,
+      mailboxIds: draft.mailboxIds,
+      remote: draft.remote,
     });
     await handIn(this.#world, this.#edge, this.#dice, mail, draft.to, bytes, hasMessageId ? attemptsMax : 1);
   }
@@ -119,9 +123,15 @@ export async function handIn(
       const { mailId } = await submit(
         { core: edge.core, clock: edge.clock, random: edge.random, hostname: hereDomain },
         {
-          ...{ reversePath: mail.report === null ? mail.sender : '', submitter: null, smtpUtf8: false },
+          reversePath: mail.report === null ? mail.sender : '',
+          submitter: null,
+          smtpUtf8: false,
           recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
-          ...{ bytes, dsn: { ret: null, envelopeId: null }, received: null, sentCopy: null, signs: false },
+          bytes,
+          dsn: { ret: null, envelopeId: null },
+          received: null,
+          sentCopy: null,
+          signs: false,
           principal: { kind: 'anonymous', id: 'smtp' },
         },
       );

@@ -50,7 +50,12 @@ export class MailLedger {
   enter(facts: Omit<SentMail, Made>): SentMail {
     const mail: SentMail = {
       ...facts,
-      ...{ number: this.size + 1, mailIds: new Set(), outcome: 'open', isUnsure: false, acceptedMs: null, senders: 0 },
+      number: this.size + 1,
+      mailIds: new Set(),
+      outcome: 'open',
+      isUnsure: false,
+      acceptedMs: null,
+      senders: 0,
     };
     this.#byHash.set(mail.body.hash, mail);
     return mail;

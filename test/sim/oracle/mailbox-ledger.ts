@@ -61,8 +61,13 @@ export class MailboxLedger {
     let copy = this.copies.get(mail.body.hash);
     if (copy === undefined) {
       copy = {
-        ...{ mail, at: null, shownSinceMs: null, state: 'there', movingTo: null },
-        ...{ flags: new Set([flagText(mail.flags)]), unsure: [] },
+        mail,
+        at: null,
+        shownSinceMs: null,
+        state: 'there',
+        movingTo: null,
+        flags: new Set([flagText(mail.flags)]),
+        unsure: [],
       };
       this.copies.set(mail.body.hash, copy);
     }

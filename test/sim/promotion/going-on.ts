@@ -21,8 +21,12 @@ export async function sendNewMails(world: SimWorld, edge: Edge): Promise<readonl
     const bytes = new Uint8Array(Buffer.from(`Message-ID: <new.${to.join('.')}@sim.example>\r\n\r\nnew\r\n`));
     const mail = world.oracle.mails.enter({
       body: { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.length },
-      ...{ hasMessageId: true, flags: [], report: null },
-      ...{ sender: addressOf(0), mailboxIds: to.map(mailboxIdOf), remote: [] },
+      hasMessageId: true,
+      flags: [],
+      report: null,
+      sender: addressOf(0),
+      mailboxIds: to.map(mailboxIdOf),
+      remote: [],
     });
     await handIn(world, edge, edge.random, mail, to.map(addressOf), bytes, attemptsMax);
     if (mail.outcome !== 'accepted') world.oracle.fail(`mail ${mail.number} is not taken after the promotion`);

@@ -83,13 +83,21 @@ export class PromotableNodes {
     const opened = openNode(place);
     const { parts, cluster } = opened;
     const promotions = new PromotionCoordinator({
-      ...{ parts, files, cluster, order: promotion, kinds: [...kinds.values()] },
-      ...{ identity: () => identity, generation: () => generation, lostMs: () => null },
+      parts,
+      files,
+      cluster,
+      order: promotion,
+      kinds: [...kinds.values()],
+      identity: () => identity,
+      generation: () => generation,
+      lostMs: () => null,
       restart: () => void this.#restart(machine),
       log: { warn: (_fields, text) => world.note(`${self}: ${text}`) },
     });
     const disowning = new EvictionDetector({
-      ...{ self, map: () => cluster.membership.map, remembered: () => identity.nodes },
+      self,
+      map: () => cluster.membership.map,
+      remembered: () => identity.nodes,
       turnedAway: () => cluster.turnedAway(),
       fatal: (error) => (isWitness(world, machine) ? this.#leaveBehind(machine) : parts.fatal(error)),
     });

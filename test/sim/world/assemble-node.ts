@@ -47,7 +47,15 @@ export function openNode(place: NodePlace): OpenedNode {
   const fatal = (error: unknown): void => events.fatal(error);
   const watch = new RoleWatch(place.cluster);
   const parts: LogParts = {
-    ...{ self: id, tree, store, bodies, shardCount, clock, random, limits, fatal },
+    self: id,
+    tree,
+    store,
+    bodies,
+    shardCount,
+    clock,
+    random,
+    limits,
+    fatal,
     writing: (bytes) => guard.noteWrite(bytes),
     isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
     observe: () => undefined,
@@ -55,7 +63,8 @@ export function openNode(place: NodePlace): OpenedNode {
   const cluster: Cluster = new Cluster({
     parts,
     ...aboutCluster(place, () => cluster),
-    ...{ transport: watch.transport(), hintedKinds },
+    transport: watch.transport(),
+    hintedKinds,
   });
   return { parts, cluster, guard, watch };
 }
@@ -71,7 +80,14 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
   const probe = newProbe();
   const engine = new Engine({
     kinds: new Map([...mailKinds, [probe.kind, probe]]),
-    ...{ shardCount, store, log, clock, random, limits, fatal, route: cluster.route },
+    shardCount,
+    store,
+    log,
+    clock,
+    random,
+    limits,
+    fatal,
+    route: cluster.route,
     hasBody: (hash) => bodies.isExpected(hash),
     isStorageFull: (bringsBodies) => (bringsBodies ? guard.isLow() : guard.isFull()),
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
@@ -80,14 +96,22 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
   const core = { directory: { header: { shardCount } }, store, engine } as unknown as Core;
   const target = cluster.wholeTarget(
     coreTarget({
-      ...{ core, clock, topics: new Map(), inspections: new Map(), counts: new NodeCounts() },
+      core,
+      clock,
+      topics: new Map(),
+      inspections: new Map(),
+      counts: new NodeCounts(),
       unknownMetric: (name) => events.bug(`there is no metric ${name}`, new Error(name)),
     }),
   );
   cluster.connect(engine);
   engine.start();
   return {
-    ...{ store, log, host, cluster, marks },
+    store,
+    log,
+    host,
+    cluster,
+    marks,
     greeter: new Greeter({
       self: id,
       about: place.cluster.about,
@@ -115,7 +139,12 @@ function aboutCluster(
   const { marks, events } = place;
   const { about, known, found, configurationOf, isMapless, isWitness, host } = place.cluster;
   return {
-    ...{ about, known, found, isWitness, incarnation: marks.incarnation, marks: () => marks.marks() },
+    about,
+    known,
+    found,
+    isWitness,
+    incarnation: marks.incarnation,
+    marks: () => marks.marks(),
     ...(configurationOf === undefined ? {} : { configurationOf }),
     host,
     repairAfterMs: () => place.cluster.repairAfterMs,

@@ -35,9 +35,17 @@ export class Greeter {
     const { self, about, marks, generation } = this.#o;
     const { address, version } = about;
     return {
-      ...{ protocol: ownProtocol, features: ownFeatures, clusterId: simClusterId, node: self, address, version },
-      ...{ generation, incarnation: marks.incarnation },
-      ...{ marks: marks.marks().slice(0, meshSettings.helloMarksMax), linkId: '', lane: 'control' },
+      protocol: ownProtocol,
+      features: ownFeatures,
+      clusterId: simClusterId,
+      node: self,
+      address,
+      version,
+      generation,
+      incarnation: marks.incarnation,
+      marks: marks.marks().slice(0, meshSettings.helloMarksMax),
+      linkId: '',
+      lane: 'control',
     };
   }
 

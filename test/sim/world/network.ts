@@ -225,8 +225,13 @@ export class Network {
     if (this.#isCut(a.id, b.id) || this.#isCut(b.id, a.id) || !this.#greet(a, b)) return;
     const ends = [a.life!, b.life!] as const;
     const connection: Connection = {
-      ...{ ends, isUp: true, told: new Set(), toldMs: new Map() },
-      ...{ arrivals: new Map(), bytes: new Map(), held: [] },
+      ends,
+      isUp: true,
+      told: new Set(),
+      toldMs: new Map(),
+      arrivals: new Map(),
+      bytes: new Map(),
+      held: [],
     };
     this.#connections.set(name, connection);
     for (const [end, peer] of [

@@ -220,9 +220,14 @@ export class SimWorld {
   /** A worker of an edge, with command ids of its own. */
   newCore(name: string, isFaithful = false): SimCore {
     return new SimCore({
-      ...{ name, timeline: this.timeline, net: this.net, machines: this.machines },
+      name,
+      timeline: this.timeline,
+      net: this.net,
+      machines: this.machines,
       dice: this.dice.split(`core ${name}`),
-      ...{ shardCount: this.plan.shardCount, attemptMs: this.plan.attemptMs, isFaithful },
+      shardCount: this.plan.shardCount,
+      attemptMs: this.plan.attemptMs,
+      isFaithful,
       answered: (ref, command, answer) => this.oracle.answered(ref, command, answer),
     });
   }
@@ -231,13 +236,13 @@ export class SimWorld {
     const { forming, batchesKept, awayTimes, checkpointRows } = this.plan;
     return {
       transport: this.network.transportOf(machine, life),
-      ...{ about: aboutOf(this, machine), known: machine.nodesKnown, found: foundingOf(this, machine) },
+      about: aboutOf(this, machine),
+      known: machine.nodesKnown,
+      found: foundingOf(this, machine),
       configurationOf: configuring(this, machine),
       isWitness: isWitness(this, machine),
-      ...{
-        isMapless: forming === 'mapless',
-        host: { batchesKept, awayBatchesKept: awayTimes * batchesKept, checkpointRows },
-      },
+      isMapless: forming === 'mapless',
+      host: { batchesKept, awayBatchesKept: awayTimes * batchesKept, checkpointRows },
       repairAfterMs: this.plan.repairAfterMs,
       // As the program does it: first its sessions end, then it says that it has gone.
       movedOff: () => void machine.node?.cluster.handOver(),

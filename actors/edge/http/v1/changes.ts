@@ -63,8 +63,12 @@ interface Change {
 
 export const changes: readonly Change[] = [
   {
-    ...{ path: 'flags', operationId: 'changeFlags', summary: 'Change the flags of mails' },
-    ...{ name: 'FlagChange', schema: flagChange, answer: flagsChanged },
+    path: 'flags',
+    operationId: 'changeFlags',
+    summary: 'Change the flags of mails',
+    name: 'FlagChange',
+    schema: flagChange,
+    answer: flagsChanged,
     async run(context, caller, folderId, order: z.output<typeof flagChange>): Promise<z.output<typeof flagsChanged>> {
       const { unchangedSince = null, ...rest } = order;
       const answer = await ask(context, caller, { kind: 'setFlags', folderId, unchangedSince, ...rest });
@@ -73,16 +77,24 @@ export const changes: readonly Change[] = [
     },
   },
   {
-    ...{ path: 'move', operationId: 'moveMessages', summary: 'Move mails to another folder' },
-    ...{ name: 'Move', schema: move, answer: moved },
+    path: 'move',
+    operationId: 'moveMessages',
+    summary: 'Move mails to another folder',
+    name: 'Move',
+    schema: move,
+    answer: moved,
     async run(context, caller, folderId, order: z.output<typeof move>): Promise<z.output<typeof moved>> {
       const { pairs } = await ask(context, caller, { kind: 'move', folderId, ...order });
       return { moved: pairs.map(([uid, newUid]) => ({ uid, newUid })) };
     },
   },
   {
-    ...{ path: 'delete', operationId: 'deleteMessages', summary: 'Delete mails for good, not into a trash folder' },
-    ...{ name: 'Deletion', schema: deletion, answer: deleted },
+    path: 'delete',
+    operationId: 'deleteMessages',
+    summary: 'Delete mails for good, not into a trash folder',
+    name: 'Deletion',
+    schema: deletion,
+    answer: deleted,
     async run(context, caller, folderId, order: z.output<typeof deletion>): Promise<z.output<typeof deleted>> {
       const { removed } = await ask(context, caller, { kind: 'expunge', folderId, ...order });
       return { deleted: [...removed] };

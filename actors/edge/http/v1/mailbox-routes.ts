@@ -133,7 +133,10 @@ function addChanges(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       createRoute({
         method: 'post',
         path: `/v1/folders/{folderId}/${path}`,
-        ...{ operationId, summary, security, middleware: guard(context, ['mail']) },
+        operationId,
+        summary,
+        security,
+        middleware: guard(context, ['mail']),
         request: { params: folderPath, body: { required: true, ...order } },
         responses: {
           200: { description: 'Committed', ...json(answer) },

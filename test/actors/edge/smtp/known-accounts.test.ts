@@ -80,8 +80,10 @@ function account(credentialId: string, expiresMs: number | null): Account {
   } as const;
   const facts = { exists: true, accountId: 'a', address: 'a@x', mailboxId: 'm', displayName: '' } as const;
   return {
-    ...{ kind: 'authenticated', principal: { kind: 'account', id: 'a' } },
-    ...{ facts: { ...facts, enabled: true, savesSent: false, createdMs: 0 }, credential: { ...credential, expiresMs } },
+    kind: 'authenticated',
+    principal: { kind: 'account', id: 'a' },
+    facts: { ...facts, enabled: true, savesSent: false, createdMs: 0 },
+    credential: { ...credential, expiresMs },
   };
 }
 

@@ -108,11 +108,20 @@ export async function serveInspections(
   const chance = { clock: systemClock, random: systemRandom };
   const commands = {
     core: { inspect: async (topic: string, argument: unknown) => await inspect(topic, argument) } as unknown as CoreApi,
-    ...{ rows: coreRows, ...chance, hostname: 'mail.test', dnsServers: [], clientServices: [], isOpenToMail: true },
-    ...{ hashPassword: never, checkPasswordHash: never, makeKeyPair: never },
+    rows: coreRows,
+    ...chance,
+    hostname: 'mail.test',
+    dnsServers: [],
+    clientServices: [],
+    isOpenToMail: true,
+    hashPassword: never,
+    checkPasswordHash: never,
+    makeKeyPair: never,
   };
   const api = await startAdminApi({
-    ...{ ...chance, socketPath: adminSocketPath(directory), commands: () => Promise.resolve(commands) },
+    ...chance,
+    socketPath: adminSocketPath(directory),
+    commands: () => Promise.resolve(commands),
     bug: (what, error) => {
       throw new Error(what, { cause: error });
     },

@@ -13,7 +13,10 @@ import { id, sample } from './sample-report.ts';
 
 const plan = { copies: 3, bytes: 3_000, tookMs: 1_500, leaders: 2, warnings: ['two nodes will be left'] };
 const answer = (isPlan: boolean): MemberAnswer => ({
-  ...{ node: id('n4'), plan, isOrdered: !isPlan, mapVersion: isPlan ? null : 10 },
+  node: id('n4'),
+  plan,
+  isOrdered: !isPlan,
+  mapVersion: isPlan ? null : 10,
 });
 const four = 'n4 n1 n2 n3';
 /** The first shard has a copy too much, the map is that of before or after the order. */
@@ -130,7 +133,9 @@ void test('replace and move wait for a node that lives until the map has its sta
   const started = sample({ nodes: 'n1 n2 n3 n4', dead: 'n3' });
   const heard = { ...started, map: unheard.map };
   const operating = new MemberOperations({
-    ...{ self: id('n1'), clock: systemClock, stepAside: () => undefined },
+    self: id('n1'),
+    clock: systemClock,
+    stepAside: () => undefined,
     commands: { ask: () => assert.fail('a plan changes nothing') },
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 0 }),
   });

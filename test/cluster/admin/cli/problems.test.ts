@@ -253,7 +253,10 @@ void test('two nodes and a witness: what they survive, and what is on one disk w
   assert.equal(growthOf(both), null);
   const alone = factsOf(
     sample({
-      ...{ nodes: 'n1 n2 w1', witness: 'w1', dead: 'n2', leader: () => 'n1' },
+      nodes: 'n1 n2 w1',
+      witness: 'w1',
+      dead: 'n2',
+      leader: () => 'n1',
       group: (shard) => ({ isOnOneDisk: shard < 3 }),
     }),
   );

@@ -9,7 +9,10 @@ import { emptyDirectory, say, serveInspections } from './cli-world.ts';
 import { ms, sample } from './sample-report.ts';
 
 const plan: PromotionPlan = {
-  ...{ node: nodeId('n1'), fellows: [], generation: 1, refusal: null },
+  node: nodeId('n1'),
+  fellows: [],
+  generation: 1,
+  refusal: null,
   others: [
     { id: nodeId('n2'), isWitness: false, lostMs: ms('14:00:00') },
     { id: nodeId('w1'), isWitness: true, lostMs: null },

@@ -45,8 +45,13 @@ export function sample(options: SampleOptions): ClusterReport {
     generation: 1,
     shardCount: shards,
     self: {
-      ...{ id: self, version: '0.1.0', incarnation: 4, startedMs: ms('13:00:00') },
-      ...{ meshAddress: addressOf(self), meshProblem: null, unfitReason: null },
+      id: self,
+      version: '0.1.0',
+      incarnation: 4,
+      startedMs: ms('13:00:00'),
+      meshAddress: addressOf(self),
+      meshProblem: null,
+      unfitReason: null,
       ...options.self,
     },
     map: mapOf(records, admitted.split(' '), options),
@@ -55,13 +60,20 @@ export function sample(options: SampleOptions): ClusterReport {
       const given = options.leader?.(shard);
       const leader = given === undefined ? (living[shard % living.length] ?? null) : given === null ? null : id(given);
       return {
-        ...{ node: self, shard: shard as ShardId, term: 7, leader, committed: 100 + shard, applied: 100 + shard },
+        node: self,
+        shard: shard as ShardId,
+        term: 7,
+        leader,
+        committed: 100 + shard,
+        applied: 100 + shard,
         role: leader === self ? 'leader' : 'follower',
         isServed: leader === self,
         voters: options.voters === undefined ? wanted : ids(options.voters(shard)),
         learners: listOf(options.learners?.(shard)),
         witness: options.witness === undefined ? null : id(options.witness),
-        ...{ isInstalling: false, damagedFrom: null, behind: [] },
+        isInstalling: false,
+        damagedFrom: null,
+        behind: [],
         ...options.group?.(shard),
       };
     }),
@@ -81,20 +93,36 @@ function peerOf(node: NodeId, isDead: boolean): PeerReport {
     id: node,
     status: isDead ? 'suspect' : 'alive',
     sinceMs: isDead ? ms('14:03:07') : ms('13:00:01'),
-    ...{ incarnation: 2, version: '0.1.0', isFit: true, wallAheadMs: isDead ? null : 3 },
-    ...{ isLinked: !isDead, address: addressOf(node), refusal: null },
+    incarnation: 2,
+    version: '0.1.0',
+    isFit: true,
+    wallAheadMs: isDead ? null : 3,
+    isLinked: !isDead,
+    address: addressOf(node),
+    refusal: null,
   };
 }
 
 function mapOf(nodes: readonly NodeId[], admitted: readonly string[], { witness, edge }: SampleOptions): ClusterMap {
   return {
-    ...{ clusterId: 'cl1', generation: 1, shardCount: 6, replicas: 3, caCertificate: 'PEM', version: 9 },
+    clusterId: 'cl1',
+    generation: 1,
+    shardCount: 6,
+    replicas: 3,
+    caCertificate: 'PEM',
+    version: 9,
     nodes: nodes.map((node): NodeRecord => {
       return {
-        ...{ id: node, state: 'member', address: addressOf(node), zone: '', host: `host-${node}`, keyHash: 'k' },
+        id: node,
+        state: 'member',
+        address: addressOf(node),
+        zone: '',
+        host: `host-${node}`,
+        keyHash: 'k',
         ...(node === witness ? { role: 'witness' } : {}),
         ...(node === edge ? { duties: { keepsMail: false, takesMail: true, hostname: node } } : {}),
-        ...{ certificate: 'PEM', admittedMs: ms('12:00:00') },
+        certificate: 'PEM',
+        admittedMs: ms('12:00:00'),
         started: admitted.includes(node)
           ? null
           : { incarnation: 2, mark: { number: 1, nonce: 'x' }, atMs: ms('12:30:00'), version: '0.1.0' },

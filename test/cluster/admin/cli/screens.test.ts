@@ -118,8 +118,16 @@ void test('leaders --json and shards --json: every shard, the metadata last', ()
   assert.deepEqual(
     { ...first },
     {
-      ...{ shard: 0, leader: 'n1', term: 7, voters: ids('n1 n2 n3'), learners: [], desired: ids('n1 n2 n3') },
-      ...{ committed: 100, copies: 3, isServed: true, state: 'ok' },
+      shard: 0,
+      leader: 'n1',
+      term: 7,
+      voters: ids('n1 n2 n3'),
+      learners: [],
+      desired: ids('n1 n2 n3'),
+      committed: 100,
+      copies: 3,
+      isServed: true,
+      state: 'ok',
     },
   );
 });

@@ -42,7 +42,9 @@ void test('a plan changes nothing; an order answers which map to wait for, and a
   const { state, commands } = actor(report.map!);
   const asides: (string | null)[] = [];
   const operating = new MemberOperations({
-    ...{ self: n1, clock: new FakeClock(), commands },
+    self: n1,
+    clock: new FakeClock(),
+    commands,
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
     stepAside: (reason) => asides.push(reason),
   });
@@ -70,7 +72,10 @@ void test('a plan changes nothing; an order answers which map to wait for, and a
 void test('a plan tells copies, their bytes and the time at the throttle', async () => {
   const report = sample({ nodes: 'n1 n2 n3 n4', shards: 6 });
   const operating = new MemberOperations({
-    ...{ self: n1, clock: new FakeClock(), commands: actor(report.map!).commands, stepAside: () => undefined },
+    self: n1,
+    clock: new FakeClock(),
+    commands: actor(report.map!).commands,
+    stepAside: () => undefined,
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
   });
   const { plan } = await operating.take({ order: { kind: 'leave' }, isPlan: true, report });
@@ -93,7 +98,10 @@ void test('a node that leaves goes when no shard has it any more, and says so un
   ];
   let told = 0;
   const departure = new Departure({
-    ...{ self: n1, clock, commands, metadataShard: shardId(1) },
+    self: n1,
+    clock,
+    commands,
+    metadataShard: shardId(1),
     status: () => groups.map(({ shard, ...configuration }) => ({ shard, configuration }) as unknown as GroupStatus),
     movedOff: () => told++,
   });
@@ -131,7 +139,12 @@ void test('who has left is told by being turned away, where the answer is lost; 
   const { state, commands } = actor(mapOf({ nodes: [{ id: 'n1', state: 'leaving' }, 'n2'] }));
   state.isAway = true;
   const departure = new Departure({
-    ...{ self: n1, clock, commands, metadataShard: shardId(1), status: () => [], movedOff: () => undefined },
+    self: n1,
+    clock,
+    commands,
+    metadataShard: shardId(1),
+    status: () => [],
+    movedOff: () => undefined,
   });
   assert.equal(departure.turnedAway(), false);
   departure.mapChanged(state.map);
@@ -148,7 +161,9 @@ void test('a dead node is absent after its time, by whoever leads the metadata a
   const { state, commands } = actor(mapOf({ nodes: ['n1', 'n2', 'n3', 'n4'] }));
   const scene = { dead: new Set(['n4']), leads: true, repairAfterMs: 60_000 };
   const watch = new AbsenceWatch({
-    ...{ self: n1, clock, map: () => state.map },
+    self: n1,
+    clock,
+    map: () => state.map,
     isAlive: (node) => !scene.dead.has(node),
     leadsMetadata: () => scene.leads,
     repairAfterMs: () => scene.repairAfterMs,
@@ -220,7 +235,9 @@ void test('when the last spare copy is gone the log says so once, and once when 
   const copied = new Set<string>();
   const group = (role: string, ...voters: readonly string[]) =>
     ({
-      ...{ role, configuration: { voters, learners: [], witness: null }, committed: 9 },
+      role,
+      configuration: { voters, learners: [], witness: null },
+      committed: 9,
       get followers() {
         const state = 'replicate';
         return voters.slice(1).map((node) => {
@@ -230,7 +247,9 @@ void test('when the last spare copy is gone the log says so once, and once when 
     }) as unknown as GroupStatus;
   const groups = [group('leader', 'n1', 'n2', 'n3'), group('follower', 'n1', 'n2', 'n3'), group('leader', 'n1', 'n2')];
   const spares = new SpareCopies({
-    ...{ clock, log: { info: say, warn: say }, status: () => groups },
+    clock,
+    log: { info: say, warn: say },
+    status: () => groups,
     isAlive: (node) => !dead.has(node),
   });
   spares.start();

@@ -9,7 +9,10 @@ import { id, sample, type SampleOptions } from '../cli/sample-report.ts';
 
 const remove = (node: string, isForced = false): MemberOrder => ({ kind: 'remove', node: nodeId(node), isForced });
 const move = (shard: number, from: string, to: string): MemberOrder => ({
-  ...{ kind: 'move', shard: shardId(shard), from: nodeId(from), to: nodeId(to) },
+  kind: 'move',
+  shard: shardId(shard),
+  from: nodeId(from),
+  to: nodeId(to),
 });
 const judge = (order: MemberOrder, options: SampleOptions): readonly string[] =>
   judgeOrder(order, factsOf(sample(options)));
@@ -20,7 +23,8 @@ const refusal = (order: MemberOrder, options: SampleOptions, code: string, says:
 const five = 'n1 n2 n3 n4 n5';
 /** Two of three voters of the first shard are dead: nobody leads it. */
 const halfDead: SampleOptions = {
-  ...{ nodes: five, dead: 'n4 n5' },
+  nodes: five,
+  dead: 'n4 n5',
   voters: (shard) => (shard === 0 ? 'n1 n4 n5' : 'n1 n2 n3'),
   leader: (shard) => (shard === 0 ? null : 'n1'),
 };
@@ -60,7 +64,9 @@ void test('a living node is judged as if it were cut off: never where all would 
   const oneDead = { ...halfDead, dead: 'n5', leader: () => 'n1' };
   assert.match(judge(remove('n4', true), oneDead)[0]!, /^1 shard \(0\) would have no majority.*until n5 is back/);
   const behind: SampleOptions = {
-    ...{ nodes: 'n1 n2 w1', witness: 'w1', leader: () => 'n2' },
+    nodes: 'n1 n2 w1',
+    witness: 'w1',
+    leader: () => 'n2',
     group: (shard) => (shard === 3 ? { node: id('n2'), role: 'leader', isServed: true, catchingUp: [id('n1')] } : {}),
   };
   assert.match(judge(remove('n2', true), behind).at(-1)!, /^1 shard \(3\) would have no living copy/);

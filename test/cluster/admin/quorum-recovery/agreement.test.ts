@@ -29,14 +29,23 @@ class Survivors {
     this.world.start(self);
     const { host, store } = this.world.node(self);
     const agreement = new Agreement({
-      ...{ self, host, store, shardCount: 1, prepared: this.files.get(self) ?? null },
-      ...{ isAlive: () => false, living: () => [], halted: () => undefined, restart: () => undefined },
+      self,
+      host,
+      store,
+      shardCount: 1,
+      prepared: this.files.get(self) ?? null,
+      isAlive: () => false,
+      living: () => [],
+      halted: () => undefined,
+      restart: () => undefined,
       write: (order) => Promise.resolve(void this.files.set(self, order)),
       calls: {
         serve: (_, serve) => void this.#serves.set(self, serve),
         call: (to, _kind, fields, _ms, ended) =>
           this.#serves.get(to)!({
-            ...{ from: self, id: 1, fields: new FrameFields(fields) },
+            from: self,
+            id: 1,
+            fields: new FrameFields(fields),
             reply: (value) => ended(this.answers-- > 0 ? { kind: 'answered', value } : { kind: 'lost' }),
           }),
       },

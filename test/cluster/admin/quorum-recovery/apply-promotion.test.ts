@@ -35,8 +35,13 @@ const self = nodeId('n1');
 const place = { self, shardCount: 1 };
 const nodes = ['n1', 'n2', 'n3'].map((id) => ({ id: nodeId(id), address: `${id}:2580` }));
 const identity = {
-  ...{ clusterId: 'c1', generation: 1, role: 'joined', nodes },
-  ...{ key: '', certificate: '', caCertificate: '' },
+  clusterId: 'c1',
+  generation: 1,
+  role: 'joined',
+  nodes,
+  key: '',
+  certificate: '',
+  caCertificate: '',
 } satisfies Identity;
 
 async function ordered(t: TestContext, order: PromotionOrder): Promise<string> {
@@ -111,6 +116,9 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
 /** Of a node whose host says this of its replicas, and can do no more. */
 const promotionsOf = (path: string, order: Promotion | null, groups: readonly GroupStatus[]): PromotionCoordinator =>
   new PromotionCoordinator({
-    ...{ order, identity: () => identity, parts: { self }, files: promotionFiles(path) },
+    order,
+    identity: () => identity,
+    parts: { self },
+    files: promotionFiles(path),
     cluster: { host: { status: () => groups }, calls: { serve: () => undefined } },
   } as unknown as PromotionsOptions);

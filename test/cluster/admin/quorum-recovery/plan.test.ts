@@ -11,18 +11,25 @@ const w: NodeWords = { id: 'w', role: 'witness' };
 
 function group(shard: number, voters: string, more: Partial<GroupStatus> = {}): GroupStatus {
   return {
-    ...{ shard: shardId(shard), role: 'follower', term: term(3), leader: null, isServed: false, first: logIndex(1) },
-    ...{ last: logIndex(40 + shard), lastTerm: term(2), committed: logIndex(40), applied: logIndex(40), hash: 0 },
+    shard: shardId(shard),
+    role: 'follower',
+    term: term(3),
+    leader: null,
+    isServed: false,
+    first: logIndex(1),
+    last: logIndex(40 + shard),
+    lastTerm: term(2),
+    committed: logIndex(40),
+    applied: logIndex(40),
+    hash: 0,
     configuration: { voters: voters.split(' ').map(nodeId), learners: [], witness: null },
-    ...{
-      ledHere: false,
-      isChanging: false,
-      transferTo: null,
-      isInstalling: false,
-      isPurged: false,
-      damagedFrom: null,
-      followers: [],
-    },
+    ledHere: false,
+    isChanging: false,
+    transferTo: null,
+    isInstalling: false,
+    isPurged: false,
+    damagedFrom: null,
+    followers: [],
     ...more,
   };
 }
@@ -31,7 +38,9 @@ const among = (alive: string) => (node: string) => alive.split(' ').includes(nod
 
 function holdingsOf(name: string, alive: string, groups: readonly GroupStatus[]): Holdings {
   const host = {
-    ...{ status: () => groups, appliedTimeMs: () => 7, isWitness: () => false },
+    status: () => groups,
+    appliedTimeMs: () => 7,
+    isWitness: () => false,
     readableEnd: (shard: number) => ({ index: groups[shard]!.last, term: groups[shard]!.lastTerm }),
   };
   const node = nodeId(name);
@@ -45,7 +54,9 @@ const planned = (
   { others = [], lacking = 0 }: { readonly others?: readonly Holdings[]; readonly lacking?: number } = {},
 ): PromotionPlan =>
   planOf({
-    ...{ self, map: nodes === null ? null : mapOf({ nodes }), wish: { lacking } },
+    self,
+    map: nodes === null ? null : mapOf({ nodes }),
+    wish: { lacking },
     holdings: [holdingsOf(self, alive, groups), ...others],
     isAlive: among(alive),
     lostMs: () => 5,

@@ -30,9 +30,20 @@ function ofFour(): ClusterReport {
 }
 
 const led = (shard: number, voters: string): GroupReport => ({
-  ...{ node: id('?'), shard: shard as ShardId, role: 'leader', term: 9, leader: null, isServed: true },
-  ...{ committed: 50, applied: 50, voters: ids(voters), learners: [], witness: null },
-  ...{ isInstalling: false, damagedFrom: null, behind: [] },
+  node: id('?'),
+  shard: shard as ShardId,
+  role: 'leader',
+  term: 9,
+  leader: null,
+  isServed: true,
+  committed: 50,
+  applied: 50,
+  voters: ids(voters),
+  learners: [],
+  witness: null,
+  isInstalling: false,
+  damagedFrom: null,
+  behind: [],
 });
 
 void test('leaders of shards that should have no copy here complete the report', async () => {

@@ -52,7 +52,8 @@ void test('seeds are looked up again while no node is reached, and what was foun
   let [isAlone, changes, looks] = [true, 0, 0];
   let answer: readonly string[] | Error = ['192.0.2.1:1'];
   const seeds = new Seeds({
-    ...{ entries: ['a:1', 'b:1'], clock },
+    entries: ['a:1', 'b:1'],
+    clock,
     lookUp(entry) {
       looks++;
       if (entry === 'b:1') return Promise.reject(new Error('never'));

@@ -9,8 +9,17 @@ const drawing = (...bytes: readonly number[]) => ({ bytes: () => Uint8Array.from
 void test('two nodes that were promoted on both sides of a cut: one of them gives way, and the other goes on', () => {
   const [a, b] = [nextGeneration(1, drawing(0xff, 0, 0, 1)), nextGeneration(1, drawing(0x0f, 0x3a, 0x77, 0xc1))];
   const hello = (generation: number, name: string) => ({
-    ...{ protocol: [1, 1] as const, features: [], clusterId: 'c1', generation, node: nodeId(name), incarnation: 3 },
-    ...{ marks: [], address: '', version: '0', linkId: 'l', lane: 'control' as const },
+    protocol: [1, 1] as const,
+    features: [],
+    clusterId: 'c1',
+    generation,
+    node: nodeId(name),
+    incarnation: 3,
+    marks: [],
+    address: '',
+    version: '0',
+    linkId: 'l',
+    lane: 'control' as const,
   });
   const judged = (own: ReturnType<typeof hello>, other: ReturnType<typeof hello>) =>
     judgeHello(own, other, { certificateName: other.node, record: null, seen: null });

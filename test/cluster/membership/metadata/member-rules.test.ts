@@ -89,7 +89,10 @@ void test('a dead node is absent until it is back, and one that was removed is n
 
 void test('moves of copies: two in a row are one, there and back is none, and those of a removed node are forgotten', () => {
   const move = (from: number, to: number, shard = 0): MemberCommand => ({
-    ...{ kind: 'move', shard: shardId(shard), from: n(from), to: n(to) },
+    kind: 'move',
+    shard: shardId(shard),
+    from: n(from),
+    to: n(to),
   });
   const four = mapOf({ nodes: ['n1', 'n2', 'n3', 'n4'] });
   const moved = after(four, move(1, 4), move(2, 1), move(2, 3, 5));

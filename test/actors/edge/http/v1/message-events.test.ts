@@ -73,8 +73,14 @@ void test('the sender does not see where an address of somebody else sends his m
 
 void test('of each event of a queue the sender sees the state and the code, and no name, address or word', async () => {
   const hidden = {
-    ...{ domain: 'hidden.example', item: 'hidden', to: 'secret@hidden.example', mx: 'mx.hidden.example' },
-    ...{ ip: '192.0.2.7', source: '192.0.2.8', text: '<secret@hidden.example> is full', by: 'operator:hidden' },
+    domain: 'hidden.example',
+    item: 'hidden',
+    to: 'secret@hidden.example',
+    mx: 'mx.hidden.example',
+    ip: '192.0.2.7',
+    source: '192.0.2.8',
+    text: '<secret@hidden.example> is full',
+    by: 'operator:hidden',
     added: 'hidden by default',
   };
   const shown = { recipients: 1, attempt: 2, code: 452, enhanced: '4.2.2', tookMs: 7, tls: 'verified' };

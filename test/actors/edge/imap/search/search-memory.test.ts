@@ -31,7 +31,9 @@ async function* pages(ranges: readonly NumberRange[]): AsyncIterable<readonly un
 
 /** Sequence numbers are UIDs. */
 const folder = {
-  ...{ folderId: 1, uidValidity: 1, messages },
+  folderId: 1,
+  uidValidity: 1,
+  messages,
   uidAt: (number: number) => number,
   sequenceOf: (uid: number) => uid,
   numbersIn: (ranges: readonly NumberRange[]) =>

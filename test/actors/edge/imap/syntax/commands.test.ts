@@ -32,7 +32,11 @@ void describe('what FETCH is asked for', () => {
       label: 'BODY[4.1.HEADER.FIELDS.NOT (Received)]<0>',
     });
     assert.deepEqual(parseFetch(read('BINARY[2]')).items[0], {
-      ...{ kind: 'binary', part: [2], partial: null, isPeek: false, label: 'BINARY[2]' },
+      kind: 'binary',
+      part: [2],
+      partial: null,
+      isPeek: false,
+      label: 'BINARY[2]',
     });
   });
 
@@ -83,7 +87,9 @@ void describe('what SEARCH is asked', () => {
       },
     );
     assert.deepEqual(parseSearch(read('RETURN () MODSEQ "/flags/\\\\draft" all 620')), {
-      ...{ returns: ['all'], hasModSeq: true, key: { kind: 'modSeq', modSeq: 620 } },
+      returns: ['all'],
+      hasModSeq: true,
+      key: { kind: 'modSeq', modSeq: 620 },
     });
   });
 
@@ -99,7 +105,10 @@ void describe('what SEARCH is asked', () => {
 void describe('what STORE and LIST are told', () => {
   void test('STORE: which flags, how, and since when unchanged', () => {
     assert.deepEqual(parseStore(read('(UNCHANGEDSINCE 12) +flags.silent (\\Seen)')), {
-      ...{ mode: 'add', isSilent: true, flags: ['\\Seen'], unchangedSince: 12 },
+      mode: 'add',
+      isSilent: true,
+      flags: ['\\Seen'],
+      unchangedSince: 12,
     });
     assert.deepEqual(parseStore(read('FLAGS a b')), {
       mode: 'replace',
