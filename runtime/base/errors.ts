@@ -1,48 +1,72 @@
 /**
- * Operating errors: what can go wrong without anybody being wrong. Each has a stable code, says whether
- * trying again can help, and carries a text that may be shown to whoever asked.
+ * Operating errors: failures that are not bugs. Each has a stable code, a transient flag, a text for people, and usually a remedy.
  *
- * Leaves to others: broken promises (`invariant.ts`), and how an edge words a code in its protocol.
+ * Broken invariants are in `invariant.ts`. Each edge maps codes to the replies of its protocol.
  */
 
-/** What crosses a thread or the network of an `OperationError`. */
+/** An `OperationError` as it crosses a thread or the network. */
 export interface ErrorData {
-  /** camelCase and stable: scripts and edges match on it. */
+  /** Stable and in camelCase. Scripts and edges match on it. */
   readonly code: string;
   /** True when the same request may succeed later (SMTP 4xx, HTTP 503). */
   readonly transient: boolean;
-  /** Says what is wrong and what cures it; holds nothing secret. */
+  /** The complete message: the problem, followed by the fix if there is one. It contains no secrets. Code never parses it. */
   readonly text: string;
+  /** The remedy alone. Absent when there is none, and in errors from nodes of the first release. */
+  readonly fix?: string;
+}
+
+/** A problem with its remedy. The problem is one or more sentences. The fix is an instruction that starts in lower case. */
+export interface Explanation {
+  readonly problem: string;
+  readonly fix: string;
 }
 
 export class OperationError extends Error {
   override readonly name = 'OperationError';
   readonly code: string;
   readonly transient: boolean;
+  readonly fix: string | undefined;
 
   constructor(data: ErrorData, cause?: unknown) {
     super(data.text, cause === undefined ? undefined : { cause });
     this.code = data.code;
     this.transient = data.transient;
+    this.fix = data.fix;
   }
 
   get data(): ErrorData {
-    return { code: this.code, transient: this.transient, text: this.message };
+    const { code, transient, message: text, fix } = this;
+    return fix === undefined ? { code, transient, text } : { code, transient, text, fix };
   }
 }
 
-/** A refusal that will stay one until somebody changes something. */
-export function refused(code: string, text: string): OperationError {
-  return new OperationError({ code, transient: false, text });
+/** Creates a permanent error: repeating the request does not help until something is changed. */
+export function refused(code: string, message: string | Explanation, cause?: unknown): OperationError {
+  return new OperationError({ code, transient: false, ...explained(message) }, cause);
 }
 
-/** A refusal that time may cure. */
-export function tryLater(code: string, text: string, cause?: unknown): OperationError {
-  return new OperationError({ code, transient: true, text }, cause);
+/** Creates a transient error: the same request may succeed later. */
+export function tryLater(code: string, message: string | Explanation, cause?: unknown): OperationError {
+  return new OperationError({ code, transient: true, ...explained(message) }, cause);
 }
 
-/** Any thrown thing as data. An unknown one is a bug: the peer is told nothing of it but that it may try again. */
+/** Returns the `text` and `fix` fields for a message. */
+export function explained(message: string | Explanation): Pick<ErrorData, 'text' | 'fix'> {
+  return typeof message === 'string'
+    ? { text: message }
+    : { text: message.problem + fixSuffix(message.fix), fix: message.fix };
+}
+
+/** Returns the text of an error without its fix, for screens that show the two separately. */
+export function problemOf({ text, fix }: Pick<ErrorData, 'text' | 'fix'>): string {
+  return fix === undefined || !text.endsWith(fixSuffix(fix)) ? text : text.slice(0, -fixSuffix(fix).length);
+}
+
+const fixSuffix = (fix: string): string => ` Fix: ${fix}`;
+
+/** Converts anything thrown to data. An unknown error is a bug, and the client learns only that it may retry. */
 export function errorData(error: unknown): ErrorData {
   if (error instanceof OperationError) return error.data;
-  return { code: 'internal', transient: true, text: 'internal error; see the log of the node' };
+  return { code: 'internal', transient: true, text: 'Internal error. See the log of the node.' };
 }

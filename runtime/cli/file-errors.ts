@@ -29,5 +29,5 @@ export function explainFileError(error: unknown): OperationError | null {
   const explanation = syscall === undefined ? undefined : explanations[code];
   if (explanation === undefined) return null;
   const [problem, fix] = explanation;
-  return refused('fileUnusable', `Cannot use ${path}: ${problem} (${code}). Fix: ${fix}.`);
+  return refused('fileUnusable', { problem: `Cannot use ${path}: ${problem} (${code}).`, fix: `${fix}.` });
 }

@@ -3,7 +3,7 @@
  *
  *     call, call, answer, tell   --soon-->   postMessage([item, item, item, item])   -->   one event at the other end
  *
- * An item is an array: [id, op, ...] a call, [-id, 0, answer, copies?, as of?] or [-id, 1, code, transient, text] its answer,
+ * An item is an array: [id, op, ...] a call, [-id, 0, answer, copies?, as of?] or [-id, 1, code, transient, text, fix] its answer,
  * [0, op, ...] told without an answer. Structured clone of such arrays costs as much as msgpackr does, and less for
  * small batches (README.md has the numbers). Calls are sent in the loop's check phase (`clock.soon`), so that the input of all
  * sockets of a turn shares batches; a microtask would send one for each socket. Answers are, by a microtask: a commit sets
@@ -188,7 +188,7 @@ function success(id: number, { answer, copies, asOfMs }: Outcome & { readonly ok
 }
 
 function failure(id: number, error: ErrorData): Item {
-  return [-id, failed, error.code, error.transient, error.text];
+  return [-id, failed, error.code, error.transient, error.text, error.fix];
 }
 
 function outcomeOf(item: Item): Outcome {
@@ -197,7 +197,8 @@ function outcomeOf(item: Item): Outcome {
     if (asOfMs !== undefined) return { ok: true, answer, asOfMs: asOfMs as number };
     return copies === undefined ? { ok: true, answer } : { ok: true, answer, copies: copies as Copies };
   }
-  return { ok: false, error: { code: item[2] as string, transient: item[3] as boolean, text: item[4] as string } };
+  const error = { code: item[2] as string, transient: item[3] as boolean, text: item[4] as string };
+  return { ok: false, error: item[5] === undefined ? error : { ...error, fix: item[5] as string } };
 }
 
 /** Whether `value` holds bytes of `buffer`. Only for the rare repair of a failed batch. */

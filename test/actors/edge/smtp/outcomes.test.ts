@@ -45,7 +45,7 @@ for (const [code, transient, reply] of [
 void test('outcome: a bug is told to the log, and to the client only that it may try again', async () => {
   world.core.failures.push(new TypeError('secret of the inside'));
   const reply = await world.send(mail);
-  assert.equal(reply.text, '451 4.3.0 internal error; see the log of the node');
+  assert.equal(reply.text, '451 4.3.0 Internal error. See the log of the node.');
   assert.match(world.complaints.join(), /secret of the inside/);
 });
 
