@@ -232,7 +232,8 @@ function logOfNode({ config, warnings }: LoadedConfig): Logger {
 
 /** Their threads have as much to load as the core's, and a start is little else: so they begin first. */
 function loadEdges(config: Config, isWitness: boolean, log: Logger, certificate: () => CertificatePem): Edges {
-  const specs = edgeSpecs({ config, version, dataPath: resolve(config.data), certificate });
+  const endpointModules = [new URL('../cluster/admin/endpoints.ts', import.meta.url).href];
+  const specs = edgeSpecs({ config, version, endpointModules, dataPath: resolve(config.data), certificate });
   const wanted = specs.filter(({ name }) => !isWitness || name === 'http');
   const edges = new Edges(wanted, { clock: systemClock, log });
   edges.load();

@@ -1,6 +1,5 @@
 /** The table of all that a node's admin API can be asked. To add something, add a row to a noun's file. */
 import type { AdminRow } from '../../runtime/cli/admin-row.ts';
-import { coreRows } from '../../runtime/cli/core-rows.ts';
 import { accountAdmin } from './account/account-admin.ts';
 import { accountSetAdmin } from './account/account-set.ts';
 import { addressAdmin } from './address/address-admin.ts';
@@ -38,5 +37,4 @@ export const adminRows: readonly AdminRow[] = [
   ...queueControlAdmin,
   ...traceAdmin,
   ...deadLettersAdmin,
-  ...coreRows,
 ];

@@ -24,6 +24,8 @@ export interface EdgeFacts {
   readonly certificate: () => CertificatePem;
   readonly dataPath: string;
   readonly version: string;
+  /** See `HttpWorkerConfig`. */
+  readonly endpointModules?: readonly string[];
 }
 
 export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
@@ -109,12 +111,13 @@ function pop3Specs({ config, certificate }: EdgeFacts): EdgeSpec[] {
     : [{ name: 'pop3', entry: new URL('pop3/worker.ts', import.meta.url), config: own }];
 }
 
-function httpConfig({ config, certificate, dataPath, version }: EdgeFacts): HttpWorkerConfig {
+function httpConfig({ config, certificate, dataPath, version, endpointModules = [] }: EdgeFacts): HttpWorkerConfig {
   const { http, hostname, limits } = config;
   return {
     listeners: http.listen.map(({ host, port, tls }) => ({ host, port, tls: tls === 'none' ? tls : 'implicit' })),
     tls: certificate(),
     adminSocketPath: adminSocketPath(dataPath),
+    endpointModules,
     hostname,
     dnsServers: dnsServersOf(config),
     clientServices: clientServicesOf(config),

@@ -41,7 +41,6 @@ import { judgeFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
-import { memberOrderTopic } from '../admin/operations/orders.ts';
 import { FreeSpaceWatch } from '../placement/free-space-watch.ts';
 import { SpareCopies } from '../admin/status/spare-copies.ts';
 import { MetadataClient } from '../membership/metadata-client.ts';
@@ -49,10 +48,10 @@ import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-
 import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
 import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
 import { readingsOf } from './readings.ts';
-import type { JoinTokenOrder, PromotionWish } from '../admin/status/report.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
 import { toldEvents } from './event-logging.ts';
-import { lackingOnly, ledTopic, reportTopic } from '../admin/status/merged-report.ts';
+import { clusterApi } from '../admin/api.ts';
+import { clusterPort } from '../../runtime/node/cluster-port.ts';
 
 /** As long as the settings are not known. */
 const repairAfterMsDefault = 15 * 60_000;
@@ -183,13 +182,14 @@ export class NodeCluster {
   /** What is asked of the core and is the cluster's to answer. */
   get inspections(): ReadonlyMap<string, Inspection> {
     return new Map<string, Inspection>([
-      [reportTopic, () => this.#reporting.report(this.#map)],
-      [ledTopic, (which) => this.#reporting.ledHere(which === lackingOnly)],
-      ['createJoinToken', (order) => this.#joining.create(order as JoinTokenOrder)],
-      ['mailHosts', () => (this.#map === null ? [] : mailHostsOf(this.#map))],
-      ['changeAuthority', () => this.#keeper.change(this.#map)],
-      [memberOrderTopic, (order) => this.#operating.take(order as AskedOrder)],
-      ['promote', (wish) => this.#promotions.asked(wish as PromotionWish)],
+      clusterApi.report.handledBy(() => this.#reporting.report(this.#map)),
+      clusterApi.ledGroups.handledBy((which) => this.#reporting.ledHere(which === 'lacking')),
+      clusterApi.createJoinToken.handledBy((order) => this.#joining.create(order)),
+      clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#map)),
+      // `withWholeReports` has added the report by now.
+      clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
+      clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
+      clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
     ]);
   }
 

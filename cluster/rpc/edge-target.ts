@@ -13,7 +13,8 @@ import type { PeerCalls } from './peer-calls.ts';
 import { RemoteBodies } from './remote-bodies.ts';
 import type { ShardRouter } from './shard-router.ts';
 import { RowUpdates, rowMarksTopic } from './row-updates.ts';
-import { ledTopic, withWholeReports } from '../admin/status/merged-report.ts';
+import { clusterApi } from '../admin/api.ts';
+import { withWholeReports } from '../admin/status/merged-report.ts';
 
 export interface WholeParts {
   readonly parts: Pick<LogParts, 'self' | 'clock' | 'shardCount' | 'store'>;
@@ -49,7 +50,7 @@ export function wholeTarget(
     leaderOf: (shard) => leaders.of(shard),
     inspectHere: (topic, argument) =>
       topic === rowMarksTopic ? Promise.resolve(news.marksOf(argument)) : local.inspect(topic, argument),
-    alsoAsked: new Set([ledTopic, rowMarksTopic]),
+    alsoAsked: new Set([clusterApi.ledGroups.name, rowMarksTopic]),
   });
   const news = new RowUpdates({
     clock,

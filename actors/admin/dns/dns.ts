@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
 import { localDomains } from '../../local-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
@@ -60,14 +61,8 @@ function sourcesOf(settings: Readonly<Record<string, { readonly value: string }>
   return [...new Set(named.map(([, { value }]) => value).filter((name) => name !== ''))].sort();
 }
 
-/** An element of what `core.inspect('mailHosts')` answers: the nodes that mail comes to or leaves from. */
-interface InspectedHost {
-  readonly hostname: string;
-  readonly takesMail: boolean;
-}
-
 async function hostsOf({ core }: AdminContext, own: string): Promise<Pick<DomainFacts, 'mxHosts' | 'sendingHosts'>> {
-  const nodes = ((await core.inspect('mailHosts').catch(ifUnknown)) ?? []) as readonly InspectedHost[];
+  const nodes = (await clusterPort.publicHosts.call(core).catch(ifUnknown)) ?? [];
   const taking = [...new Set(nodes.filter(({ takesMail }) => takesMail).map(({ hostname }) => hostname))].sort();
   // Before any node has said so, or where none listens yet.
   const mxHosts = taking.length === 0 ? [own] : taking.sort((a, b) => Number(b === own) - Number(a === own));

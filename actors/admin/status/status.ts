@@ -6,6 +6,7 @@ import { formatSize } from '../../../runtime/base/sizes.ts';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatDuration, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { clusterPort, type ClusterSummary } from '../../../runtime/node/cluster-port.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { ifUnknown } from '../directory.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
@@ -26,12 +27,6 @@ export interface NodeStatus {
   /** Of the shards that this node holds; in the admin API's answer of all, where all have a leader. */
   readonly deadLetters: number;
   readonly problems: readonly { readonly what: string; readonly cure: string }[];
-}
-
-/** What `core.inspect('clusterSummary')` answers, where there is a cluster to speak of. */
-export interface ClusterSummary {
-  readonly lines: readonly string[];
-  readonly problems: NodeStatus['problems'];
 }
 
 /** Mail that waits for other servers, of the first `queuesSummedMax` domains that have a queue. */
@@ -75,7 +70,7 @@ async function ifKnown<T>(gathered: Promise<T>): Promise<T | null> {
 }
 
 async function clusterSummary({ core }: AdminContext): Promise<ClusterSummary> {
-  const summary = (await core.inspect('clusterSummary').catch(ifUnknown)) as ClusterSummary | undefined;
+  const summary = await clusterPort.summary.call(core).catch(ifUnknown);
   return summary ?? { lines: [], problems: [] };
 }
 

@@ -6,6 +6,7 @@
 import { Hono } from 'hono';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
+import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
 import { hashPassword, requirePasswordHash } from '../../account/password.ts';
@@ -22,11 +23,14 @@ export interface Services {
   readonly commands: AdminCommands;
 }
 
-export function makeServices(
+export async function makeServices(
   core: CoreApi,
-  { hostname, limits, version, clientServices, isOpenToMail, dnsServers }: HttpWorkerConfig,
+  { hostname, limits, version, clientServices, isOpenToMail, dnsServers, endpointModules }: HttpWorkerConfig,
   bug: (what: string, error: unknown) => void,
-): Services {
+): Promise<Services> {
+  const modules = await Promise.all(
+    endpointModules.map((url) => import(url) as Promise<{ endpoints: readonly AdminRow[] }>),
+  );
   const common = { core, clock: systemClock, random: systemRandom, hostname };
   const api = apiApp(
     {
@@ -43,7 +47,7 @@ export function makeServices(
     pages: new Hono().route('/', setup).route('/', api),
     commands: {
       ...common,
-      rows: adminRows,
+      rows: [...adminRows, ...modules.flatMap(({ endpoints }) => endpoints)],
       hashPassword,
       checkPasswordHash: requirePasswordHash,
       makeKeyPair,

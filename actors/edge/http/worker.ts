@@ -15,6 +15,8 @@ export interface HttpWorkerConfig {
   readonly tls: CertificatePem;
   /** `adminSocketPath(dataDirectory)`. */
   readonly adminSocketPath: string;
+  /** URLs of modules that export `endpoints`: admin endpoints of other subsystems, served beside those for mail. */
+  readonly endpointModules: readonly string[];
   readonly hostname: string;
   readonly dnsServers: readonly string[];
   readonly clientServices: readonly ClientService[];
@@ -38,7 +40,7 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
       import('./services.ts'),
       import('../../../runtime/observe/metrics-text.ts'),
     ]);
-    return makeServices(core, config, bug);
+    return await makeServices(core, config, bug);
   });
   const http = await startHttpEdge({
     core,

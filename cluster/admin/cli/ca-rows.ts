@@ -5,7 +5,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { authorityChange, clusterReport } from '../../../runtime/cli/core-rows.ts';
+import { authorityChange, clusterReport } from '../endpoints.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { caHash } from '../../identity/certificates.ts';
 import { authorityChange as changeIn } from '../../membership/metadata/authority.ts';
@@ -16,7 +16,7 @@ import type { ClusterReport } from '../status/report.ts';
 const lookEveryMs = 250;
 
 async function readReport(cli: Cli): Promise<ClusterReport & { readonly map: ClusterMap }> {
-  const report = (await cli.node.call(clusterReport, {})) as ClusterReport;
+  const report = await cli.node.call(clusterReport, {});
   if (report.map === null) throw notFounded();
   return { ...report, map: report.map };
 }

@@ -1,6 +1,6 @@
 /** `ringpost cluster …`: the cluster as the node sees it that is asked. */
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { clusterReport } from '../../../runtime/cli/core-rows.ts';
+import { clusterReport } from '../endpoints.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { caRows } from './ca-rows.ts';
 import { type ClusterFacts, factsOf } from '../status/facts.ts';
@@ -20,7 +20,7 @@ const permission = clusterReport.permission;
 
 /** The row is one for all reports that a core makes; what this one is, only the cluster knows. */
 async function reportOf(cli: Cli): Promise<ClusterReport> {
-  return (await cli.node.call(clusterReport, {})) as ClusterReport;
+  return await cli.node.call(clusterReport, {});
 }
 
 async function show(cli: Cli, json: (facts: ClusterFacts) => unknown, screen: (facts: ClusterFacts) => string) {

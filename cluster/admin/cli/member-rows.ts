@@ -4,7 +4,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { clusterReport, memberOrder } from '../../../runtime/cli/core-rows.ts';
+import { clusterReport, memberOrder } from '../endpoints.ts';
 import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder, MemberPlan } from '../operations/orders.ts';
@@ -58,7 +58,7 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
   const beganMs = cli.clock.monotonicMs();
   for (;;) {
     try {
-      return (await cli.node.call(memberOrder, { order, isPlan })) as MemberAnswer;
+      return await cli.node.call(memberOrder, { order, isPlan });
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       const gone = order.kind === 'leave' && awayCodes.has(error.code) ? await whoLeft(cli) : null;
@@ -70,7 +70,7 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
   }
 }
 
-const reportOf = async (cli: Cli): Promise<ClusterReport> => (await cli.node.call(clusterReport, {})) as ClusterReport;
+const reportOf = async (cli: Cli): Promise<ClusterReport> => await cli.node.call(clusterReport, {});
 
 export function notePlan(cli: Cli, begun: string, plan: MemberPlan): void {
   if (cli.isJson) return;

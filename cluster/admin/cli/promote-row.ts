@@ -2,7 +2,7 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { clusterPromote, clusterReport } from '../../../runtime/cli/core-rows.ts';
+import { clusterPromote, clusterReport } from '../endpoints.ts';
 import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
@@ -10,7 +10,6 @@ import { formatCount, formatPlural, formatTime, safeText } from '../../../runtim
 import { ordinalOf } from '../../membership/metadata/generation.ts';
 import { isLacking, type Kept, keptKinds } from '../quorum-recovery/holdings.ts';
 import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../quorum-recovery/plan.ts';
-import type { ClusterReport } from '../status/report.ts';
 import { promotionSlow } from './codes.ts';
 import { factsOf } from '../status/facts.ts';
 import { lookMs, pause } from './member-watch.ts';
@@ -40,9 +39,7 @@ export const promoteRow: CliRow = {
   async run(cli, input) {
     const loss = input.option('accept-loss');
     const wish = loss === null ? {} : { lacking: wholeNumber('--accept-loss', loss, 0) };
-    const plan = (await cli.node.call(clusterPromote, { isDryRun: true, ...wish })) as
-      | PromotionPlan
-      | PromotionUnderWay;
+    const plan = await cli.node.call(clusterPromote, { isDryRun: true, ...wish });
     if ('toGeneration' in plan) {
       if (input.flag('dry-run')) return cli.print(plan, () => `The promotion of ${namesOf(plan)} is under way.`);
       return finish(cli, plan);
@@ -72,7 +69,7 @@ const namesOf = ({ node, fellows }: Pick<PromotionPlan, 'node' | 'fellows'>): st
 async function justPromotedMs({ node }: Cli, { refusal, others, shards }: PromotionPlan): Promise<number | null> {
   // Where a node or a shard is missing again, a new promotion is meant, and "done" would be a lie.
   if (refusal === null || others.length > 0 || shards.some(isLacking)) return null;
-  const { map, nowMs } = (await node.call(clusterReport, {})) as ClusterReport;
+  const { map, nowMs } = await node.call(clusterReport, {});
   if (map?.promotedMs === undefined) return null;
   const { nodes, promotedMs } = map;
   const hasGrown = nodes.some(({ admittedMs }) => admittedMs > promotedMs);
@@ -109,7 +106,7 @@ async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promi
   while (clock.monotonicMs() < endMs) {
     await pause(cli, lookMs);
     try {
-      const report = (await node.call(clusterReport, {})) as ClusterReport;
+      const report = await node.call(clusterReport, {});
       const { generation, shardCount } = report;
       const served = generation < toGeneration ? 0 : factsOf(report).sum.served;
       progress.report(served, served / shardCount);

@@ -8,7 +8,7 @@ import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
-import { joinTokenCreate } from '../../../runtime/cli/core-rows.ts';
+import { joinTokenCreate } from '../endpoints.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
@@ -63,7 +63,7 @@ async function create(cli: Cli, input: Input): Promise<void> {
 /** From the node that runs; where none does, in its directory, and the node takes it over when it starts. */
 async function tokenOf(cli: Cli, expiresInMs: number): Promise<MadeToken> {
   try {
-    return (await cli.node.call(joinTokenCreate, { expiresInMs })) as MadeToken;
+    return await cli.node.call(joinTokenCreate, { expiresInMs });
   } catch (error) {
     if (!(error instanceof OperationError) || error.code !== 'notRunning') throw error;
     const { makePendingToken } = await import('../../identity/pending-tokens.ts');

@@ -1,7 +1,7 @@
 /** `ringpost upgrade check`: typed with the new program, while the old one runs. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
-import { clusterReport } from '../../../runtime/cli/core-rows.ts';
+import { clusterReport } from '../endpoints.ts';
 import { readDataHeader } from '../../../runtime/store/data-directory.ts';
 import { readIdentity } from '../../identity/identity-files.ts';
 import { ownProtocol } from '../../mesh/hello.ts';
@@ -58,7 +58,7 @@ async function check(cli: Cli, own: ProgramFacts): Promise<void> {
 
 async function reportOf(cli: Cli): Promise<ClusterReport | null> {
   try {
-    return (await cli.node.call(clusterReport, {})) as ClusterReport;
+    return await cli.node.call(clusterReport, {});
   } catch (error) {
     // Files say enough to refuse a program that is too old.
     if (error instanceof OperationError && error.code === 'notRunning') return null;

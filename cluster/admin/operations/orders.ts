@@ -41,6 +41,3 @@ export interface MemberAnswer {
   /** Of the map that says so; null: it is no matter of the map. */
   readonly mapVersion: number | null;
 }
-
-/** `inspect` takes `{order, isPlan}` under this name and answers a `MemberAnswer`. */
-export const memberOrderTopic = 'memberOrder';

@@ -10,17 +10,12 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { clusterSummary } from './screens.ts';
 import { isWitness } from '../../membership/metadata/protocol.ts';
-import { memberOrderTopic } from '../operations/orders.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import { clusterApi } from '../api.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
 import type { ClusterReport, GroupReport } from './report.ts';
 
-/** Topic of a node's own report; and of the groups that it leads, which its peers ask for. */
-export const reportTopic = 'cluster';
-export const ledTopic = 'clusterLed';
-/** Argument of it: where all shards have a copy here, only what a leader alone knows is worth its way. Older nodes tell all. */
-export const lackingOnly = 'lacking';
-/** The cluster in `ringpost status`. */
-const summaryTopic = 'clusterSummary';
+const lackingOnly = 'lacking';
 
 /** Whoever looks at a screen waits no longer for a node that may be dying. */
 const askMsMax = 1_000;
@@ -30,15 +25,26 @@ export function withWholeReports(
   gathering: Pick<ScatterGather, 'inspectAt'>,
   clock: Clock,
 ): CoreTarget {
+  const merged = async (): Promise<ClusterReport> =>
+    await wholeReport(
+      await clusterApi.report.call(target),
+      (node, which) => gathering.inspectAt(node, clusterApi.ledGroups.name, which),
+      clock,
+    );
+  const handlers = new Map([
+    clusterApi.report.handledBy(merged),
+    clusterPort.summary.handledBy(async () => clusterSummary(await merged())),
+    // Only the leaders of a node's shards know whether the cluster can do without it.
+    clusterApi.orderMembers.handledBy(async (order) => {
+      const withReport = { ...order, report: await merged() };
+      return await clusterApi.orderMembers.call(target, withReport);
+    }),
+  ]);
   return {
     ...target,
-    async inspect(topic, argument) {
-      if (![reportTopic, summaryTopic, memberOrderTopic].includes(topic)) return await target.inspect(topic, argument);
-      const own = (await target.inspect(reportTopic, null)) as ClusterReport;
-      const report = await wholeReport(own, (node, which) => gathering.inspectAt(node, ledTopic, which), clock);
-      if (topic === summaryTopic) return clusterSummary(report);
-      // Whether a node can be spared is told by those who lead what it holds.
-      return topic === reportTopic ? report : await target.inspect(topic, { ...(argument as object), report });
+    async inspect(name, argument) {
+      const handler = handlers.get(name);
+      return await (handler === undefined ? target.inspect(name, argument) : handler(argument));
     },
   };
 }

@@ -1,5 +1,5 @@
 /**
- * What a node says of the cluster when it is asked (`inspect('cluster')`): the contract between the façade, which fills it,
+ * What a node says of the cluster when it is asked (`clusterApi.report`): the contract between the façade, which fills it,
  * and the screens of `cli/`, which read it.
  *
  * Promises: plain data (it crosses a thread and travels as JSON), bounded by nodes and shards; times are this node's wall
@@ -142,7 +142,6 @@ export interface RefusalReport {
   readonly count: number;
 }
 
-/** `inspect('createJoinToken', JoinTokenOrder)` answers a `MadeToken`. */
 export interface JoinTokenOrder {
   readonly expiresInMs: number;
 }
@@ -154,12 +153,11 @@ export interface MadeToken {
   readonly address: string | null;
 }
 
-/** `inspect('promote', PromotionWish)` answers a `PromotionPlan` (`cluster/admin/quorum-recovery/plan.ts`). */
 export interface PromotionWish {
   /** Only say what would be. */
   readonly isDryRun: boolean;
   /** The other nodes that go on, as the operator was shown them. Left out: none. */
-  readonly fellows?: readonly string[];
+  readonly fellows?: readonly string[] | undefined;
   /** The operator's word that so many shards have no whole copy left. Left out: 0. */
-  readonly lacking?: number;
+  readonly lacking?: number | undefined;
 }

@@ -1,5 +1,6 @@
 /** Public names that the program declares: commands, flags, settings, admin routes, metric labels and error codes. */
 import { adminRows } from '../../../actors/admin/admin-rows.ts';
+import { endpoints } from '../../../cluster/admin/endpoints.ts';
 import { statusOf } from '../../../actors/edge/http/v1/problem.ts';
 import { settingNames } from '../../../actors/settings/seeds.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -14,7 +15,7 @@ export function declaredNames(): string[] {
   return [
     ...commandRows.flatMap(namesOfCommand),
     ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),
-    ...adminRows.map(({ name }) => `route POST /admin/${name}`),
+    ...[...adminRows, ...endpoints].map(({ name }) => `route POST /admin/${name}`),
     ...labelled.flatMap(([name, { label }]) => (label === undefined ? [] : [`metric ${name}{${label}}`])),
     ...errorCodes().flatMap(namesOfErrorCode),
   ];

@@ -18,7 +18,7 @@ import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { adminSocketPath } from '../../../../runtime/cli/admin-socket.ts';
 import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
-import { coreRows } from '../../../../runtime/cli/core-rows.ts';
+import { endpoints } from '../../../../cluster/admin/endpoints.ts';
 import type { CliIo } from '../../../../runtime/cli/io.ts';
 import { runCli } from '../../../../runtime/cli/run.ts';
 import { keepFirstSettings } from '../../../../runtime/config/first-settings.ts';
@@ -108,7 +108,7 @@ export async function serveInspections(
   const chance = { clock: systemClock, random: systemRandom };
   const commands = {
     core: { inspect: async (topic: string, argument: unknown) => await inspect(topic, argument) } as unknown as CoreApi,
-    rows: coreRows,
+    rows: endpoints,
     ...chance,
     hostname: 'mail.test',
     dnsServers: [],

@@ -1,0 +1,23 @@
+/**
+ * The typed API for administering the cluster. `endpoints.ts` offers it on the admin socket, and `cluster/node/node-cluster.ts`
+ * implements it on the core thread.
+ */
+import { coreMethod } from '../../runtime/threads/core-method.ts';
+import type { AskedOrder } from './operations/member-operations.ts';
+import type { MemberAnswer } from './operations/orders.ts';
+import type { PromotionPlan, PromotionUnderWay } from './quorum-recovery/plan.ts';
+import type { ClusterReport, GroupReport, JoinTokenOrder, MadeToken, PromotionWish } from './status/report.ts';
+
+export const clusterApi = {
+  /** Returns this node's view of the cluster, completed by the leaders of all shards. */
+  report: coreMethod<void, ClusterReport>('cluster'),
+  /** Returns the groups that a node leads. With `lacking`, only those with a replica that is behind; older nodes return all. */
+  ledGroups: coreMethod<'lacking' | null, readonly GroupReport[]>('clusterLed'),
+  createJoinToken: coreMethod<JoinTokenOrder, MadeToken>('createJoinToken'),
+  /** Plans or starts a membership operation. The node adds the `report` that its safety checks need. */
+  orderMembers: coreMethod<Omit<AskedOrder, 'report'>, MemberAnswer>('memberOrder'),
+  /** Plans or starts recovery from a permanent loss of quorum. */
+  promote: coreMethod<PromotionWish, PromotionPlan | PromotionUnderWay>('promote'),
+  /** Starts a rotation of the certificate authority. The report shows its progress. */
+  rotateAuthority: coreMethod<void, null>('changeAuthority'),
+};
