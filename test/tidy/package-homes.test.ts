@@ -5,13 +5,13 @@ import { plant } from './plant.ts';
 
 void test('rule: a package away from home, one without a home and a test package in a source are found', () => {
   const found = plant(packageHomes, {
-    'runtime/actor/a.ts': "import { open } from 'lmdb';",
+    'runtime/actor/a.ts': "import { pack } from 'msgpackr';",
     'actors/mail/a.ts': "import leftPad from '@scope/left-pad/inner.js';",
     'cluster/raft/a.ts': "import fc from 'fast-check';",
     'test/a.test.ts': "import 'unheard-of';",
   });
   deepEqual(found, [
-    'runtime/actor/a.ts:1 imports lmdb, whose home is runtime/store/lmdb-store.ts',
+    'runtime/actor/a.ts:1 imports msgpackr, whose home is runtime/codec/codec.ts',
     'actors/mail/a.ts:1 imports @scope/left-pad, which has no home yet',
     'cluster/raft/a.ts:1 imports fast-check, whose home is test/',
     'test/a.test.ts:1 imports unheard-of, which has no home yet',
