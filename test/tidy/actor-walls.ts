@@ -1,4 +1,5 @@
 /** An actor is known by its protocol file alone (style, rule 7). */
+import { isCompositionRoot } from './import-directions.ts';
 import { productFiles } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { importsOf } from './syntax.ts';
@@ -14,6 +15,9 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['routing', 'where a mail goes and the one commit that takes it: for edges, and for whoever writes a mail'],
 ]);
 
+/** Tables that collect what the actors and edges declare. */
+const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts'];
+
 /** What stands in front of the actors and asks them; no actor and no vocabulary may know it. */
 const doorsteps = ['edge', 'admin', 'courier'];
 
@@ -25,6 +29,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ],
   ['actors/delivery-domain/lanes.ts', 'how the queues of a domain are called, for those who ask all of them'],
   ['actors/delivery-domain/policy.ts', 'what the settings say, for the courier, which brings it to the queue'],
+  ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/account/authenticate.ts', 'one way in for all edges'],
   ['actors/account/authenticate-token.ts', 'the way in for who brings an API token'],
   ['actors/account/token.ts', 'the text of a token: whoever makes one or is shown one needs its form'],
@@ -45,8 +50,7 @@ export const actorWalls: Rule = {
 };
 
 function brokenWall(from: string, to: string): string | null {
-  // The table of kinds and the composition root put the actors together.
-  if (from === 'actors/kinds.ts' || from === 'runtime/main.ts') return null;
+  if (collectors.includes(from) || isCompositionRoot(from)) return null;
   const [here, there] = [actorsFolder(from), actorsFolder(to)];
   if (there === null || here === there) return null;
   if (here !== null && doorsteps.includes(there) && !doorsteps.includes(here)) {

@@ -15,8 +15,9 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   bin: ['runtime'],
 };
 
-/** The composition root: the only file above all three rooms. */
-const compositionRoot = 'runtime/main.ts';
+/** The composition root is the only code that may import from all three top-level folders. */
+export const isCompositionRoot = (path: string): boolean =>
+  path === 'runtime/main.ts' || path.startsWith('runtime/composition/');
 
 export const importDirections: Rule = {
   claim: 'a room imports only what lies below it, and runtime/base nothing of ours',
@@ -34,8 +35,10 @@ export const importDirections: Rule = {
 function wrongDirection(from: string, to: string): string | null {
   const [fromRoom, toRoom] = [from.split('/')[0] as string, to.split('/')[0] as string];
   if (from.startsWith('runtime/base/') && !to.startsWith('runtime/base/')) return `runtime/base imports ${to}`;
-  if (to === compositionRoot && fromRoom !== 'bin') return `imports ${compositionRoot}, which is above all rooms`;
+  if (isCompositionRoot(to) && !isCompositionRoot(from) && fromRoom !== 'bin') {
+    return `imports ${to}, which is above all rooms`;
+  }
   if (fromRoom === toRoom) return null;
-  if (from === compositionRoot && (toRoom === 'actors' || toRoom === 'cluster')) return null;
+  if (isCompositionRoot(from) && (toRoom === 'actors' || toRoom === 'cluster')) return null;
   return mayImport[fromRoom]?.includes(toRoom) ? null : `${fromRoom}/ imports ${to}`;
 }
