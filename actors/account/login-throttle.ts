@@ -10,6 +10,7 @@
  */
 import { clientOf } from '../../runtime/base/client-network.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { LruCache } from '../../runtime/base/lru-cache.ts';
 
 export interface ThrottleLimits {
   /**
@@ -66,7 +67,7 @@ export class LoginThrottle {
   readonly #byClient = new Map<string, Failures>();
   readonly #byAccount = new Map<string, Failures>();
   /** Pairs of client and account; and how many of them each client has. */
-  readonly #trusted = new Map<string, true>();
+  readonly #trusted = new LruCache<string, true>(keptMax, { onRemoved: (pair) => this.#countDistrusted(pair) });
   readonly #trustedOf = new Map<string, number>();
   #waiting: (() => void)[] = [];
 
@@ -99,7 +100,7 @@ export class LoginThrottle {
   begin(clientAddress: string, account: string): LoginAttempt | number | 'full' {
     const client = clientOf(clientAddress);
     const pair = `${client} ${account}`;
-    const isTrusted = this.#trusted.has(pair);
+    const isTrusted = this.#trusted.peek(pair) === true;
     const { clientFailuresMax, accountFailuresMax } = this.#limits;
     // Counted apart from the client's, so that neither can use up what the other may fail.
     const counted = isTrusted ? pair : client;
@@ -168,18 +169,13 @@ export class LoginThrottle {
     return fresh;
   }
 
-  /** The longest unused goes first: a map keeps the order in which its keys came. */
   #trust(pair: string): void {
-    this.#distrust(pair);
-    const [oldest] = this.#trusted.size >= keptMax ? this.#trusted.keys() : [];
-    if (oldest !== undefined) this.#distrust(oldest);
     this.#trusted.set(pair, true);
     const client = clientIn(pair);
     this.#trustedOf.set(client, (this.#trustedOf.get(client) ?? 0) + 1);
   }
 
-  #distrust(pair: string): void {
-    if (!this.#trusted.delete(pair)) return;
+  #countDistrusted(pair: string): void {
     const client = clientIn(pair);
     const left = (this.#trustedOf.get(client) ?? 0) - 1;
     if (left > 0) this.#trustedOf.set(client, left);

@@ -8,6 +8,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { LruCache } from '../../runtime/base/lru-cache.ts';
 import { nameServers } from './name-servers.ts';
 import type { CourierLimits } from './limits.ts';
 
@@ -78,29 +79,23 @@ interface Kept {
 class DnsCache {
   readonly #clock: Clock;
   readonly #limits: CourierLimits;
-  /** In the order of their last use. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #kept: LruCache<string, Kept>;
 
   constructor(clock: Clock, limits: CourierLimits) {
     this.#clock = clock;
     this.#limits = limits;
+    this.#kept = new LruCache(limits.dnsNamesMax);
   }
 
   ask<R>(question: string, look: () => Promise<{ records: readonly R[]; ttlMs: number }>): Promise<Answer<R>> {
     const known = this.#kept.get(question);
-    this.#kept.delete(question);
     if (known !== undefined && known.untilMs > this.#clock.monotonicMs()) {
-      this.#kept.set(question, known);
       return known.answer as Promise<Answer<R>>;
     }
-    const { dnsNegativeTtlMs, dnsTtlMsMax, dnsNamesMax, dnsMsMax } = this.#limits;
+    const { dnsNegativeTtlMs, dnsTtlMsMax, dnsMsMax } = this.#limits;
     // While it is on its way, all wait for the same answer.
     const kept: Kept = { answer: this.#inTime(this.#look(look), dnsMsMax), untilMs: Number.POSITIVE_INFINITY };
     this.#kept.set(question, kept);
-    for (const [oldest] of this.#kept) {
-      if (this.#kept.size <= dnsNamesMax) break;
-      this.#kept.delete(oldest);
-    }
     void kept.answer.then((answer) => {
       const nowMs = this.#clock.monotonicMs();
       if (answer.status === 'found') kept.untilMs = nowMs + Math.min(answer.ttl * 1_000, dnsTtlMsMax);

@@ -8,6 +8,7 @@
  */
 import { createPrivateKey } from 'node:crypto';
 import { type OperationError, tryLater } from '../../runtime/base/errors.ts';
+import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { localDomains, type SigningKey } from '../local-domain/protocol.ts';
 import { parseDomain } from '../mail/address.ts';
@@ -24,7 +25,7 @@ const domainsMax = 1_000;
 const principal = { kind: 'node', id: 'dkim' } as const;
 
 /** In the order in which they were fetched. By core, so that two in one process (tests) do not share keys. */
-const knownByCore = new WeakMap<CoreApi, Map<string, KnownKeys>>();
+const knownByCore = new WeakMap<CoreApi, LruCache<string, KnownKeys>>();
 
 /**
  * @param fromDomain of the From field; a domain that is not ours, or has no active key, signs nothing
@@ -62,22 +63,17 @@ function domainOrNull(text: string): string | null {
 function keysOf(core: CoreApi, domain: string, nowMs: number): Promise<readonly SignatureKey[]> {
   let known = knownByCore.get(core);
   if (known === undefined) {
-    known = new Map();
+    known = new LruCache(domainsMax);
     knownByCore.set(core, known);
   }
   const there = known.get(domain);
   // A clock that was put back must not make them last.
   if (there !== undefined && Math.abs(nowMs - there.fetchedMs) < knownMsMax) return there.keys;
-  known.delete(domain);
   const fresh = { fetchedMs: nowMs, keys: fetchKeys(core, domain) };
   known.set(domain, fresh);
-  for (const oldest of known.keys()) {
-    if (known.size <= domainsMax) break;
-    known.delete(oldest);
-  }
   // A failure is told to those who wait for it, and not remembered.
   fresh.keys.catch(() => {
-    if (known.get(domain) === fresh) known.delete(domain);
+    if (known.peek(domain) === fresh) known.delete(domain);
   });
   return fresh.keys;
 }

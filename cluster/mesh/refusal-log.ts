@@ -2,6 +2,7 @@
  * Who was refused here, or refused this node, and whether that is worth a line in the log: a flood of the same tells
  * nothing.
  */
+import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { LinkRefusal } from './codes.ts';
 
 export interface PeerRefusal extends LinkRefusal {
@@ -18,8 +19,7 @@ const kept = 128;
 
 export class RefusalLog {
   readonly #logAgainMs: number;
-  /** Oldest first. */
-  readonly #last = new Map<string, PeerRefusal & { loggedMs: number }>();
+  readonly #last = new LruCache<string, PeerRefusal & { loggedMs: number }>(kept);
   /** All of this life. */
   total = 0;
 
@@ -30,14 +30,12 @@ export class RefusalLog {
   /** @returns whether to log it */
   note(of: string, refusal: LinkRefusal, by: PeerRefusal['by'], nowMs: number): boolean {
     this.total++;
-    const before = this.#last.get(of);
+    const before = this.#last.peek(of);
     const isSame = before !== undefined && before.code === refusal.code && before.by === by;
     const isQuiet = isSame && nowMs - before.loggedMs < this.#logAgainMs && nowMs >= before.loggedMs;
     const { code, text } = refusal;
     const times = isSame ? before.times + 1 : 1;
-    this.#last.delete(of);
     this.#last.set(of, { of, by, code, text, times, atMs: nowMs, loggedMs: isQuiet ? before.loggedMs : nowMs });
-    if (this.#last.size > kept) this.#last.delete(this.#last.keys().next().value!);
     return !isQuiet;
   }
 
@@ -47,11 +45,11 @@ export class RefusalLog {
   }
 
   lastOf(of: string): PeerRefusal | null {
-    return this.#last.get(of) ?? null;
+    return this.#last.peek(of) ?? null;
   }
 
   /** Newest last. */
   list(): PeerRefusal[] {
-    return [...this.#last.values()].map(({ of, by, code, text, atMs, times }) => ({ of, by, code, text, atMs, times }));
+    return this.#last.values().map(({ of, by, code, text, atMs, times }) => ({ of, by, code, text, atMs, times }));
   }
 }

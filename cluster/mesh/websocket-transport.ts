@@ -11,6 +11,7 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { type NodeId, randomText } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { ownFeatures } from '../membership/metadata/features.ts';
@@ -74,7 +75,9 @@ export class WebSocketTransport implements Transport {
   readonly #accepting: LinkAcceptor;
   readonly #told: MeshEventReporter;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #seen = new Map<NodeId, { readonly incarnation: number; readonly mark: Hello['marks'][number] | null }>();
+  readonly #seen = new LruCache<NodeId, { readonly incarnation: number; readonly mark: Hello['marks'][number] | null }>(
+    seenMax,
+  );
   readonly #refusals: RefusalLog;
   readonly #counts = byLane(noCounts);
   #context: ReturnType<typeof clientContext> | null = null;
@@ -264,7 +267,7 @@ export class WebSocketTransport implements Transport {
 
   #judge(hello: Hello, certificateName: string): LinkRefusal | null {
     const { own, known } = this.#options;
-    const seen = this.#seen.get(hello.node) ?? null;
+    const seen = this.#seen.peek(hello.node) ?? null;
     const facts = { ...own(), protocol: ownProtocol };
     return judgeHello(facts, hello, { certificateName, record: known(hello.node), seen });
   }
@@ -331,9 +334,7 @@ export class WebSocketTransport implements Transport {
   }
 
   #remember({ node, incarnation, marks }: Hello): void {
-    this.#seen.delete(node);
     this.#seen.set(node, { incarnation, mark: marks[0] ?? null });
-    if (this.#seen.size > seenMax) this.#seen.delete(this.#seen.keys().next().value!);
   }
 
   /** It waits to be dialled and cannot dial itself. */

@@ -20,6 +20,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   koffi: 'runtime/threads/malloc-trim.ts',
   // The launcher only checks whether it loads.
   lmdb: ['runtime/store/lmdb-store.ts', 'bin/c-library.mjs'],
+  'lru-cache': 'runtime/base/lru-cache.ts',
   mailauth: 'actors/dkim/signature.ts',
   msgpackr: 'runtime/codec/codec.ts',
   // The courier speaks by its SMTP client; mails of parts are made with its composer.

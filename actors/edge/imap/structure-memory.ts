@@ -3,6 +3,7 @@
  *
  * Promises: bounded memory; the same answer as from a row.
  */
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { isUsable, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
@@ -14,7 +15,7 @@ const keptMax = 10_000;
 export class StructureMemory {
   readonly #core: Pick<CoreApi, 'readBody'>;
   /** By the hash of the body: its recipients share it. */
-  readonly #kept = new Map<string, PackedStructure>();
+  readonly #kept = new LruCache<string, PackedStructure>(keptMax);
 
   constructor(core: Pick<CoreApi, 'readBody'>) {
     this.#core = core;
@@ -30,8 +31,6 @@ export class StructureMemory {
   async read({ body }: MessageFacts): Promise<PackedStructure> {
     const raw = body.sizeBytes === 0 ? new Uint8Array(0) : await this.#core.readBody(body.hash);
     const packed = packStructure(structureOf(raw));
-    const [oldest] = this.#kept.size >= keptMax ? this.#kept.keys() : [];
-    if (oldest !== undefined) this.#kept.delete(oldest);
     this.#kept.set(body.hash, packed);
     return packed;
   }

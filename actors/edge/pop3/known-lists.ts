@@ -5,6 +5,7 @@
  * Promises: a list equals that of a reading from the start. A message never changes its size, new ones come behind the last, and the
  * mailbox knows which ones have gone; where it does not any more, all is read anew. Memory for `messagesMax` messages, lists counted.
  */
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { type Folder, mailboxes, type ModSeq, type Uid } from '../../mailbox/protocol.ts';
@@ -32,14 +33,11 @@ const nothing: InboxList = { uids: [], sizes: [] };
 
 export class KnownLists {
   readonly #core: CoreApi;
-  readonly #messagesMax: number;
-  /** The one that was used last is the last. */
-  readonly #known = new Map<string, Known>();
-  #messages = 0;
+  readonly #known: LruCache<string, Known>;
 
   constructor(core: CoreApi, messagesMax = messagesMaxDefault) {
     this.#core = core;
-    this.#messagesMax = messagesMax;
+    this.#known = new LruCache(messagesMax, { weigh: ({ uids }) => uids.length + listCost });
   }
 
   /** Mailboxes that it remembers. */
@@ -53,7 +51,7 @@ export class KnownLists {
     const before = this.#known.get(mailboxId);
     const kept = before === undefined ? nothing : await this.#stillThere(mailboxId, inbox, before, options);
     const list = await this.#withNew(mailboxId, inbox, kept, options);
-    this.#remember(mailboxId, { ...list, uidValidity, modSeq });
+    this.#known.set(mailboxId, { ...list, uidValidity, modSeq });
     return list;
   }
 
@@ -87,23 +85,6 @@ export class KnownLists {
       isMore = page.length === pageMax;
     }
     return { uids, sizes };
-  }
-
-  #forget(mailboxId: string): void {
-    const known = this.#known.get(mailboxId);
-    if (known === undefined) return;
-    this.#messages -= known.uids.length + listCost;
-    this.#known.delete(mailboxId);
-  }
-
-  #remember(mailboxId: string, list: Known): void {
-    this.#forget(mailboxId);
-    this.#known.set(mailboxId, list);
-    this.#messages += list.uids.length + listCost;
-    for (const oldest of this.#known.keys()) {
-      if (this.#messages <= this.#messagesMax) return;
-      this.#forget(oldest);
-    }
   }
 }
 

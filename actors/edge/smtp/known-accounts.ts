@@ -6,6 +6,7 @@
  * a credential never outlives its own end. Never holds a refusal.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Account } from './dialogue.ts';
 
 /** Topic that the core publishes: the key of an account actor whose rows have changed. */
@@ -22,7 +23,7 @@ interface Known {
 export class KnownAccounts {
   readonly #clock: Clock;
   /** By account: one that sends by two credentials at a time is asked for when they take turns. */
-  readonly #known = new Map<string, Known>();
+  readonly #known = new LruCache<string, Known>(keptMax);
   #changes = 0;
 
   constructor(clock: Clock) {
@@ -48,8 +49,6 @@ export class KnownAccounts {
   /** @param changes what `changes` was when the core was asked */
   keep(account: Account, changes: number): void {
     if (changes !== this.#changes) return;
-    // All at once is simple, and costs a question an account and second.
-    if (this.#known.size >= keptMax) this.#known.clear();
     this.#known.set(account.facts.accountId, { account, untilMs: this.#clock.monotonicMs() + keptMs });
   }
 

@@ -9,6 +9,7 @@
  * nodes, and a hundred at once cost no more.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
 
 /** Topic that the core publishes: the key of an address actor whose rows have changed; null: of any. */
 export const addressChangedTopic = 'addressChanged';
@@ -29,9 +30,9 @@ interface Known {
 
 export class KnownAddresses {
   readonly #clock: Clock;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new LruCache<string, Known>(keptMax);
   /** Domain -> until when it is believed to be somebody else's. */
-  readonly #foreign = new Map<string, number>();
+  readonly #foreign = new LruCache<string, number>(keptMax);
   readonly #renew: (address: string) => void;
   /** Since they were asked for last. */
   readonly #used = new Set<string>();
@@ -76,8 +77,6 @@ export class KnownAddresses {
   /** @param changes what `changes` was when the core was asked */
   keep(address: string, mailboxId: string, changes: number): void {
     if (changes !== this.#changes) return;
-    // All at once is simple, and costs a question an address and second.
-    if (this.#known.size >= keptMax) this.#known.clear();
     this.#known.set(address, { mailboxId, untilMs: this.#clock.monotonicMs() + keptMs });
   }
 
@@ -91,7 +90,6 @@ export class KnownAddresses {
 
   keepForeign(domain: string, changes: number): void {
     if (changes !== this.#changes) return;
-    if (this.#foreign.size >= keptMax) this.#foreign.clear();
     this.#foreign.set(domain, this.#clock.monotonicMs() + keptMs);
   }
 

@@ -5,6 +5,7 @@
  * its checksum.
  * Leaves to others: other entries that are not applied yet (their payloads stay in memory unless a restart dropped them).
  */
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { Store } from '../../../runtime/store/store.ts';
@@ -41,8 +42,10 @@ export class EntryCache {
   /** Said again by a batch that is not durable yet, so that nobody can read them back; and whether their payload goes then. */
   readonly #saidAgain = new Map<KeptEntry, boolean>();
   /** Batches read last: a slow follower reads on from there, and other shards have entries in the same. */
-  readonly #read = new Map<number, ReadBatch>();
-  #readBytes = 0;
+  readonly #read = new LruCache<number, ReadBatch>(readBytesMax, {
+    // A batch larger than the cache is kept alone; otherwise it would be read again for each of its entries.
+    weigh: ({ bytes }) => Math.min(bytes, readBytesMax),
+  });
 
   constructor(tree: Store, bytesMax: number) {
     this.#tree = tree;
@@ -129,12 +132,6 @@ export class EntryCache {
     // One that is on its way to the disk cannot be read, and soon can.
     if (head.kind === 'rotten') return read;
     this.#read.set(batch, read);
-    this.#readBytes += read.bytes;
-    for (const [oldest, { bytes }] of this.#read) {
-      if (this.#readBytes <= readBytesMax || oldest === batch) break;
-      this.#read.delete(oldest);
-      this.#readBytes -= bytes;
-    }
     return read;
   }
 }

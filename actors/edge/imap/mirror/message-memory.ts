@@ -4,6 +4,7 @@
  *
  * Promises: bounded memory; the folder that was read longest ago is forgotten first.
  */
+import { LruCache } from '../../../../runtime/base/lru-cache.ts';
 import type { FolderId, Uid } from '../../../mailbox/protocol.ts';
 import type { MessageFacts } from './selected-folder.ts';
 
@@ -22,41 +23,29 @@ const restBytes = 1_000;
 
 export class MessageMemory {
   readonly #bytesMax: number;
-  /** The one that was read last is at the end. */
-  readonly #folders = new Map<string, FolderMemory>();
-  #bytes = 0;
+  readonly #folders: LruCache<string, FolderMemory>;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+    this.#folders = new LruCache(bytesMax, { weigh: ({ bytes }) => bytes });
   }
 
   of(mailboxId: string, folderId: FolderId): KnownMessages {
     const name = `${mailboxId} ${folderId}`;
     return {
-      get: (uid) => this.#folders.get(name)?.messages.get(uid),
+      get: (uid) => this.#folders.peek(name)?.messages.get(uid),
       keep: (messages) => this.#keep(name, messages),
     };
   }
 
   #keep(name: string, messages: readonly MessageFacts[]): void {
     const own = this.#folders.get(name) ?? { messages: new Map<Uid, MessageFacts>(), bytes: 0 };
-    this.#folders.delete(name);
-    this.#folders.set(name, own);
     for (const message of messages) {
       const bytes = restBytes + message.prefix.length + (message.structure?.length ?? 0);
-      if (own.messages.has(message.uid) || !this.#makeRoom(name, bytes)) continue;
+      if (own.messages.has(message.uid) || own.bytes + bytes > this.#bytesMax) continue;
       own.messages.set(message.uid, message);
       own.bytes += bytes;
-      this.#bytes += bytes;
     }
-  }
-
-  #makeRoom(name: string, bytes: number): boolean {
-    for (const [oldest, folder] of this.#folders) {
-      if (this.#bytes + bytes <= this.#bytesMax || oldest === name) break;
-      this.#folders.delete(oldest);
-      this.#bytes -= folder.bytes;
-    }
-    return this.#bytes + bytes <= this.#bytesMax;
+    if (own.bytes > 0) this.#folders.set(name, own);
   }
 }
