@@ -14,7 +14,7 @@
  * Leaves to others: sockets, certificates and files, which `node/node-cluster.ts` puts around it.
  */
 import type { Engine } from '../runtime/actor/engine.ts';
-import type { NodeLog } from '../runtime/actor/log.ts';
+import type { LogParts, NodeLog } from '../runtime/actor/log.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
 import { groupCount, metadataShard, shardOf } from '../runtime/actor/shard.ts';
 import type { NodeId, ShardId } from '../runtime/base/ids.ts';
@@ -22,16 +22,19 @@ import { invariant } from '../runtime/base/invariant.ts';
 import { bodyInfo, readBody } from '../runtime/store/body-rows.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
-import type { ClusterOptions } from './node/cluster-options.ts';
+import { clusterApi } from './admin/api.ts';
+import { withWholeReports } from './admin/status/merged-report.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
+import type { HostOptions } from './replication/host-options.ts';
 import { handOver } from './placement/hand-over.ts';
 import { KnownPeers } from './membership/known-peers.ts';
 import { LeaderHints } from './rpc/leader-hints.ts';
-import { Liveness } from './membership/liveness/liveness.ts';
+import { Liveness, type WorkAges } from './membership/liveness/liveness.ts';
 import { Membership } from './membership/membership.ts';
+import type { AboutNode } from './membership/node-description.ts';
 import { feature, isOn } from './membership/metadata/features.ts';
-import { type ClusterMap, theCluster } from './membership/metadata/protocol.ts';
+import { type ClusterMap, type Mark, theCluster } from './membership/metadata/protocol.ts';
 import { type Channel, ChannelMultiplexer, channel } from './mesh/channel-multiplexer.ts';
 import type { Transport } from './mesh/transport.ts';
 import { AbsenceWatch } from './placement/absence.ts';
@@ -48,6 +51,58 @@ import { NoticeTransport } from './rpc/notice-transport.ts';
 import { PeerCalls } from './rpc/peer-calls.ts';
 import { ShardRouter } from './rpc/shard-router.ts';
 import { wholeTarget } from './rpc/edge-target.ts';
+
+export interface ClusterOptions {
+  readonly parts: LogParts;
+  readonly transport: Transport;
+  readonly about: AboutNode;
+  readonly incarnation: number;
+  /** Newest first. */
+  readonly marks: () => readonly Mark[];
+  /** Of a node that began alone: makes the cluster, where there is none yet. Undefined of one that joined. */
+  readonly found: ((commands: MetadataClient) => Promise<void>) | undefined;
+  /** Who was there when this node ran last, as long as its own copy of the map is not there. */
+  readonly known: readonly NodeId[];
+  /** Keeps positions of all shards and no mail; the map says so too. Left out: no. */
+  readonly isWitness?: boolean;
+  /** Of groups that are not on disk yet; default: alone with a node that began alone, nobody for one that joined. */
+  readonly configurationOf?: (shard: ShardId) => Configuration;
+  readonly host?: Pick<
+    HostOptions,
+    'batchesKept' | 'awayBatchesKept' | 'checkpointRows' | 'settings' | 'copyBytesPerSecond'
+  >;
+  readonly work?: () => WorkAges;
+  /** Kinds of actors whose changes other nodes are told of. */
+  readonly hintedKinds?: readonly string[];
+  /** A node that is dead for so long is not waited for any more; 0, or left out: always. */
+  readonly repairAfterMs?: () => number;
+  readonly events: ClusterEvents;
+}
+
+export interface ClusterEvents {
+  mapChanged(map: ClusterMap): void;
+  /** A peer sent what cannot be, or what is not for it to say. Nothing of it was taken. */
+  refused(from: NodeId, what: string, error: unknown): void;
+  alive(node: NodeId, isAlive: boolean): void;
+  shouldLead(shouldLead: boolean, reason: string): void;
+  /** A notice that waits, since a body of it cannot be read here. */
+  undeliverable(error: unknown): void;
+  /** Replicas do not agree, or a row is rotten. `isRepaired`: another replica has what is lacking here, and it is copied. */
+  damage(what: string, shard: ShardId, isRepaired: boolean): void;
+  /** This node's start is not in the map yet. */
+  waits(error: unknown): void;
+  campaigns?(count: number): void;
+  /** Somebody leads the shard now. */
+  led?(shard: ShardId): void;
+  /** This node leaves, and others have all that it held: it may stop. */
+  movedOff?(): void;
+  /** It stops, and has left. @param isKnown false: it could not say so, and its next start says it again */
+  gone?(isKnown: boolean): Promise<void>;
+  /** The engine runs. */
+  connected?(): void;
+  /** Nothing is said or heard here any more. */
+  stopped?(): Promise<void>;
+}
 
 export class Cluster implements CoreCluster {
   readonly host: GroupHost;
@@ -148,14 +203,16 @@ export class Cluster implements CoreCluster {
   /** What this node offers its edges, made into what the cluster offers. To be called once. */
   wholeTarget(local: CoreTarget): CoreTarget {
     const { host, liveness, router } = this;
-    return wholeTarget(local, {
+    const { target, gathering } = wholeTarget(local, {
       host,
       liveness,
       router,
       parts: this.#o.parts,
       calls: this.calls,
       leaders: this.#leaders,
+      peerTopics: [clusterApi.ledGroups.name],
     });
+    return withWholeReports(target, gathering, this.#o.parts.clock);
   }
 
   async stop(): Promise<void> {

@@ -7,6 +7,7 @@ import { fail } from 'node:assert/strict';
 import { test } from 'node:test';
 import { actorWalls } from './tidy/actor-walls.ts';
 import { bannedCalls, neededAllowances } from './tidy/banned-calls.ts';
+import { clusterLayers } from './tidy/cluster-layers.ts';
 import { kebabNames, tellingNames } from './tidy/file-names.ts';
 import { importDirections } from './tidy/import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './tidy/left-behind.ts';
@@ -17,6 +18,7 @@ import { type Rule, report } from './tidy/rule.ts';
 
 const rules: readonly Rule[] = [
   importDirections,
+  clusterLayers,
   actorWalls,
   packageHomes,
   bannedCalls,

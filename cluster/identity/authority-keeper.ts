@@ -15,7 +15,7 @@ import { notFounded } from '../membership/metadata/codes.ts';
 import { feature, isOn } from '../membership/metadata/features.ts';
 import { type Authorities, type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
-import { bundleFor, issuerIn, splitBundle } from './authority-bundle.ts';
+import { bundleFor, issuerIn, splitBundle } from '../mesh/authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { newCaBeside } from './certificate-thread.ts';
 import { type Identity, writeAuthorities } from './identity-files.ts';

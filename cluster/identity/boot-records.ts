@@ -84,19 +84,3 @@ function readMarks(store: Pick<Store, 'get'>): { readonly incarnation: number; r
     throw marksDamaged(cause);
   }
 }
-
-/**
- * Whether a disk that shows these marks cannot be the one, or its own future, that showed `remembered`: an older or another
- * disk was put in its place. A number that has fallen off the list's end is believed.
- */
-export function contradicts(remembered: Mark, marks: readonly Mark[]): boolean {
-  let newest = 0;
-  let oldest = Number.POSITIVE_INFINITY;
-  for (const { number, nonce } of marks) {
-    if (number === remembered.number) return nonce !== remembered.nonce;
-    newest = Math.max(newest, number);
-    oldest = Math.min(oldest, number);
-  }
-  // Numbers have no gaps: one that should be in the list and is not was never this disk's.
-  return newest < remembered.number || oldest < remembered.number;
-}

@@ -51,12 +51,6 @@ export function publicKeyOfCertificate(pem: string): string {
   return parseCertificate(pem).publicKey.export({ type: 'spki', format: 'pem' }) as string;
 }
 
-/** SHA-256 of the public key (SPKI), base64url. Of a text: PEM of a public key or of a certificate. */
-export function keyHashOf(of: string | KeyObject | X509Certificate): string {
-  const key = of instanceof X509Certificate ? of.publicKey : typeof of === 'string' ? createPublicKey(of) : of;
-  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'base64url');
-}
-
 /** What a token pins: SHA-256 of the certificate's DER, base64url. */
 export function caHash(of: string | X509Certificate): string {
   return hash('sha256', (typeof of === 'string' ? parseCertificate(of) : of).raw, 'base64url');
@@ -73,11 +67,6 @@ export function nodeOfCertificate(of: string | X509Certificate): NodeId {
   const [name = ''] = names.map((line) => line.slice('CN='.length));
   if (names.length === 1 && isNodeName(name)) return nodeId(name);
   throw badNodeCertificate(`its subject ${JSON.stringify(certificate.subject.slice(0, 100))} names no node`);
-}
-
-/** Whether the CA signed it. Says nothing of times. */
-export function isIssuedBy(certificate: X509Certificate, ca: X509Certificate): boolean {
-  return ca.ca && certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
 }
 
 /** @throws {OperationError} `badNodeCertificate` */

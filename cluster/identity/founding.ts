@@ -15,10 +15,10 @@ import type { Store } from '../../runtime/store/store.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { authoritiesOf } from '../membership/metadata/authority.ts';
-import { bundleFor } from './authority-bundle.ts';
+import { bundleFor, isIssuedBy, keyHashOf } from '../mesh/authority-bundle.ts';
 import { sealForNodes } from './ca-key.ts';
 import type { CaPem } from './certificate-making.ts';
-import { isIssuedBy, issueNodeCertificate, keyHashOf, newCa, nodeOfCertificate, publicKeyOf } from './certificates.ts';
+import { issueNodeCertificate, newCa, nodeOfCertificate, publicKeyOf } from './certificates.ts';
 import { identityLost, keyReplaced, notFounder } from './codes.ts';
 import {
   type Identity,

@@ -10,9 +10,11 @@ import { request as httpRequest } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { Place } from '../mesh/addresses.ts';
-import { caHash, isIssuedBy, nodeOfCertificate } from './certificates.ts';
+import { caHash, nodeOfCertificate } from './certificates.ts';
+import { isIssuedBy } from '../mesh/authority-bundle.ts';
 import { clockOff, memberUnreachable, notAMember, otherCluster } from './codes.ts';
-import { joinAnswerBytesMax, joinPath } from './join-protocol.ts';
+import { joinAnswerBytesMax } from './join-protocol.ts';
+import { joinPath } from '../mesh/settings.ts';
 
 export interface MemberCall {
   readonly to: Place;

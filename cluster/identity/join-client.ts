@@ -24,9 +24,9 @@ import { parseAddress } from '../mesh/addresses.ts';
 import { ownProtocol } from '../mesh/hello.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
 import type { NodeRole } from '../membership/metadata/protocol.ts';
-import type { MemberPlan } from '../admin/operations/orders.ts';
-import { splitBundle } from './authority-bundle.ts';
-import { caHash, isIssuedBy, keyHashOf, newNodeKey, nodeOfCertificate, publicKeyOf } from './certificates.ts';
+import type { MemberPlan } from '../membership/member-plan.ts';
+import { splitBundle, isIssuedBy, keyHashOf } from '../mesh/authority-bundle.ts';
+import { caHash, newNodeKey, nodeOfCertificate, publicKeyOf } from './certificates.ts';
 import {
   alreadyJoined,
   badAddress,

@@ -14,13 +14,12 @@ import { authoritiesOf, authorityName } from '../membership/metadata/authority.t
 import { notFounded } from '../membership/metadata/codes.ts';
 import { feature, requireFeature } from '../membership/metadata/features.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
-import type { Newcomer } from '../admin/operations/forecast.ts';
-import type { MemberPlan } from '../admin/operations/orders.ts';
+import type { Newcomer, MemberPlan } from '../membership/member-plan.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
-import { bundleFor } from './authority-bundle.ts';
+import { bundleFor, keyHashOf } from '../mesh/authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';
-import { keyHashOf, nodePublicKey } from './certificates.ts';
+import { nodePublicKey } from './certificates.ts';
 import { doorBusy } from './codes.ts';
 import { judgeFitness } from './join-fitness.ts';
 import {

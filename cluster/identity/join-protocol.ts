@@ -6,17 +6,15 @@ import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { featuresMax } from '../membership/metadata/features.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
 import type { NodeRole } from '../membership/metadata/protocol.ts';
-import type { MemberPlan } from '../admin/operations/orders.ts';
+import type { MemberPlan } from '../membership/member-plan.ts';
 import { badJoinAnswer, badJoinRequest } from './codes.ts';
 import type { MemberAddress } from './identity-files.ts';
 import { isSecret } from './token.ts';
 
-export const joinPath = '/v1/join';
 /** Grows when an older end could not make sense of the other. */
 export const joinProtocolVersion = 1;
 /** Stands for the version in a dry run. An older member refuses that; a field that it does not know it would pass over, and admit. */
 export const dryRunProtocol = 'dryRun.1';
-export const joinRequestBytesMax = 16 * 1024;
 /** 64 members with their addresses, and two certificates. */
 export const joinAnswerBytesMax = 256 * 1024;
 const membersMax = 64;

@@ -10,10 +10,10 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
-import { issuerIn } from './authority-bundle.ts';
+import { issuerIn, keyHashOf } from '../mesh/authority-bundle.ts';
 import { openCa } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';
-import { keyHashOf, publicKeyOf } from './certificates.ts';
+import { publicKeyOf } from './certificates.ts';
 import { type Identity, writeCertificate } from './identity-files.ts';
 
 export interface RenewalOptions {

@@ -12,7 +12,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { InvariantError } from '../../runtime/base/invariant.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import type { AboutNode } from '../node/node-description.ts';
+import type { AboutNode } from './node-description.ts';
 import { ownProtocol } from '../mesh/hello.ts';
 import { type ClusterMap, type Mark, theCluster } from './metadata/protocol.ts';
 import type { MetadataClient } from './metadata-client.ts';

@@ -1,6 +1,6 @@
 /** Every operating error and refusal of the mesh. Each text says what is wrong and what cures it. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
-import { formatGeneration } from '../membership/metadata/generation.ts';
+import { formatGeneration } from './generation.ts';
 
 /** Why two nodes do not link: plain data, since the other side is told too. */
 export interface LinkRefusal {

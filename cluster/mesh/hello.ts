@@ -5,9 +5,8 @@
  * Leaves to others: certificates (`mesh-listener.ts`, `dial-attempt.ts`), when to say it (`link-acceptor.ts`, `dial-attempt.ts`).
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
-import { contradicts } from '../identity/boot-records.ts';
-import { ordinalOf } from '../membership/metadata/generation.ts';
-import type { Mark, NodeRecord } from '../membership/metadata/protocol.ts';
+import { contradicts, type Mark } from './boot-record.ts';
+import { ordinalOf } from './generation.ts';
 import { type LinkRefusal, linkRefusals } from './codes.ts';
 import type { Lane } from './transport.ts';
 
@@ -32,12 +31,19 @@ export interface Hello {
 /** What of a hello is the node's, whatever the link. */
 export type SelfFacts = Omit<Hello, 'linkId' | 'lane' | 'protocol' | 'features'>;
 
-/** What is known of whoever says hello. */
+/** The part of a node's record in the cluster map that the mesh checks. */
+export interface PeerRecord {
+  readonly state: 'member' | 'leaving' | 'removed';
+  readonly started: { readonly incarnation: number; readonly mark: Mark } | null;
+  readonly keyHash?: string;
+}
+
+/** What this node knows about the sender of a hello. */
 export interface KnownOfPeer {
   /** The name that its certificate is for. */
   readonly certificateName: string;
   /** In the committed map as this node has it; null: not there (yet). */
-  readonly record: Pick<NodeRecord, 'state' | 'started'> | null;
+  readonly record: PeerRecord | null;
   /** The newest that this node has linked with in its own life. */
   readonly seen: { readonly incarnation: number; readonly mark: Mark | null } | null;
 }

@@ -11,11 +11,10 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { errorData } from '../../runtime/base/errors.ts';
-import { joinPath, joinRequestBytesMax } from '../identity/join-protocol.ts';
+import { joinPath, joinRequestBytesMax, type MeshSettings } from './settings.ts';
 import { formatAddress, type Place } from './addresses.ts';
 import { doorRefusals, type LinkRefusal, linkRefusals, meshListenFailed } from './codes.ts';
 import { LaneAcceptor, type LaneSocket, meshPath } from './lane-socket.ts';
-import type { MeshSettings } from './settings.ts';
 import { type MeshIdentity, nameIn, serverTls } from './tls.ts';
 
 /** Given what was posted, parsed; its body is sent as JSON. */

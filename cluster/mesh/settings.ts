@@ -80,3 +80,7 @@ export const meshSettings: MeshSettings = {
   farewellMsMax: 500,
   refusalLogMs: 600_000,
 };
+
+/** The one path of the mesh listener that needs no client certificate (`../identity/join-protocol.ts`). */
+export const joinPath = '/v1/join';
+export const joinRequestBytesMax = 16 * 1024;

@@ -15,8 +15,7 @@ import {
   type SecureContextOptions,
   type TLSSocket,
 } from 'node:tls';
-import { issuerIn, splitBundle } from '../identity/authority-bundle.ts';
-import { keyHashOf } from '../identity/certificates.ts';
+import { issuerIn, splitBundle, keyHashOf } from './authority-bundle.ts';
 
 export interface MeshIdentity {
   readonly certificatePem: string;

@@ -14,15 +14,13 @@ import { invariant } from '../../runtime/base/invariant.ts';
 import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
-import { ownFeatures } from '../membership/metadata/features.ts';
-import type { NodeRecord } from '../membership/metadata/protocol.ts';
 import { LinkAcceptor } from './link-acceptor.ts';
 import type { Place } from './addresses.ts';
 import type { LinkRefusal } from './codes.ts';
 import { DialAttempt, type DialOutcome } from './dial-attempt.ts';
 import { Dialler } from './dialler.ts';
 import { MeshListener, type Join } from './mesh-listener.ts';
-import { type Hello, judgeHello, ownProtocol, type SelfFacts } from './hello.ts';
+import { type Hello, judgeHello, ownProtocol, type PeerRecord, type SelfFacts } from './hello.ts';
 import { type LaneCounts, noCounts } from './lane.ts';
 import { byLane, type ByLane, type Greeted, laneNames, Link } from './link.ts';
 import { failureOf, type LinkView, viewOf } from './link-view.ts';
@@ -42,7 +40,9 @@ export interface WebSocketTransportOptions {
   /** None: others cannot dial this node. */
   readonly listen: readonly Place[];
   /** The node in the committed map, as this node has it; null: not there. */
-  known(node: NodeId): (Pick<NodeRecord, 'state' | 'started'> & Partial<Pick<NodeRecord, 'keyHash'>>) | null;
+  known(node: NodeId): PeerRecord | null;
+  /** The features that this node announces in its hello. */
+  readonly features: readonly string[];
   /** Null: nobody can join here now. */
   join?(): Join | null;
   readonly clock: Clock;
@@ -262,7 +262,7 @@ export class WebSocketTransport implements Transport {
     const own = this.#options.own();
     invariant(own.node === this.#self, 'a node keeps its name');
     const marks = own.marks.slice(0, this.#settings.helloMarksMax);
-    return { ...own, marks, protocol: ownProtocol, features: ownFeatures, linkId, lane };
+    return { ...own, marks, protocol: ownProtocol, features: this.#options.features, linkId, lane };
   }
 
   #judge(hello: Hello, certificateName: string): LinkRefusal | null {

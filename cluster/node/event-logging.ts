@@ -1,6 +1,6 @@
 /** What happens in the cluster, as a node's log and its report are told. */
 import type { Logger } from '../../runtime/observe/logger.ts';
-import type { ClusterEvents } from './cluster-options.ts';
+import type { ClusterEvents } from '../cluster.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
 
 type ToldEvents = Pick<

@@ -8,7 +8,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
-import { commitPendingTokens } from '../identity/pending-tokens.ts';
+import { commitPendingTokens } from '../admin/pending-tokens.ts';
 import { caHash } from '../identity/certificates.ts';
 import type { Identity } from '../identity/identity-files.ts';
 import { type JoinDoorOptions, openJoinDoor } from '../identity/join-endpoint.ts';

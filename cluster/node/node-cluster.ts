@@ -17,7 +17,7 @@ import { meshAddress } from '../../runtime/config/mesh-address.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Inspection } from '../../runtime/node/core-target.ts';
 import type { Readings } from '../../runtime/observe/metric-table.ts';
-import { type AboutNode, aboutNode } from './node-description.ts';
+import { type AboutNode, aboutNode } from '../membership/node-description.ts';
 import { Cluster } from '../cluster.ts';
 import { linkCut } from '../membership/codes.ts';
 import { dialled } from './peer-addresses.ts';
@@ -37,7 +37,7 @@ import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import type { CopySettings, NodeClusterOptions } from './node-cluster-options.ts';
 import { mailHostsOf } from '../membership/metadata/duties.ts';
-import { judgeFeatures } from '../membership/metadata/features.ts';
+import { judgeFeatures, ownFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
@@ -336,6 +336,7 @@ export class NodeCluster {
     const { clusterId } = directory.header;
     const { log, config } = this.#o;
     return new WebSocketTransport({
+      features: ownFeatures,
       clock,
       random,
       log,

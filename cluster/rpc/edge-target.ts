@@ -13,8 +13,6 @@ import type { PeerCalls } from './peer-calls.ts';
 import { RemoteBodies } from './remote-bodies.ts';
 import type { ShardRouter } from './shard-router.ts';
 import { RowUpdates, rowMarksTopic } from './row-updates.ts';
-import { clusterApi } from '../admin/api.ts';
-import { withWholeReports } from '../admin/status/merged-report.ts';
 
 export interface WholeParts {
   readonly parts: Pick<LogParts, 'self' | 'clock' | 'shardCount' | 'store'>;
@@ -23,12 +21,14 @@ export interface WholeParts {
   readonly host: GroupHost;
   readonly liveness: Liveness;
   readonly router: ShardRouter;
+  /** Further topics that peers may ask this node for. */
+  readonly peerTopics: readonly string[];
 }
 
 export function wholeTarget(
   local: CoreTarget,
-  { parts, calls, leaders, host, liveness, router }: WholeParts,
-): CoreTarget {
+  { parts, calls, leaders, host, liveness, router, peerTopics }: WholeParts,
+): { readonly target: CoreTarget; readonly gathering: ScatterGather } {
   const { self, clock, shardCount, store } = parts;
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
   const members = (): readonly NodeId[] => liveness.peers().map(({ node }) => node);
@@ -50,7 +50,7 @@ export function wholeTarget(
     leaderOf: (shard) => leaders.of(shard),
     inspectHere: (topic, argument) =>
       topic === rowMarksTopic ? Promise.resolve(news.marksOf(argument)) : local.inspect(topic, argument),
-    alsoAsked: new Set([clusterApi.ledGroups.name, rowMarksTopic]),
+    alsoAsked: new Set([...peerTopics, rowMarksTopic]),
   });
   const news = new RowUpdates({
     clock,
@@ -61,5 +61,5 @@ export function wholeTarget(
     leaderOf: (shard) => leaders.of(shard),
     inspectAt: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
   });
-  return withWholeReports(clusterTarget(local, { router, bodies, gathering, news }), gathering, clock);
+  return { target: clusterTarget(local, { router, bodies, gathering, news }), gathering };
 }

@@ -3,7 +3,7 @@
  * real way in gives (`cluster/identity/join-endpoint.ts`). Keys and certificates are texts.
  */
 import { hash } from 'node:crypto';
-import type { AboutNode } from '../../cluster/node/node-description.ts';
+import type { AboutNode } from '../../cluster/membership/node-description.ts';
 import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import { theCluster } from '../../cluster/membership/metadata/protocol.ts';
 import type { MetadataClient } from '../../cluster/membership/metadata-client.ts';

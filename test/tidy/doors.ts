@@ -102,7 +102,7 @@ export const allowances: readonly Allowance[] = [
     because: 'it keeps what a cluster was given when it was made, until its first start',
   },
   {
-    place: 'cluster/identity/pending-tokens.ts',
+    place: 'cluster/admin/pending-tokens.ts',
     doors: ['files'],
     because: 'it keeps tokens for a node that does not run',
   },

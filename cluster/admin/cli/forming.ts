@@ -25,7 +25,7 @@ import { join, type Joined, type JoinOptions, planJoin } from '../../identity/jo
 import { requireRoom } from '../../identity/join-free-space.ts';
 import { parseToken } from '../../identity/token.ts';
 import type { NodeRole } from '../../membership/metadata/protocol.ts';
-import type { MemberPlan } from '../operations/orders.ts';
+import type { MemberPlan } from '../../membership/member-plan.ts';
 import {
   badJoinTarget,
   joinUnfinished,

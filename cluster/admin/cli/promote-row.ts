@@ -7,7 +7,7 @@ import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { ordinalOf } from '../../membership/metadata/generation.ts';
+import { ordinalOf } from '../../mesh/generation.ts';
 import { isLacking, type Kept, keptKinds } from '../quorum-recovery/holdings.ts';
 import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../quorum-recovery/plan.ts';
 import { promotionSlow } from './codes.ts';

@@ -66,7 +66,7 @@ async function tokenOf(cli: Cli, expiresInMs: number): Promise<MadeToken> {
     return await cli.node.call(joinTokenCreate, { expiresInMs });
   } catch (error) {
     if (!(error instanceof OperationError) || error.code !== 'notRunning') throw error;
-    const { makePendingToken } = await import('../../identity/pending-tokens.ts');
+    const { makePendingToken } = await import('../pending-tokens.ts');
     const { dataDirectory: directory, clock, random } = cli;
     const { config } = loadConfig({ sets: [`data=${directory}`], withNodeFile: true });
     const made = await makePendingToken({ directory, expiresInMs, clock, random });

@@ -6,21 +6,15 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { ShardFact } from '../status/facts.ts';
 import { asPlaced, keepsMail } from '../../membership/metadata/duties.ts';
-import { type ClusterMap, isWitness, type NodeRecord, type NodeRole } from '../../membership/metadata/protocol.ts';
+import { type ClusterMap, isWitness, type NodeRecord } from '../../membership/metadata/protocol.ts';
 import { DesiredPlacement } from '../../placement/desired-placement.ts';
-import type { MemberPlan } from './orders.ts';
+import type { MemberPlan, Newcomer } from '../../membership/member-plan.ts';
 
 export interface Measures {
   /** Mean size of a shard's copy on this node. */
   readonly shardBytes: number;
   /** The throttle of each node that gives copies; 0: none. */
   readonly copyBytesPerSecond: number;
-}
-
-/** As much of a node that wants to join as decides what it gets. */
-export interface Newcomer extends Pick<NodeRecord, 'id' | 'zone' | 'host'> {
-  readonly role: NodeRole;
-  readonly keepsMail: boolean;
 }
 
 type PlacedShard = Pick<ShardFact, 'shard' | 'voters' | 'leader'>;

@@ -15,9 +15,10 @@ import { type ClusterMap, type MemberCommand, theCluster } from '../../membershi
 import type { MetadataClient } from '../../membership/metadata-client.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { mapUnknown } from './codes.ts';
-import { forecast, forecastJoin, type Measures, type Newcomer } from './forecast.ts';
+import { forecast, forecastJoin, type Measures } from './forecast.ts';
+import type { Newcomer, MemberPlan } from '../../membership/member-plan.ts';
 import { judgeOrder, refuseWhileStarting } from './safety-checks.ts';
-import type { MemberAnswer, MemberOrder, MemberPlan } from './orders.ts';
+import type { MemberAnswer, MemberOrder } from './orders.ts';
 
 export interface OperatingOptions {
   readonly self: NodeId;

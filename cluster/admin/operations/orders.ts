@@ -5,6 +5,7 @@
  * Promises: plain data. An order that is repeated changes nothing more; one with `isPlan` changes nothing at all.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { MemberPlan } from '../../membership/member-plan.ts';
 
 export type MemberOrder =
   /** Of the node that is asked: it gives its shards away, then it goes for ever. */
@@ -19,19 +20,6 @@ export type MemberOrder =
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId; readonly isForced: boolean }
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
   | { readonly kind: 'rebalance' };
-
-export interface MemberPlan {
-  /** Copies of shards that will be made. */
-  readonly copies: number;
-  /** As they are now, by the mean of the shards that the node asked has. */
-  readonly bytes: number;
-  /** A guess: by the throttle, or by what a common disk takes. */
-  readonly tookMs: number;
-  /** Shards that another node will lead. */
-  readonly leaders: number;
-  /** What he should know before. */
-  readonly warnings: readonly string[];
-}
 
 export interface MemberAnswer {
   readonly node: NodeId;

@@ -14,7 +14,7 @@ import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { GroupHost } from '../../replication/host.ts';
 import type { PromotionOrder } from '../../identity/identity-files.ts';
 import type { LinkRefusal } from '../../mesh/codes.ts';
-import { formatGeneration } from '../../membership/metadata/generation.ts';
+import { formatGeneration } from '../../mesh/generation.ts';
 import { FrameFields } from '../../rpc/frame-fields.ts';
 import { type PeerCalls, refusal } from '../../rpc/peer-calls.ts';
 import { kind } from '../../rpc/wire.ts';

@@ -9,10 +9,10 @@ import type { LogParts } from '../../../runtime/actor/log.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
-import type { Cluster } from '../../cluster.ts';
+import type { ClusterParts } from '../cluster-parts.ts';
 import type { Identity, PromotionOrder } from '../../identity/identity-files.ts';
 import type { LinkRefusal } from '../../mesh/codes.ts';
-import { nextGeneration, ordinalOf } from '../../membership/metadata/generation.ts';
+import { nextGeneration, ordinalOf } from '../../mesh/generation.ts';
 import { isWitness, theCluster } from '../../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../../membership/metadata-client.ts';
 import type { PromotionWish } from '../status/report.ts';
@@ -31,7 +31,7 @@ export interface PromotionsOptions {
   readonly order: Promotion | null;
   readonly identity: () => Identity;
   readonly kinds: Iterable<ActorKind>;
-  readonly cluster: Pick<Cluster, 'host' | 'liveness' | 'calls' | 'membership'>;
+  readonly cluster: Pick<ClusterParts, 'host' | 'liveness' | 'calls' | 'membership'>;
   readonly lostMs: (node: NodeId) => number | null;
   /** Of the cluster, now. */
   readonly generation: () => number;

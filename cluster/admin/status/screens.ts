@@ -6,7 +6,7 @@
 import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { ClusterReport } from './report.ts';
 import { type ClusterFacts, factsOf, livesHere, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
-import { ordinalOf } from '../../membership/metadata/generation.ts';
+import { ordinalOf } from '../../mesh/generation.ts';
 import {
   formatMoment,
   formatSpan,

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
-import type { Cluster } from '../../cluster.ts';
+import type { ClusterParts } from '../cluster-parts.ts';
 import { frameRefused } from '../../membership/codes.ts';
 import type { Gossip } from '../../membership/gossip/gossip.ts';
 import type { GroupStatus } from '../../replication/status.ts';
@@ -50,14 +50,16 @@ export class StatusReporter {
   readonly #frames = new RefusalLog(meshSettings.refusalLogMs);
   #takeovers: Takeover[] = [];
   #placement: PlacementReport | null = null;
-  #parts: { readonly cluster: Cluster; readonly transport: WebSocketTransport; readonly gossip: Gossip } | undefined;
+  #parts:
+    | { readonly cluster: ClusterParts; readonly transport: WebSocketTransport; readonly gossip: Gossip }
+    | undefined;
 
   constructor(options: ReportingOptions) {
     this.#o = options;
     this.#startedMs = options.clock.nowMs();
   }
 
-  of(cluster: Cluster, transport: WebSocketTransport, gossip: Gossip): void {
+  of(cluster: ClusterParts, transport: WebSocketTransport, gossip: Gossip): void {
     this.#parts = { cluster, transport, gossip };
   }
 
@@ -209,7 +211,7 @@ function catchingUp(group: GroupStatus): NodeId[] {
 }
 
 /** What a purged replica remembers is of the time when it was taken out. */
-const heldBy = ({ host }: Cluster): readonly GroupStatus[] => host.status().filter(({ isPurged }) => !isPurged);
+const heldBy = ({ host }: ClusterParts): readonly GroupStatus[] => host.status().filter(({ isPurged }) => !isPurged);
 
 const takeoverReport = ({ node, atMs, shards, missing, backMs }: Takeover): TakeoverReport => {
   return { node, atMs, shards, shardsBack: shards - missing.size, backMs };

@@ -6,7 +6,7 @@
  * Leaves to others: reading and writing the rows (`cluster-actor.ts`).
  */
 import type { OperationError } from '../../../runtime/base/errors.ts';
-import { contradicts } from '../../identity/boot-records.ts';
+import { contradicts } from '../../mesh/boot-record.ts';
 import {
   badRecord,
   diskOlder,

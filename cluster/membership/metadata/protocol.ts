@@ -6,6 +6,7 @@
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { Mark } from '../../mesh/boot-record.ts';
 import type { Duties } from './duties.ts';
 
 /**
@@ -20,12 +21,7 @@ export type NodeState = 'member' | 'leaving' | 'removed';
  */
 export type NodeRole = 'full' | 'witness';
 
-/** The newest mark of a node's disk (`cluster/identity/boot-records.ts`). */
-export interface Mark {
-  /** 1, 2, 3 …: grows with each start, and now and then between. */
-  readonly number: number;
-  readonly nonce: string;
-}
+export type { Mark };
 
 export interface NodeRecord {
   readonly id: NodeId;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { issuerIn, splitBundle } from '../../../cluster/identity/authority-bundle.ts';
+import { issuerIn, splitBundle, keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
 import { AuthorityKeeper } from '../../../cluster/identity/authority-keeper.ts';
 import { openCa } from '../../../cluster/identity/ca-key.ts';
-import { caHash, keyHashOf, publicKeyOf } from '../../../cluster/identity/certificates.ts';
+import { caHash, publicKeyOf } from '../../../cluster/identity/certificates.ts';
 import { prepareFounding } from '../../../cluster/identity/founding.ts';
 import { type Identity, readIdentity, readPendingCa } from '../../../cluster/identity/identity-files.ts';
 import { join } from '../../../cluster/identity/join-client.ts';

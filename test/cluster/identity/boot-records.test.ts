@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { contradicts, marksKeptMax, openMarks } from '../../../cluster/identity/boot-records.ts';
+import { marksKeptMax, openMarks } from '../../../cluster/identity/boot-records.ts';
+import { contradicts } from '../../../cluster/mesh/boot-record.ts';
 import type { Mark } from '../../../cluster/membership/metadata/protocol.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';

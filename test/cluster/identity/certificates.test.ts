@@ -11,14 +11,13 @@ import {
 import { issueBeside, newCaBeside } from '../../../cluster/identity/certificate-thread.ts';
 import {
   caHash,
-  isIssuedBy,
   issueNodeCertificate,
-  keyHashOf,
   newCa,
   newNodeKey,
   nodeOfCertificate,
   publicKeyOf,
 } from '../../../cluster/identity/certificates.ts';
+import { isIssuedBy, keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { makeSelfSigned } from '../../../runtime/lifecycle/self-signed.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';

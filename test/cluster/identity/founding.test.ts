@@ -4,12 +4,12 @@ import { join as joinPath } from 'node:path';
 import { test } from 'node:test';
 import {
   issueNodeCertificate,
-  keyHashOf,
   newCa,
   newNodeKey,
   nodeOfCertificate,
   publicKeyOf,
 } from '../../../cluster/identity/certificates.ts';
+import { keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
 import { foundCluster, openIdentity, prepareFounding, settleFounding } from '../../../cluster/identity/founding.ts';
 import {
   readIdentity,

@@ -3,7 +3,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { isIssuedBy, keyHashOf } from '../../../cluster/identity/certificates.ts';
+import { isIssuedBy, keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
 import { foundCluster } from '../../../cluster/identity/founding.ts';
 import { readIdentity } from '../../../cluster/identity/identity-files.ts';
 import { isRenewalDue, renewIfDue } from '../../../cluster/identity/renewal.ts';

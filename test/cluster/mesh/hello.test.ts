@@ -31,7 +31,7 @@ const helloOf = (of: Partial<Hello> = {}): Hello => ({
 
 const started = (incarnation: number, number: number, nonce: string): KnownOfPeer['record'] => ({
   state: 'member',
-  started: { incarnation, mark: { number, nonce }, atMs: 0, version: '1.2.3' },
+  started: { incarnation, mark: { number, nonce } },
 });
 
 const verdict = (hello: Partial<Hello> = {}, known: Partial<KnownOfPeer> = {}): string | null =>

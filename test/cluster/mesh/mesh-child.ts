@@ -1,5 +1,6 @@
 /** A node in a process of its own, to be killed: told who it is by its parent, it says where it listens, and links. */
 import { formatAddress, type Place } from '../../../cluster/mesh/addresses.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import type { MeshIdentity } from '../../../cluster/mesh/tls.ts';
 import { WebSocketTransport } from '../../../cluster/mesh/websocket-transport.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
@@ -20,6 +21,7 @@ const silent = (): void => {};
 process.once('message', (orders: ChildOrders) => {
   let place: Place = { host: '127.0.0.1', port: orders.port };
   const transport = new WebSocketTransport({
+    features: ownFeatures,
     own: () => ({
       clusterId: 'c1',
       generation: 1,

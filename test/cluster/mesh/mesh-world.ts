@@ -2,6 +2,7 @@
 import type { TestContext } from 'node:test';
 import { caHash, issueNodeCertificate, newCa, newNodeKey } from '../../../cluster/identity/certificates.ts';
 import { formatAddress, type Place } from '../../../cluster/mesh/addresses.ts';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import type { MeshSettings } from '../../../cluster/mesh/settings.ts';
 import type { MeshIdentity } from '../../../cluster/mesh/tls.ts';
 import type { Frame, Lane } from '../../../cluster/mesh/transport.ts';
@@ -106,6 +107,7 @@ export class MeshWorld {
     };
     let address = options.advertise ?? '';
     const transport = new WebSocketTransport({
+      features: ownFeatures,
       own: () => ({
         clusterId: options.clusterId ?? 'c1',
         generation: options.generation ?? 1,

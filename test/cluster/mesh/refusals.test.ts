@@ -1,7 +1,7 @@
 /** Who is not linked with, over real sockets: each with a code that says why, on both sides, and one line in the log. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { keyHashOf } from '../../../cluster/identity/certificates.ts';
+import { keyHashOf } from '../../../cluster/mesh/authority-bundle.ts';
 import type { NodeRecord } from '../../../cluster/membership/metadata/protocol.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { acquaint, Authority, linked, type MeshNode, MeshWorld, n1, n2, n3 } from './mesh-world.ts';

@@ -8,7 +8,7 @@ import { EvictionDetector } from '../../../cluster/node/eviction-detector.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { rememberedOf } from '../../../cluster/identity/remembered-map.ts';
 import type { PeerRefusal } from '../../../cluster/mesh/refusal-log.ts';
-import { formatGeneration } from '../../../cluster/membership/metadata/generation.ts';
+import { formatGeneration } from '../../../cluster/mesh/generation.ts';
 import { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import { readPromotionOf } from '../../../cluster/admin/quorum-recovery/apply-promotion.ts';
 import type { PromotionFiles } from '../../../cluster/admin/quorum-recovery/promotion-files.ts';

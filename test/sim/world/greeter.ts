@@ -7,7 +7,7 @@ import { type Hello, judgeHello, ownProtocol } from '../../../cluster/mesh/hello
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import type { LinkRefusal } from '../../../cluster/mesh/codes.ts';
 import { meshSettings } from '../../../cluster/mesh/settings.ts';
-import type { AboutNode } from '../../../cluster/node/node-description.ts';
+import type { AboutNode } from '../../../cluster/membership/node-description.ts';
 import type { ClusterMap, Mark } from '../../../cluster/membership/metadata/protocol.ts';
 import type { Marks } from '../../../cluster/identity/boot-records.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

@@ -8,7 +8,7 @@ import type { GroupStatus } from '../../../cluster/replication/status.ts';
 import type { Marks } from '../../../cluster/identity/boot-records.ts';
 import type { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
-import type { AboutNode } from '../../../cluster/node/node-description.ts';
+import type { AboutNode } from '../../../cluster/membership/node-description.ts';
 import type { Transport } from '../../../cluster/mesh/transport.ts';
 import type { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';

@@ -2,11 +2,7 @@ import assert from 'node:assert/strict';
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import {
-  commitPendingTokens,
-  type PendingToken,
-  readPendingTokens,
-} from '../../../../cluster/identity/pending-tokens.ts';
+import { commitPendingTokens, type PendingToken, readPendingTokens } from '../../../../cluster/admin/pending-tokens.ts';
 import { caHash } from '../../../../cluster/identity/certificates.ts';
 import { readIdentity } from '../../../../cluster/identity/identity-files.ts';
 import { parseToken, secretHashOf } from '../../../../cluster/identity/token.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatGeneration, nextGeneration, ordinalOf } from '../../../../cluster/membership/metadata/generation.ts';
-import { judgeHello } from '../../../../cluster/mesh/hello.ts';
-import { nodeId } from '../../../../runtime/base/ids.ts';
+import { formatGeneration, nextGeneration, ordinalOf } from '../../../cluster/mesh/generation.ts';
+import { judgeHello } from '../../../cluster/mesh/hello.ts';
+import { nodeId } from '../../../runtime/base/ids.ts';
 
 const drawing = (...bytes: readonly number[]) => ({ bytes: () => Uint8Array.from(bytes) });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { aboutNode } from '../../../cluster/node/node-description.ts';
+import { aboutNode } from '../../../cluster/membership/node-description.ts';
 import { loadConfig } from '../../../runtime/config/load.ts';
 
 void test('a node whose machine gets another address says the new one, also while it runs', () => {

@@ -12,11 +12,11 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import { holdsNode, openDataDirectory } from '../../runtime/store/data-directory.ts';
-import { caHash } from './certificates.ts';
-import { readIdentity, readPendingCa } from './identity-files.ts';
-import { formatToken, newSecret, secretHashOf } from './token.ts';
-import type { MadeToken } from '../admin/status/report.ts';
-import { nodeStarting, pendingTokensDamaged, startFirst } from '../admin/cli/codes.ts';
+import { caHash } from '../identity/certificates.ts';
+import { readIdentity, readPendingCa } from '../identity/identity-files.ts';
+import { formatToken, newSecret, secretHashOf } from '../identity/token.ts';
+import type { MadeToken } from './status/report.ts';
+import { nodeStarting, pendingTokensDamaged, startFirst } from './cli/codes.ts';
 
 const fileName = 'pending-tokens.json';
 const tokensMax = 100;

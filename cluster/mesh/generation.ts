@@ -5,7 +5,7 @@
  * and below that chance: when the two meet, one of them is the later one and goes on, instead of both giving way. It stays one
  * whole number, which versions of before compare in the same way.
  */
-import type { Random } from '../../../runtime/base/random.ts';
+import type { Random } from '../../runtime/base/random.ts';
 
 const chanceRange = 2 ** 32;
 

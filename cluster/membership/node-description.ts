@@ -1,7 +1,7 @@
 /** What a node says of itself at each start, from its configuration and its program. */
 import { meshAddress } from '../../runtime/config/mesh-address.ts';
 import type { Config } from '../../runtime/config/schema.ts';
-import type { Duties } from '../membership/metadata/duties.ts';
+import type { Duties } from './metadata/duties.ts';
 
 export interface AboutNode {
   /** '' when nobody can dial it. Asked for anew each time: a machine may get another address while the node runs. */

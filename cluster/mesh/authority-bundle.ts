@@ -3,8 +3,7 @@
  * changed there are two. The first is the one that signed the node's own certificate: tokens pin it, since it is what the
  * door of this node shows.
  */
-import { X509Certificate } from 'node:crypto';
-import { isIssuedBy } from './certificates.ts';
+import { createPublicKey, hash, type KeyObject, X509Certificate } from 'node:crypto';
 
 /** One certificate a text. */
 export const splitBundle = (pem: string): readonly string[] =>
@@ -25,3 +24,14 @@ export function bundleFor(authorities: readonly string[], certificate: string): 
 }
 
 const lined = (pem: string): string => (pem.endsWith('\n') ? pem : `${pem}\n`);
+
+/** SHA-256 of the public key (SPKI), base64url. Of a text: PEM of a public key or of a certificate. */
+export function keyHashOf(of: string | KeyObject | X509Certificate): string {
+  const key = of instanceof X509Certificate ? of.publicKey : typeof of === 'string' ? createPublicKey(of) : of;
+  return hash('sha256', key.export({ type: 'spki', format: 'der' }), 'base64url');
+}
+
+/** Whether the CA signed it. Says nothing of times. */
+export function isIssuedBy(certificate: X509Certificate, ca: X509Certificate): boolean {
+  return ca.ca && certificate.checkIssued(ca) && certificate.verify(ca.publicKey);
+}
