@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { compare, isClean, Ledger, type StoredMail, type Verdict, vanished } from './harness/ledger.ts';
 import { addAccount, addAlias, listMailbox } from './harness/process-mailboxes.ts';
-import { programPath, RingpostNode } from './harness/process-node.ts';
+import { RingpostNode } from './harness/process-node.ts';
 import { slowSync } from './harness/process-strace.ts';
 import { Chance } from './chance.ts';
 import { planKills } from './kill-plan.ts';
@@ -37,7 +37,7 @@ export async function runDrill(options: DrillOptions, progress: (line: string) =
   process.once('exit', remove);
   const node = await RingpostNode.quickstart(mailboxName(0), {
     dataDir: join(directory, 'node'),
-    program: options.program ?? programPath,
+    program: options.program,
     wrapper: options.slowSyncMs === 0 ? [] : slowSync(options.slowSyncMs),
   });
   const drill = new Drill(options, node, progress);

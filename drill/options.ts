@@ -1,6 +1,7 @@
 /** The drill's command line. */
 import { parseArgs } from 'node:util';
 import { type FaultKind, faultKinds } from './cluster/fault-plan.ts';
+import { programPath } from './harness/process-node.ts';
 import { findTool } from './harness/tools.ts';
 import { steps } from './membership/steps.ts';
 
@@ -13,8 +14,8 @@ export interface DrillOptions {
   readonly recipients: number;
   readonly seed: number;
   readonly json: boolean;
-  /** Another `main.ts`, e.g. of a copy that was broken on purpose. */
-  readonly program: string | null;
+  /** The script that runs `ringpost`: the launcher, unless a test passes a deliberately broken program. */
+  readonly program: string;
   /** Copies that are read back and compared byte for byte. */
   readonly sample: number;
   /** Every fdatasync of the node takes so much longer (needs strace). 0: as the disk is. */
@@ -33,44 +34,40 @@ export interface DrillOptions {
   readonly mailProgram: boolean;
   /** No mail is sent out. */
   readonly inOnly: boolean;
-  /** A bug of `test/sim/mutants/mutants.ts` that the nodes run with. */
-  readonly mutant: string | null;
   /** Data, logs and the timeline stay where they are. */
   readonly keep: boolean;
 }
 
 export const usage = `npm run drill -- [options]
 
-Sends numbered mails to a node of its own, kills it with SIGKILL again and again, and counts what is in the mailboxes.
-With --outbound it submits mails for other servers, and counts what has come to a sink that keeps a ledger.
-Exit status 0: nothing lost, doubled, or found that was refused; 1: something was; 2: wrong usage.
+Starts a temporary node, sends it numbered messages, kills it repeatedly with SIGKILL, and checks the mailboxes.
+Exit status: 0 if the drill passed; 1 if a message was lost, duplicated, or stored after a rejection; 2 on a usage error.
 
-  --kills N        kills (10)
-  --outbound       mails for remote domains, through the submission port
-  --sessions K     SMTP sessions that send at the same time (8)
-  --recipients M   mailboxes, with half as many aliases beside them; remote domains (6)
-  --seed S         draws the same mails and kill moments again (by chance; it is printed)
-  --sample N       copies that are read back and compared byte for byte (24)
-  --slow-sync MS   makes every fdatasync so much slower; needs strace (0)
-  --program FILE   another main.ts, e.g. of a copy that is broken on purpose
-  --json           one JSON object instead of a table
+  --kills N        number of kills (default 10)
+  --outbound       submit messages for remote domains, and check what a local sink receives
+  --sessions K     concurrent SMTP sessions (default 8)
+  --recipients M   number of mailboxes, or of remote domains with --outbound (default 6)
+  --seed S         repeat the messages and kill times of an earlier run (default: random, and printed)
+  --sample N       stored messages to compare byte for byte (default 24)
+  --slow-sync MS   delay every fdatasync by MS milliseconds; needs strace (default 0)
+  --program FILE   run this script instead of bin/ringpost.mjs
+  --json           print one JSON object instead of a table
 
-With several nodes it forms a cluster, sends mail in and out through all of them, and breaks one thing after the other:
-kill -9, SIGSTOP, restart, partitions, one-way cuts, delays, slow disks; never more than a minority at a time.
+With --nodes it forms a cluster, sends inbound and outbound mail through every node, and injects one fault at a time:
+kill -9, SIGSTOP, restart, partition, one-way partition, network delay or slow disk. A fault affects only a minority.
 
-  --nodes N        nodes, 3 or more (1: the drill of a lone node, by --kills)
-  --minutes M      of faults; longer if each kind has not come once by then (2)
-  --faults LIST    only these, e.g. kill,partition
-  --in-only        no mail for other servers
-  --mail-program   mbsync keeps an account and a Maildir the same meanwhile: no UID may be used again, no mail vanish or return
-  --mutant NAME    a bug of test/sim/mutants that the nodes run with, e.g. 'output before commit'
-  --keep           keep data, logs and a timeline of the faults
+  --nodes N        number of nodes, 3 or more (default 1: the single-node drill)
+  --minutes M      how long to inject faults; extended until each kind has occurred once (default 2)
+  --faults LIST    inject only these faults, for example kill,partition
+  --in-only        send no outbound mail
+  --mail-program   also synchronize an account with mbsync, and check that no UID is reused and no message vanishes or returns
+  --keep           keep the data, the logs and a timeline of the faults
 
-With --membership it does, while mail goes in and out, what operators do: from one node to five and back to three, drains,
-restarts, a dead node replaced, two of three lost for good, two nodes and a witness. Takes some minutes; it knows --in-only,
---mutant and --keep too, and prints how long mail stood still in each step.
+With --membership it performs cluster operations under load: growing to five nodes, shrinking to three, draining, restarting,
+replacing a dead node, recovering from loss of quorum, and running with a witness. It takes several minutes and prints the
+longest pause in delivery for each step. It also accepts --in-only and --keep.
 
-  --steps A-B      only these of its ${steps.length} steps, e.g. 5-7, or 9 alone; who must be there for them joins first`;
+  --steps A-B      run only these of the ${steps.length} steps, for example 5-7 or 9; the nodes they need join first`;
 
 /** @throws {TypeError} saying what is wrong with the words */
 export function parseOptions(words: readonly string[], drawnSeed: number): DrillOptions {
@@ -94,7 +91,6 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
       faults: text,
       'in-only': { type: 'boolean' },
       'mail-program': { type: 'boolean' },
-      mutant: text,
       keep: { type: 'boolean' },
     },
   });
@@ -110,7 +106,7 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
     seed: wholeNumber('seed', values.seed, drawnSeed, 0),
     sample: wholeNumber('sample', values.sample, 24, 0),
     json: values.json === true,
-    program: values.program ?? null,
+    program: values.program ?? programPath,
     slowSyncMs: wholeNumber('slow-sync', values['slow-sync'], 0, 0),
     membership,
     steps: stepsOf(values.steps),
@@ -119,7 +115,6 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
     kinds: kindsOf(values.faults),
     mailProgram: mailProgramOf(values['mail-program'], nodes),
     inOnly: values['in-only'] === true,
-    mutant: values.mutant ?? null,
     keep: values.keep === true,
   };
 }

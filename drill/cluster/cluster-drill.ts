@@ -18,7 +18,7 @@ import { annotated, timelineOf } from './evidence.ts';
 import { type FaultKind, faultKinds } from './fault-plan.ts';
 import { FaultRounds } from './fault-rounds.ts';
 import { MailTraffic } from './mail-traffic.ts';
-import { inSandbox, programSpec } from './sandbox.ts';
+import { inSandbox } from './sandbox.ts';
 
 /** Every so many faults a mailbox is listed in between, to see whether it keeps what it showed. */
 const lookEvery = 4;
@@ -89,7 +89,7 @@ class ClusterDrill {
       proxies: true,
       sets: ['submission.allowClearAuth=true', ...imapSets],
       doors: mailProgram ? ['imap'] : [],
-      spec: programSpec(this.#options),
+      spec: { program: this.#options.program },
     });
     return this.#cluster;
   }

@@ -1,11 +1,8 @@
-/** Where the nodes of a drill live, and which program they run. */
+/** The temporary directory that holds the nodes of a drill. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { repositoryRoot } from '../harness/child.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
-import type { ClusterSpec } from '../harness/process-cluster.ts';
-import { programPath } from '../harness/process-node.ts';
 import type { DrillOptions } from '../options.ts';
 
 export interface Sandbox {
@@ -32,13 +29,4 @@ export async function inSandbox<Result>(
   } finally {
     remove();
   }
-}
-
-/** This program, another one, or this one with a bug in it. */
-export function programSpec({ mutant, program }: DrillOptions): NonNullable<ClusterSpec['spec']> {
-  const plant = ['--import', join(repositoryRoot, 'test/sim/mutants/plant.ts')];
-  return {
-    program: program ?? programPath,
-    ...(mutant === null ? {} : { nodeOptions: plant, environment: { SIM_MUTANT: mutant } }),
-  };
 }

@@ -26,7 +26,7 @@ export interface ClusterNodeFacts {
   readonly isWitness: boolean;
   /** Node keys, as `key=value`. SMTP and HTTP listen on their ports unless these say otherwise. */
   readonly sets: readonly string[];
-  readonly spec: Pick<NodeSpec, 'program' | 'wrapper' | 'nodeOptions' | 'environment'>;
+  readonly spec: Pick<NodeSpec, 'program' | 'wrapper' | 'environment'>;
   /** Told just before the process is ended, and when the next one was started. */
   readonly ends: () => void;
   readonly begins: () => void;

@@ -38,7 +38,7 @@ export interface ClusterSpec {
   readonly sets?: readonly string[];
   /** Those of single nodes, by name; they override all others. */
   readonly setsOf?: Readonly<Record<string, readonly string[]>>;
-  readonly spec?: Pick<NodeSpec, 'program' | 'wrapper' | 'nodeOptions' | 'environment'>;
+  readonly spec?: Pick<NodeSpec, 'program' | 'wrapper' | 'environment'>;
 }
 
 /** A row of `ringpost cluster leaders --json`. */

@@ -14,7 +14,7 @@ const commandMsMax = 60_000;
 /** After SIGTERM. */
 const farewellMsMax = 5_000;
 
-/** Runs in the repository's root, so that `runtime/main.ts` is found. */
+/** Runs in the repository's root, so that relative program paths resolve. */
 export function runCommand(
   program: string,
   words: readonly string[],

@@ -29,13 +29,12 @@ export interface NodeSpec {
   /** The data directory; its log goes beside it. */
   readonly dataDir: string;
   readonly sets?: readonly string[];
-  /** Words after `main.ts`, before the options: `['start']` or `['quickstart', 'you@example.org']`. */
+  /** Arguments before the options: `['start']` or `['quickstart', 'you@example.org']`. */
   readonly words?: readonly string[];
   /** Another copy of the program; for drills of a program broken on purpose. */
   readonly program?: string;
   /** Put before the program, e.g. strace and its options. It must end up being the node itself (`strace -D`). */
   readonly wrapper?: readonly string[];
-  readonly nodeOptions?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
   /** Left out: free ones. A node that is started again keeps its ports by handing them in. */
   readonly smtpPort?: number;
@@ -52,7 +51,8 @@ process.once('exit', () => {
   for (const child of alive) child.kill('SIGKILL');
 });
 
-export const programPath: string = fileURLToPath(new URL('../../runtime/main.ts', import.meta.url));
+/** The launcher, so that nodes run with the same V8 flags and compile cache as an installed one. */
+export const programPath: string = fileURLToPath(new URL('../../bin/ringpost.mjs', import.meta.url));
 
 export class RingpostNode {
   readonly spec: NodeSpec;
@@ -72,7 +72,6 @@ export class RingpostNode {
     const words = [
       ...(spec.wrapper ?? []),
       nodeProgram(),
-      ...(spec.nodeOptions ?? []),
       spec.program ?? programPath,
       ...(spec.words ?? ['start']),
       ...['--data', spec.dataDir],

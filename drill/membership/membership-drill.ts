@@ -2,15 +2,13 @@
  * The drill of membership: a cluster of real nodes grows, shrinks, is repaired and begins anew by an operator's commands, while
  * mail goes in and out through all of them; in the end the clients' ledgers are held against the mailboxes and the far end.
  */
-import { join } from 'node:path';
 import { afterAwake, awakeMs, evenAsleep } from '../harness/awake.ts';
 import { ownProcessorTime, type ProcessorTime } from '../harness/processes.ts';
-import { repositoryRoot } from '../harness/child.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import { MailTraffic } from '../cluster/mail-traffic.ts';
-import { inSandbox, programSpec } from '../cluster/sandbox.ts';
+import { inSandbox } from '../cluster/sandbox.ts';
 import type { DrillOptions } from '../options.ts';
 import type { MembershipResult, StepRecord } from './membership-report.ts';
 import { copiesMsMax, joinAll, lookMs, Stage } from './stage.ts';
@@ -19,8 +17,6 @@ import { longest, Watch } from './watch.ts';
 
 /** A step that takes longer says how far it is. */
 const tellMs = 10_000;
-/** Eight nodes on one machine need the heaps that an operator's have. */
-const asInstalled = join(repositoryRoot, 'bin/ringpost.mjs');
 /** What a client was told in a longer pause says whether a node was slow, or nobody led. */
 const pauseMsTold = 1_000;
 const wrongToldMax = 5;
@@ -35,7 +31,7 @@ export function runMembershipDrill(options: DrillOptions, progress: Progress): P
       directory,
       proxies: false,
       sets: ['submission.allowClearAuth=true'],
-      spec: programSpec({ ...options, program: options.program ?? asInstalled }),
+      spec: { program: options.program },
     });
     const chosen = steps.slice(options.steps.first - 1, options.steps.last);
     const first = cluster.node('n1');

@@ -11,7 +11,7 @@ import { Sink } from '../sink/sink.ts';
 import type { SinkMail } from '../sink/sink-session.ts';
 import { Ledger } from '../harness/ledger.ts';
 import { addAccount, testPassword } from '../harness/process-mailboxes.ts';
-import { programPath, RingpostNode } from '../harness/process-node.ts';
+import { RingpostNode } from '../harness/process-node.ts';
 import { steadyPort } from '../harness/process-ports.ts';
 import { slowSync } from '../harness/process-strace.ts';
 import type { SmtpClient } from '../harness/smtp-client.ts';
@@ -99,7 +99,7 @@ class OutboundDrill {
     this.#submissionPort = await steadyPort();
     const node = await RingpostNode.quickstart('postmaster@drill.example', {
       dataDir,
-      program: program ?? programPath,
+      program,
       wrapper: slowSyncMs === 0 ? [] : slowSync(slowSyncMs),
       sets: [`submission.listen=127.0.0.1:${this.#submissionPort}`, 'submission.allowClearAuth=true'],
     });

@@ -1,18 +1,19 @@
 /**
- * Which room may import which (plan §3): runtime/ knows neither mail nor cluster, actors/ and cluster/ are strangers.
- *
- * Leaves to others: what one actor may know of another (`actor-walls.ts`).
+ * Import directions between top-level folders: `runtime/` knows neither mail nor the cluster, and `actors/` and `cluster/` do not
+ * import each other. Imports between actors are checked in `actor-walls.ts`.
  */
-import { productFiles } from './repository.ts';
+import { codeFiles } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { importsOf } from './syntax.ts';
 
-/** Room -> rooms that it may import beside itself. */
+/** Top-level folder -> the other folders it may import. `drill/` is shipped, and `test/` and `bench/` are not. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   actors: ['runtime'],
   cluster: ['runtime'],
   bin: ['runtime'],
+  drill: ['runtime', 'actors', 'cluster'],
+  bench: ['runtime', 'actors', 'cluster', 'drill'],
 };
 
 /** The composition root is the only code that may import from all three top-level folders. */
@@ -20,10 +21,10 @@ export const isCompositionRoot = (path: string): boolean =>
   path === 'runtime/main.ts' || path.startsWith('runtime/composition/');
 
 export const importDirections: Rule = {
-  claim: 'a room imports only what lies below it, and runtime/base nothing of ours',
-  cure: 'declare a port in runtime/ and let runtime/main.ts fill it; move what runtime/base needs into it',
+  claim: 'imports between top-level folders go one way, and runtime/base imports no other folder',
+  cure: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in runtime/main.ts',
   find(repository) {
-    return productFiles(repository).flatMap((file) =>
+    return codeFiles(repository).flatMap((file) =>
       importsOf(file).flatMap(({ target, line }): Finding[] => {
         const what = target === null ? null : wrongDirection(file.path, target);
         return what === null ? [] : [{ path: file.path, line, what }];
@@ -33,12 +34,13 @@ export const importDirections: Rule = {
 };
 
 function wrongDirection(from: string, to: string): string | null {
-  const [fromRoom, toRoom] = [from.split('/')[0] as string, to.split('/')[0] as string];
+  const [fromFolder, toFolder] = [from.split('/')[0] as string, to.split('/')[0] as string];
+  if (fromFolder === 'test') return null;
   if (from.startsWith('runtime/base/') && !to.startsWith('runtime/base/')) return `runtime/base imports ${to}`;
-  if (isCompositionRoot(to) && !isCompositionRoot(from) && fromRoom !== 'bin') {
-    return `imports ${to}, which is above all rooms`;
+  if (isCompositionRoot(to) && !isCompositionRoot(from) && fromFolder !== 'bin') {
+    return `imports ${to}, the composition root`;
   }
-  if (fromRoom === toRoom) return null;
-  if (isCompositionRoot(from) && (toRoom === 'actors' || toRoom === 'cluster')) return null;
-  return mayImport[fromRoom]?.includes(toRoom) ? null : `${fromRoom}/ imports ${to}`;
+  if (fromFolder === toFolder) return null;
+  if (isCompositionRoot(from) && (toFolder === 'actors' || toFolder === 'cluster')) return null;
+  return mayImport[fromFolder]?.includes(toFolder) ? null : `${fromFolder}/ imports ${to}`;
 }
