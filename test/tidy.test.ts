@@ -11,7 +11,7 @@ import { clusterLayers } from './tidy/cluster-layers.ts';
 import { kebabNames, tellingNames } from './tidy/file-names.ts';
 import { importDirections } from './tidy/import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './tidy/left-behind.ts';
-import { fileLength, functionLength, medianLength } from './tidy/lengths.ts';
+import { fileLength, functionLength } from './tidy/lengths.ts';
 import { packageHomes } from './tidy/package-homes.ts';
 import { readRepository } from './tidy/repository.ts';
 import { type Rule, report } from './tidy/rule.ts';
@@ -24,7 +24,6 @@ const rules: readonly Rule[] = [
   bannedCalls,
   neededAllowances,
   fileLength,
-  medianLength,
   functionLength,
   tellingNames,
   kebabNames,

@@ -1,18 +1,11 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { fileLength, functionLength, medianLength } from './lengths.ts';
+import { fileLength, functionLength } from './lengths.ts';
 import { lines, plant } from './plant.ts';
 
 void test('rule: a file of 601 lines is found, one of 600 is not', () => {
   const found = plant(fileLength, { 'actors/a.ts': lines(600), 'test/b.test.ts': lines(601) });
   deepEqual(found, ['test/b.test.ts:601 has 601 lines']);
-});
-
-void test('rule: a median of 150 lines is found', () => {
-  const short = { 'runtime/a.ts': lines(10), 'test/long.test.ts': lines(390) };
-  deepEqual(plant(medianLength, short), []);
-  const long = { ...short, 'runtime/b.ts': lines(150), 'runtime/c.ts': lines(200) };
-  deepEqual(plant(medianLength, long), ['.:1 the median is 150 lines']);
 });
 
 void test('rule: a function of 101 lines of code is found; blank lines and comments do not count, tests are free', () => {

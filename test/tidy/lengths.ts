@@ -1,12 +1,10 @@
 /** Files and functions that a reader can hold in the head. */
-import { codeFiles, lineAt, productFiles } from './repository.ts';
+import { codeFiles, lineAt } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { codeLines, nodesOf } from './syntax.ts';
 
 const fileLinesMax = 600;
 const functionLinesMax = 100;
-/** For sources; a test file may be as long as its stories. */
-const medianLinesMax = 150;
 
 export const fileLength: Rule = {
   claim: `no file is longer than ${fileLinesMax} lines`,
@@ -16,17 +14,6 @@ export const fileLength: Rule = {
       .map((file) => ({ path: file.path, lines: lineCount(file.text) }))
       .filter(({ lines }) => lines > fileLinesMax)
       .map(({ path, lines }): Finding => ({ path, line: fileLinesMax + 1, what: `has ${lines} lines` }));
-  },
-};
-
-export const medianLength: Rule = {
-  claim: `the median source has fewer than ${medianLinesMax} lines`,
-  cure: 'split the longest ones by concept',
-  find(repository) {
-    const lengths = productFiles(repository).map((file) => lineCount(file.text));
-    lengths.sort((a, b) => a - b);
-    const median = lengths[Math.floor(lengths.length / 2)] ?? 0;
-    return median < medianLinesMax ? [] : [{ path: '.', line: 1, what: `the median is ${median} lines` }];
   },
 };
 

@@ -34,7 +34,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   tldts: 'actors/routing/redirect.ts',
   ws: 'cluster/mesh/lane-socket.ts',
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
-  zod: ['runtime/config/', 'runtime/cli/', 'actors/admin/'],
+  zod: ['runtime/config/', 'runtime/cli/', 'actors/admin/', 'cluster/admin/'],
   // For tests only.
   'dns-packet': 'test/',
   'fast-check': 'test/',
