@@ -1,10 +1,8 @@
-/**
- * The share of the simulator that runs with all other tests: 100 seeds that are the same each time, and 20 that nobody has seen.
- * A few promotions come on top. `.ci/run` runs more.
- */
+/** The simulator's share of `npm test`: 100 fixed seeds and 12 promotions. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
+import { wantsFreshSeeds } from '../support/seeds.ts';
 import { Batch } from './batch.ts';
 import { SeedPool } from './seed-pool.ts';
 
@@ -28,16 +26,22 @@ async function stories(batch: Batch): Promise<string> {
   return [...lines, ...batch.differing].join('\n');
 }
 
-void test('fixed and fresh seeds are sound, and no kind of fault was rare', { timeout: 550_000 }, async (t) => {
-  const from = randomInt(1_000_000, 1_000_000_000);
-  t.diagnostic(`fresh seeds: npm run sim -- --seeds ${freshSeeds} --from ${from}`);
-  const [fixed, fresh] = [new Batch(pool, { nodes: null }), new Batch(pool, { nodes: null })];
-  await Promise.all([fixed.run(range(firstSeed, fixedSeeds)), fresh.run(range(from, freshSeeds))]);
-  assert.equal(await stories(fixed), '');
-  assert.equal(await stories(fresh), '', `fresh seeds began at ${from}`);
-  // Of so few, chance would decide, were they not the same each time.
-  assert.deepEqual(fixed.summary.tooRare(null), []);
+void test('the fixed seeds pass, and cover every kind of fault', { timeout: 550_000 }, async () => {
+  const batch = new Batch(pool, { nodes: null });
+  await batch.run(range(firstSeed, fixedSeeds));
+  assert.equal(await stories(batch), '');
+  assert.deepEqual(batch.summary.tooRare(null), []);
 });
+
+if (wantsFreshSeeds) {
+  void test('random seeds pass', async (t) => {
+    const from = randomInt(1_000_000, 1_000_000_000);
+    t.diagnostic(`To repeat: npm run sim -- --seeds ${freshSeeds} --from ${from}`);
+    const batch = new Batch(pool, { nodes: null });
+    await batch.run(range(from, freshSeeds));
+    assert.equal(await stories(batch), '');
+  });
+}
 
 void test('promote, cut off at each of its steps and repeated, ends in one generation that has the mail', async () => {
   const batch = new Batch(pool, { nodes: null, profile: 'promotion' });
