@@ -12,6 +12,7 @@ import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { names, sendUntilAccepted } from '../support/process-senders.ts';
 import { isReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { wording } from '../support/wording.ts';
 
 const sessions = 2;
 const endedMsMax = 20_000;
@@ -63,14 +64,14 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
   await untilTold(n4, 220, 200);
 
   const planned = await say(n4, 'leave', '--dry-run');
-  assert.match(planned.stderr, /This node leaves: \d+ copies to make/);
-  assert.match(expectDone(planned, 'leave --dry-run').toString('utf8'), /Nothing was changed/);
-  assert.match(await done(n4, 'leave'), /^n4 has left the cluster/);
+  assert.match(planned.stderr, wording.leavePlan);
+  assert.match(expectDone(planned, 'leave --dry-run').toString('utf8'), wording.dryRun);
+  assert.match(await done(n4, 'leave'), wording.hasLeft('n4'));
   await until('its process has ended by itself', () => n4.life.exit !== undefined, endedMsMax);
   assert.equal(n4.life.exit?.code, 0);
-  await assert.rejects(n4.start(), /left its cluster.*under another name/s);
+  await assert.rejects(n4.start(), /\[nodeLeft\]/);
 
-  assert.match((await say(n1, 'remove', 'n3')).stderr, /n3 lives.*ringpost leave.*\[nodeLives\]/);
+  assert.match((await say(n1, 'remove', 'n3')).stderr, /n3 .*ringpost leave.*\[nodeLives\]/s);
   await n3.kill();
   const isTakenOver = async (): Promise<boolean> => {
     const { nodes, shards } = await cluster.status(n1);
@@ -84,7 +85,7 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
     (await n1.report())!.map!.nodes.some(({ id, absentSinceMs }) => id === 'n3' && absentSinceMs !== undefined);
   await until('n3 is waited for no longer than the setting says', isAbsent, 60_000);
   assert.match((await say(n1, 'remove', 'n2', '--force')).stderr, /\[neededForMajority\]/);
-  assert.match(await done(n1, 'remove', 'n3'), /n3 is removed, and all shards have their copies/);
+  assert.match(await done(n1, 'remove', 'n3'), wording.isRemoved('n3'));
   await cluster.waitServed({ through: [n1, n2], isAtGoal: true });
 
   isGoingOn = false;

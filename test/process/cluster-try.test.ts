@@ -14,6 +14,7 @@ import { steadyOffset } from '../../drill/harness/process-ports.ts';
 import { formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { wording } from '../support/wording.ts';
 
 const you = 'you@localhost.localdomain';
 const readyMsMax = 120_000;
@@ -59,13 +60,13 @@ async function startTrial(t: TestContext, directory: string, offset: number): Pr
   });
   const isReady = (): boolean => {
     if (child.exitCode !== null) throw new Error(`it ended:\n${text}`);
-    return text.includes('Ctrl-C stops all.');
+    return wording.localClusterReady.test(text);
   };
   await until('three nodes with three copies', isReady, readyMsMax).catch(async (error: unknown) => {
     const seen = await Promise.all(layoutOf({ directory, offset }).map(seenOf));
     throw new Error([text, ...seen].join('\n'), { cause: error });
   });
-  const pids = [...text.matchAll(/process (\d+) {2}SMTP/g)].map(([, pid]) => Number(pid));
+  const pids = [...text.matchAll(wording.localClusterPids)].map(([, pid]) => Number(pid));
   return { text: () => text, child, pids };
 }
 
@@ -136,18 +137,14 @@ void test('npm run cluster: three nodes; one is killed and mail goes on; Ctrl-C 
   const offset = await steadyOffset(layoutOf({ directory, offset: 0 }).flatMap(portsOf));
   const smtpPort = 2_525 + offset;
   const first = await startTrial(t, directory, offset);
-  assert.match(first.text(), /shown only now: \S+/);
+  assert.match(first.text(), wording.newPassword);
   assert.equal(first.pids.length, 3);
 
   const [, victim] = /^ {2}kill -9 (\d+)$/m.exec(first.text()) ?? [];
   // It names n2, unless n3 leads the mailbox: then the two change parts.
   const reader = Number(victim) === first.pids[1] ? 'n3' : 'n2';
   const accepted = await load(smtpPort, () => process.kill(Number(victim), 'SIGKILL'));
-  await until(
-    'its end is said',
-    () => /was ended by SIGKILL\. The others go on\. Start it again: /.test(first.text()),
-    10_000,
-  );
+  await until('its end is said', () => wording.localNodeKilled.test(first.text()), 10_000);
   assert.deepEqual(await subjects(join(directory, reader)), accepted);
 
   first.child.kill('SIGINT');
@@ -156,6 +153,6 @@ void test('npm run cluster: three nodes; one is killed and mail goes on; Ctrl-C 
   assert.deepEqual(first.pids.filter(isRunning), []);
 
   const second = await startTrial(t, directory, offset);
-  assert.match(second.text(), /Its password stays as it is/);
+  assert.match(second.text(), wording.passwordUnchanged);
   for (const node of ['n1', 'n2', 'n3']) assert.deepEqual(await subjects(join(directory, node)), accepted, node);
 });

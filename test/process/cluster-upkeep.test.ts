@@ -116,11 +116,11 @@ async function changeAuthority(t: TestContext, { nodes }: ProcessCluster, direct
     const where = ['--data', join(directory, name), '--node', name, '--set', set];
     return runCommand(nodeProgram(), [programPath, 'join', `127.0.0.1:${n1.meshPort}`, '--token', token, ...where]);
   };
-  assert.match(told(await joins(oldToken)), /is void/);
+  assert.match(told(await joins(oldToken)), /\[otherCluster\]/);
   const token = await newToken();
   expectDone(await joins(token), 'join');
-  assert.match(told(await joins(token, 'n5')), /used already/);
-  assert.match(told(await n1.cli(['cluster', 'status'])), /a joiner: the token was used already.*\[tokenUsed\]/);
+  assert.match(told(await joins(token, 'n5')), /\[tokenUsed\]/);
+  assert.match(told(await n1.cli(['cluster', 'status'])), /\[tokenUsed\]/);
   // Each asks the cluster before it drops one, so that may be a moment later.
   const trustsNewAlone = ({ dir }: ClusterNode): boolean => {
     const trusted = readFileSync(join(dir, 'cluster-ca.pem'), 'utf8');
@@ -156,7 +156,7 @@ void test('upkeep under mail: nothing is lost, nothing doubled, and nobody hears
       // It may say that it is ready before the others have answered.
       await n3.start().catch(() => undefined);
       assert.equal((await n3.life.ended(60_000)).code, 1);
-      assert.match(n3.life.lastWords, /Start the newer version/);
+      assert.match(n3.life.lastWords, /featureMissing/);
       n3.program = programPath;
       await n3.start();
     });

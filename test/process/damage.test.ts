@@ -8,6 +8,7 @@ import { ann, nodeFor, ownedBy } from '../support/process-place.ts';
 import { expectReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { wording } from '../support/wording.ts';
 
 function mailWith(marker: string, lines: number): Buffer {
   const head = `Subject: ${lines} lines\r\nMessage-ID: <${marker}@client.example>\r\n\r\n`;
@@ -27,7 +28,7 @@ async function expectNotShown(node: RingpostNode, uid: number): Promise<void> {
   const shown = await node.cli(['mailbox', 'show', ann, String(uid), '--raw']);
   notEqual(shown.status, 0, 'a rotten mail is not shown as if it were whole');
   ok(!shown.stdout.includes('the end'), 'no wrong bytes are given out');
-  match(shown.stderr, /damaged|checksum|rotten/i);
+  match(shown.stderr, wording.corruption);
 }
 
 void test('damage', async (t) => {
@@ -68,7 +69,7 @@ void test('damage', async (t) => {
       await expectNotShown(last, late?.uid ?? 0);
     } else {
       equal((await last.ended()).code, 1, last.lastWords);
-      match(last.lastWords, /damaged|checksum|rotten/i);
+      match(last.lastWords, wording.corruption);
     }
   });
 });

@@ -13,6 +13,7 @@ import { expectReply, isReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { requiresTool } from '../../drill/harness/tools.ts';
+import { wording } from '../support/wording.ts';
 
 const slowMs = 5000;
 const lookEveryMs = 50;
@@ -104,7 +105,7 @@ async function expectKeptOverItsEnd(t: TestContext, node: RingpostNode): Promise
   const exit = await node.ended(20_000);
   equal(exit.signal, null, formatExit(exit));
   ok(exit.code !== 0, formatExit(exit));
-  match(node.lastWords, /durable|disk/i);
+  match(node.lastWords, wording.diskFailure);
   t.diagnostic(`${accepted.length} accepted, then ${outcome}; the node: ${formatExit(exit)}`);
   const again = ownedBy(t, await node.restart({ wrapper: [] }));
   const listed = new Set(

@@ -13,6 +13,7 @@ import { addAccount, showMail, untilListed } from '../../drill/harness/process-m
 import { atEnd, tempDir } from '../support/process-place.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { wording } from '../support/wording.ts';
 
 const mails = 10;
 const msMax = 60_000;
@@ -67,22 +68,19 @@ void test('promote: two of five go on with all mail that either has, though both
   const { shards } = (await n1.life.admin<PromotionPlan>('cluster-promote', { isDryRun: true }))!;
   const lacking = shards.filter(({ kept }) => kept === 'none' || kept === 'older').map(({ shard }) => shard);
   const refused = await n1.cli(['promote', '--yes']);
-  assert.match(refused.stdout.toString('utf8'), /would begin EMPTY:\n {2}\d/);
+  assert.match(refused.stdout.toString('utf8'), wording.emptyShards);
   assert.match(refused.stderr, new RegExp(`--accept-loss ${lacking.length} `));
   await n1.life.admin('cluster-promote', { isDryRun: false, fellows: ['n2'], lacking: lacking.length });
   // One does not know yet that it is decided, and the other is at its logs.
   await n2.kill();
-  await until('n1 carries it out', () => n1.life.log.includes('these nodes go on'), msMax);
+  await until('n1 carries it out', () => /\bsurvivors\W+n1\b/.test(n1.life.log), msMax);
   await n1.kill();
   await n1.start();
   const [again] = await Promise.all([
     n1.cli(['promote', '--yes', '--accept-loss', `${lacking.length}`], '', 2 * msMax),
     n2.start(),
   ]);
-  assert.match(
-    expectDone(again, 'promote').toString('utf8'),
-    /n1, n2 go on together, as generation 2 .* 32 shards served/,
-  );
+  assert.match(expectDone(again, 'promote').toString('utf8'), /n1\b.*n2 .*generation 2\b.* 32 shards/);
 
   const isKept = (kind: string, key: string): boolean => !lacking.includes(shardOf(kind, key, shardCount));
   const kept = [...boxes.keys()].filter(
@@ -91,8 +89,8 @@ void test('promote: two of five go on with all mail that either has, though both
   assert.ok(kept.length > 1);
   await cluster.waitServed({ through: [n1, n2], isAtGoal: true });
   const repeated = await n2.cli(['promote', '--yes', '--accept-loss', `${lacking.length}`]);
-  assert.match(expectDone(repeated, 'promote after its end').toString('utf8'), /go on together, as generation 2 /);
-  assert.match(repeated.stderr, /was done at/);
+  assert.match(expectDone(repeated, 'promote after its end').toString('utf8'), /generation 2\b/);
+  assert.match(repeated.stderr, wording.alreadyPromoted);
   await send(n2, kept, 'after');
   for (const address of kept) {
     const listed = await untilListed(n2.life, address, 2 * mails, msMax);
@@ -105,5 +103,5 @@ void test('promote: two of five go on with all mail that either has, though both
   // It may end before it is ready.
   await old.start().catch(() => undefined);
   await until('an old disk stays out', () => old.life.exit !== undefined, msMax);
-  assert.match(old.life.log, /belongs to a newer generation of this cluster/);
+  assert.match(old.life.log, /generationOver/);
 });

@@ -41,16 +41,17 @@ void test('promote: refused while a majority lives; then mail is taken again, a 
   await second.kill();
   const early = await survivor.cli(['promote', '--yes']);
   assert.equal(early.status, 1);
-  assert.match(early.stderr, /2 of 3 nodes are alive, which is a majority/);
+  assert.match(early.stderr, /2 of 3 .*\[promotionRefused\]/s);
   await third.kill();
   await until('it is alone', async () => (await cluster.status(survivor)).shards.served === 0, msMax);
   const plan = await survivor.ask<{ shards: unknown[]; refusal: unknown }>(['promote', '--dry-run']);
   assert.deepEqual([plan.shards.length, plan.refusal], [257, null]);
   const unasked = await survivor.cli(['promote']);
-  assert.match(unasked.stderr, /add --yes/);
+  assert.equal(unasked.status, 2);
+  assert.match(unasked.stderr, /--yes/);
 
   const said = expectDone(await survivor.cli(['promote', '--yes']), 'promote').toString('utf8');
-  assert.match(said, /n1 goes on alone, as generation 2 of the cluster: 256 shards served/);
+  assert.match(said, /n1 .*generation 2\b.* 256 shards/);
   const after = await sendUntilAccepted(
     t,
     [survivor.smtpPort],
@@ -64,7 +65,7 @@ void test('promote: refused while a majority lives; then mail is taken again, a 
   const ends = [second, third].map(async (node) => {
     await node.start().catch(() => undefined);
     await until(`${node.id} stays out`, () => node.life.exit !== undefined, msMax);
-    assert.match(node.life.log, /belongs to a newer generation of this cluster/);
+    assert.match(node.life.log, /generationOver/);
   });
   await Promise.all(ends);
 

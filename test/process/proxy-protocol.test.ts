@@ -9,6 +9,7 @@ import { test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { nodeFor, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { wording } from '../support/wording.ts';
 
 const balancer = '127.0.0.2';
 const stranger = '127.0.0.3';
@@ -69,7 +70,7 @@ function prefixed(socket: Duplex, first: string): Duplex {
 async function believesBalancer(t: TestContext, door: Door, client: string): Promise<void> {
   const through = (line: string) => dial(t, door, balancer, line);
   for (let place = 0; place < door.places; place++) assert.match(await through(lineOf(client)).read(), door.greeting);
-  assert.match(await through(lineOf(client)).read(), /too many|\(closed\)/i);
+  assert.match(await through(lineOf(client)).read(), wording.connectionLimit);
   for (const line of ['PROXY TCP6 2001:db8::7 2001:db8::1 4000 25\r\n', 'PROXY UNKNOWN\r\n']) {
     const other = through(line);
     assert.match(await other.read(), door.greeting, line);

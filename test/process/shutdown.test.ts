@@ -11,6 +11,7 @@ import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { expectReply, formatAnswer, isReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
+import { wording } from '../support/wording.ts';
 
 /** The aim is 5 s. */
 const stopMsMax = 25_000;
@@ -49,7 +50,7 @@ void test('shutdown: SIGTERM to `npm start` ends the node, not npm alone', async
   atEnd(t, () => {
     if (!isOver) process.kill(-npm.pid!, 'SIGKILL');
   });
-  await until('the quick start serves', () => said.includes('Send it a mail'), startMsMax);
+  await until('the quick start serves', () => wording.quickstartReady.test(said), startMsMax);
   npm.kill('SIGTERM');
   await until('npm and the node end', () => isOver, stopMsMax);
   equal(npm.exitCode, 0);

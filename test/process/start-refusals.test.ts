@@ -1,4 +1,4 @@
-/** A node that must not start says why and what cures it, with status 1 or 2; it never goes on with bad state. */
+/** A node that must not start reports the problem and the fix, and exits with status 1 or 2. */
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import {
   closeSync,
@@ -27,7 +27,7 @@ async function refusalOf(t: TestContext, spec: NodeSpec, code: number): Promise<
   const before = logSize(spec.dataDir);
   const node = ownedBy(t, await RingpostNode.spawn(spec));
   // No message of our own: it would stand in place of what the node said.
-  await rejects(node.ready(), /the node does not start/);
+  await rejects(node.ready());
   const exit = await node.ended();
   const said = node.log.slice(before);
   equal(exit.code, code, `${formatExit(exit)}\n${said}`);
@@ -62,27 +62,23 @@ function halve(path: string): void {
 void test('start: beside a node that runs, and with what it left', async (t) => {
   const node = await nodeFor(t);
 
-  await t.test(
-    'a second node on the same data directory is refused, with the cure, and harms nothing',
-    async (each) => {
-      const said = await refusalOf(each, { dataDir: node.spec.dataDir, words: ['start'] }, 1);
-      match(said, /in use by/);
-      match(said, /Stop that node first|data directory of its own/);
-      equal((await listMailbox(node, ann)).length, 0, 'the first one still answers');
-    },
-  );
+  await t.test('a second node on the same data directory is refused, with the fix, and harms nothing', async (each) => {
+    const said = await refusalOf(each, { dataDir: node.spec.dataDir, words: ['start'] }, 1);
+    match(said, /Fix: .*\[dataDirectoryInUse\]/);
+    equal((await listMailbox(node, ann)).length, 0, 'the first one still answers');
+  });
 
-  await t.test('an address that is in use is refused, by key and with the cure', async (each) => {
+  await t.test('an address that is in use is refused, by key and with the fix', async (each) => {
     const { smtpPort } = node;
     const dataDir = join(tempDir(each), 'node');
     const smtp = await refusalOf(each, { dataDir, words: ['start'], smtpPort }, 1);
-    match(smtp, new RegExp(`ringpost: smtp\\.listen: 127\\.0\\.0\\.1:${smtpPort} is in use .* --set smtp\\.listen=`));
+    match(smtp, new RegExp(`127\\.0\\.0\\.1:${smtpPort}\\b.*--set smtp\\.listen=.*\\[addressTaken\\]`));
     // Workers that share a port would share it with another node's too.
     const shared = { dataDir, words: ['start'], smtpPort, sets: ['smtp.threads=2'] };
-    match(await refusalOf(each, shared, 1), /smtp\.listen: .* is in use/);
+    match(await refusalOf(each, shared, 1), /smtp\.listen.*\[addressTaken\]/);
     // Found out by the core itself, when half of it is there: a process that stayed would look like a node that nobody can reach.
     const mesh = { dataDir, words: ['start'], sets: [`mesh.listen=127.0.0.1:${smtpPort}`] };
-    match(await refusalOf(each, mesh, 1), /the mesh cannot listen on .*: another program does.* \[meshListenFailed\]/);
+    match(await refusalOf(each, mesh, 1), /\[meshListenFailed\]/);
   });
 
   await stop(node);
@@ -92,15 +88,11 @@ void test('start: beside a node that runs, and with what it left', async (t) => 
     [
       'garbage in place of the data file',
       (path) => writeFileSync(path, Buffer.alloc(1 << 20, 'garbage ')),
-      /damaged|not a|no .*data/i,
+      /\[dataFileDamaged\]/,
     ],
-    ['a truncated data file', halve, /damaged|shorter|truncated/i],
-    ['an empty data file', (path) => writeFileSync(path, ''), /damaged|empty/i],
-    [
-      "another node's data file",
-      (path) => copyFileSync(dataFileOf(other.spec.dataDir), path),
-      /not this node's|foreign|another node/i,
-    ],
+    ['a truncated data file', halve, /\[dataFileDamaged\]/],
+    ['an empty data file', (path) => writeFileSync(path, ''), /\[data(FileDamaged|Missing)\]/],
+    ["another node's data file", (path) => copyFileSync(dataFileOf(other.spec.dataDir), path), /\[dataForeign\]/],
   ];
   for (const [what, damage, said] of damages) {
     await t.test(`${what} is refused`, async (each) => {
@@ -142,7 +134,7 @@ void test('start: an unknown key in the configuration file is refused, by name',
 void test('start: SIGTERM while it starts ends it with status 0, and the next start goes on', async (t) => {
   const spec = { dataDir: join(tempDir(t), 'node') };
   const node = ownedBy(t, await RingpostNode.spawn(spec));
-  await until('the first stage is up', () => node.log.includes('stage core is up'), 25_000);
+  await until('the first stage is up', () => /\bname\W+core\b.*\btookMs\b/.test(node.log), 25_000);
   node.signal('SIGTERM');
   equal((await node.ended()).code, 0, node.lastWords);
   ownedBy(t, await node.restart());

@@ -10,6 +10,7 @@ import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { ann, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { wording } from '../support/wording.ts';
 
 const togetherMsMax = 200_000;
 
@@ -35,11 +36,11 @@ void test('start: a node that waits for the others runs, says so, and is given i
   const { spec, smtpPort, httpPort } = first;
   const sets = [...(spec.sets ?? []), 'relay=127.0.0.1:2626'];
   const again = ownedBy(t, await RingpostNode.spawn({ ...spec, smtpPort, httpPort, sets, words: ['quickstart', ann] }));
-  const isSaid = (): boolean => again.log.includes('This node runs and waits for the others');
+  const isSaid = (): boolean => wording.waitingForNodes.test(again.log);
   await until('it says what it waits for', isSaid, 120_000).catch((error: unknown) => {
     throw new Error(again.lastWords, { cause: error });
   });
-  assert.match(again.log, /relay: set when enough other nodes run/);
+  assert.match(again.log, wording.settingDeferred('relay'));
   ownedBy(t, await second.restart());
   const isSet = async (): Promise<boolean> =>
     (await again.cli(['settings', '--json'])).stdout.toString('utf8').includes('127.0.0.1:2626');
