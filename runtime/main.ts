@@ -29,6 +29,8 @@ import { shardId } from './base/ids.ts';
 import { OperationError } from './base/errors.ts';
 import { assertLimits } from './base/limits.ts';
 import { systemRandom } from './base/random.ts';
+import { metrics } from './composition/metrics.ts';
+import { readTraffic } from '../actors/edge/traffic.ts';
 import { systemIo } from './cli/io.ts';
 import { type NodeCommands, nodeNouns, nodeRows } from './cli/node-rows.ts';
 import { type CliSpec, runCli } from './cli/run.ts';
@@ -166,6 +168,8 @@ async function runNode(loaded: LoadedConfig, { setUp, served }: NodeRun): Promis
     config,
     version,
     kinds: allKinds,
+    metrics,
+    traffic: readTraffic,
     async openLog(parts) {
       opened = await NodeCluster.open(
         {
@@ -235,7 +239,7 @@ function loadEdges(config: Config, isWitness: boolean, log: Logger, certificate:
   const endpointModules = [new URL('../cluster/admin/endpoints.ts', import.meta.url).href];
   const specs = edgeSpecs({ config, version, endpointModules, dataPath: resolve(config.data), certificate });
   const wanted = specs.filter(({ name }) => !isWitness || name === 'http');
-  const edges = new Edges(wanted, { clock: systemClock, log });
+  const edges = new Edges(wanted, { clock: systemClock, log }, metrics);
   edges.load();
   return edges;
 }

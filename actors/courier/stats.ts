@@ -1,7 +1,7 @@
 /** What a courier counts, and how that crosses a thread. */
 import { CounterFamily, Histogram } from '../../runtime/observe/counters.ts';
 import { flatCounts } from '../../runtime/observe/flat-counts.ts';
-import { histogramRows } from '../../runtime/observe/metric-table.ts';
+import { courierMetrics } from './metrics.ts';
 import type { EdgeStats } from '../../runtime/threads/control-channel.ts';
 import type { AttemptResult, Job, RecipientResult, Report } from '../delivery-domain/protocol.ts';
 
@@ -14,8 +14,8 @@ export class CourierCounts {
   /** By reply code and enhanced code, `451 4.7.1`. Remote servers choose them, so there is a bound on how many. */
   readonly deferrals = new CounterFamily();
   readonly reports: Record<ReportFate, number> = { failure: 0, delay: 0, success: 0, refused: 0 };
-  readonly attemptSeconds = new Histogram(histogramRows.ringpost_attempt_seconds.bounds);
-  readonly outboundSeconds = new Histogram(histogramRows.ringpost_outbound_seconds.bounds);
+  readonly attemptSeconds = new Histogram(courierMetrics.histograms.ringpost_attempt_seconds.bounds);
+  readonly outboundSeconds = new Histogram(courierMetrics.histograms.ringpost_outbound_seconds.bounds);
 
   countAttempt(job: Job, { recipients, tookMs }: AttemptResult, nowMs: number): void {
     if (recipients.length === 0) return;
@@ -51,7 +51,7 @@ export function flatStats({
   reportsInHand,
 }: CourierStats): EdgeStats {
   const { attempts, deferrals, reports, attemptSeconds, outboundSeconds } = counts;
-  return flatCounts({
+  return flatCounts<typeof courierMetrics>({
     counters: {
       ringpost_attempts_total: Object.entries(attempts),
       ringpost_deferrals_total: [...deferrals].map(([reason, { value }]) => [reason, value] as const),

@@ -10,7 +10,8 @@
  */
 import type { QueryRequest, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
-import type { Readings } from '../../runtime/observe/metric-table.ts';
+import type { ReadingsOf } from '../../runtime/observe/metric-table.ts';
+import type { queueMetrics } from './metrics.ts';
 import { deliveryDomains, type QueueSummary, queueStates } from './protocol.ts';
 
 export interface QueueGaugesOptions {
@@ -87,7 +88,7 @@ export class QueueGauges {
   }
 
   /** Scrapes that come together share what is read. */
-  async read(): Promise<Readings> {
+  async read(): Promise<ReadingsOf<typeof queueMetrics>> {
     this.#startWalk();
     if (!this.#hasBegun) this.#endPause();
     this.#reading ??= this.#readSome([...firstOf(this.#unread, this.#limits.readsMax)]).finally(() => {
@@ -171,7 +172,7 @@ export class QueueGauges {
     for (const name of summed) this.#sums[name] += by * known[name];
   }
 
-  #readings(): Readings {
+  #readings(): ReadingsOf<typeof queueMetrics> {
     const nowMs = this.#o.clock.nowMs();
     const oldestMs = { queued: nowMs, attempting: nowMs, inDoubt: nowMs, held: nowMs, dropped: nowMs };
     const longest = new Longest(this.#limits.longestMax);

@@ -1,10 +1,15 @@
 /** What the metrics show of a node's part in the cluster. */
-import type { Readings } from '../../runtime/observe/metric-table.ts';
+import type { ReadingsOf } from '../../runtime/observe/metric-table.ts';
+import type { clusterMetrics } from './metrics.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import type { SpareCopies } from '../admin/status/spare-copies.ts';
 
-export function readingsOf(transport: WebSocketTransport, host: GroupHost, spares: SpareCopies): Readings {
+export function readingsOf(
+  transport: WebSocketTransport,
+  host: GroupHost,
+  spares: SpareCopies,
+): ReadingsOf<typeof clusterMetrics> {
   const { lanes, links } = transport.stats();
   const all = Object.entries(lanes);
   return {

@@ -15,6 +15,7 @@ import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-
 import type { NodeCounts } from '../observe/metric-table.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
 import type { Core } from './core.ts';
+import type { RuntimeMetrics } from './metrics.ts';
 
 /** Publishes a value now and at every change; returns what ends that. */
 export type Topic = (publish: (value: unknown) => void) => () => void;
@@ -25,7 +26,7 @@ export interface CoreTargetOptions {
   readonly clock: Clock;
   readonly topics: ReadonlyMap<string, Topic>;
   readonly inspections: ReadonlyMap<string, Inspection>;
-  readonly counts: NodeCounts;
+  readonly counts: NodeCounts<RuntimeMetrics>;
   readonly unknownMetric: (name: string) => void;
 }
 

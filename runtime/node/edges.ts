@@ -1,5 +1,6 @@
 /** The edge workers of a node as one: started and stopped together, their numbers added up. */
-import { LastingCounts, sumOfFlat } from '../observe/flat-counts.ts';
+import { WorkerTotals, sumOfFlat } from '../observe/flat-counts.ts';
+import type { MetricTable } from '../observe/metric-table.ts';
 import type { CertificatePem, EdgeStats } from '../threads/control-channel.ts';
 import { Supervisor, type SupervisorCore, type SupervisorOptions } from '../threads/supervisor.ts';
 
@@ -15,11 +16,11 @@ export type EdgeShared = Omit<SupervisorOptions, 'name' | 'entry' | 'config'>;
 
 export class Edges {
   readonly #supervisors: readonly Supervisor[];
-  readonly #counts: ReadonlyMap<Supervisor, LastingCounts>;
+  readonly #counts: ReadonlyMap<Supervisor, WorkerTotals>;
 
-  constructor(specs: readonly EdgeSpec[], shared: EdgeShared) {
+  constructor(specs: readonly EdgeSpec[], shared: EdgeShared, metrics: MetricTable) {
     this.#supervisors = specs.map((spec) => new Supervisor({ ...shared, ...spec }));
-    this.#counts = new Map(this.#supervisors.map((each) => [each, new LastingCounts()]));
+    this.#counts = new Map(this.#supervisors.map((each) => [each, new WorkerTotals(metrics)]));
   }
 
   /** Their code begins to load, which takes longer than anything else of a start: the core can be opened meanwhile. */
@@ -61,9 +62,9 @@ export class Edges {
   async stats(prefix: string): Promise<EdgeStats> {
     const chosen = this.#supervisors.filter(({ name }) => name.startsWith(prefix));
     const each = chosen.map(async (supervisor) => {
-      const life = supervisor.crashCount;
+      const incarnation = supervisor.crashCount;
       const answer = await supervisor.stats().catch(() => undefined);
-      return this.#counts.get(supervisor)!.after(life, answer);
+      return this.#counts.get(supervisor)!.after(incarnation, answer);
     });
     return sumOfFlat(await Promise.all(each));
   }

@@ -3,12 +3,13 @@ import { deadLettersCountedMax, listDeadLetters } from '../actor/dead-letters.ts
 import { systemClock } from '../base/clock.ts';
 import type { LoopDelay } from '../observe/event-loop.ts';
 import type { Health } from '../observe/health.ts';
-import { flatName, takeFlat } from '../observe/flat-counts.ts';
-import type { CounterName, NodeCounts, Readings } from '../observe/metric-table.ts';
+import { takeFlat } from '../observe/flat-counts.ts';
+import type { NodeCounts, Readings, ReadingsOf } from '../observe/metric-table.ts';
 import { readMetrics } from '../observe/metrics.ts';
 import type { Core } from './core.ts';
 import type { Inspection } from './core-target.ts';
 import type { Edges } from './edges.ts';
+import type { RuntimeMetrics } from './metrics.ts';
 
 export interface NodeFacts {
   readonly node: string;
@@ -18,11 +19,11 @@ export interface NodeFacts {
   readonly counts: NodeCounts;
   readonly loopDelay: LoopDelay;
   readonly edges: Edges;
+  /** Returns further fields of the status. */
+  readonly traffic: (edges: Edges) => Promise<object>;
   /** Gauges beside those of the node itself. */
   readonly readings: (() => Promise<Readings>) | undefined;
 }
-
-const refusals: CounterName = 'ringpost_mails_refused_total';
 
 export function nodeInspections(facts: NodeFacts): ReadonlyMap<string, Inspection> {
   const { health, counts, loopDelay, node } = facts;
@@ -35,24 +36,22 @@ export function nodeInspections(facts: NodeFacts): ReadonlyMap<string, Inspectio
 }
 
 async function readings({ core, counts, edges, readings: others }: NodeFacts): Promise<Readings> {
-  const [workers, queues] = await Promise.all([edges.stats(''), others?.() ?? {}]);
+  const [workers, subsystems] = await Promise.all([edges.stats(''), others?.() ?? {}]);
   const { sizeBytes, sizeBytesMax, freeBytes } = core.store.stats();
-  return {
+  const own: ReadingsOf<RuntimeMetrics> = {
     ringpost_backlog_commands: core.engine.stats.backlogCommands,
     ringpost_pending_bytes: core.log.pendingBytes,
     ringpost_activations: core.engine.stats.activations,
     ringpost_store_size_bytes: sizeBytes,
     ringpost_store_size_bytes_max: sizeBytesMax,
     ringpost_store_free_bytes: freeBytes,
-    ...takeFlat(counts, workers),
-    ...queues,
   };
+  return { ...own, ...takeFlat(counts, workers), ...subsystems };
 }
 
 async function status(facts: NodeFacts, startedAtMs: number) {
   const { core, node, version } = facts;
-  const [smtp, all] = await Promise.all([facts.edges.stats('smtp'), facts.edges.stats('')]);
-  const refused = Object.entries(smtp).filter(([name]) => name.startsWith(`${refusals} `));
+  const traffic = await facts.traffic(facts.edges);
   const { sizeBytes, freeBytes } = core.store.stats();
   const deadLetters = listDeadLetters(core.store, deadLettersCountedMax).length;
   return {
@@ -62,9 +61,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     startedAtMs,
     shards: core.directory.header.shardCount,
     store: { sizeBytes, freeBytes },
-    sessions: all[flatName('ringpost_sessions', '')] ?? 0,
-    accepted: smtp[flatName('ringpost_mails_accepted_total', 'smtp')] ?? 0,
-    refused: refused.reduce((sum, [, count]) => sum + count, 0),
+    ...traffic,
     pending: core.engine.stats.backlogCommands + core.engine.stats.noticesUnderWay,
     deadLetters,
     problems: problems(facts),

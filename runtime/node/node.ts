@@ -26,8 +26,9 @@ import { type Core, type CoreOptions, openCore } from './core.ts';
 import { coreTarget, type Inspection, type Topic } from './core-target.ts';
 import type { Edges } from './edges.ts';
 import { RestingHeap, type RestingHeapOptions } from '../threads/resting-heap.ts';
-import { nodeInspections } from './inspections.ts';
+import { type NodeFacts, nodeInspections } from './inspections.ts';
 import { requireFreeAddresses } from './listening.ts';
+import type { RuntimeMetrics } from './metrics.ts';
 
 /** What is read at each scrape by somebody who reads the store for it. */
 export interface ReadingSource {
@@ -40,6 +41,10 @@ export interface NodeOptions {
   readonly config: Config;
   readonly version: string;
   readonly kinds: ReadonlyMap<string, ActorKind>;
+  /** The metrics of all subsystems, which include those of the runtime. */
+  readonly metrics: RuntimeMetrics;
+  /** Summarises the client traffic for `ringpost status`. */
+  readonly traffic: NodeFacts['traffic'];
   readonly log: Logger;
   readonly openLog: CoreOptions['openLog'];
   /** Not started yet; they may load already. */
@@ -77,7 +82,7 @@ const setUpMs = { call: 15_000, stage: 60_000 } as const;
 
 export class Node {
   readonly #o: NodeOptions;
-  readonly #counts = new NodeCounts();
+  readonly #counts: NodeCounts<RuntimeMetrics>;
   readonly #health: Health;
   readonly #stages: Stages;
   #core: Core | undefined;
@@ -96,6 +101,7 @@ export class Node {
 
   constructor(options: NodeOptions) {
     this.#o = options;
+    this.#counts = new NodeCounts(options.metrics);
     const { log } = options;
     this.#health = new Health(Object.values(conditions), ({ isReady }) => log.info({ isReady }, 'readiness changed'));
     this.#health.met(conditions.open);
@@ -214,6 +220,7 @@ export class Node {
       counts: this.#counts,
       loopDelay: this.#loopDelay!,
       edges: this.#o.edges,
+      traffic: this.#o.traffic,
       readings: () => this.#readings?.read() ?? Promise.resolve({}),
     });
     return new Map([...own, ...(inspections?.(core) ?? [])]);
@@ -279,7 +286,7 @@ export class Node {
   }
 }
 
-function reportsTo(log: Logger, counts: NodeCounts): EngineReports {
+function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineReports {
   const turnSeconds = counts.histogram('ringpost_turn_seconds');
   return {
     bug(what, error) {
@@ -300,7 +307,7 @@ function reportsTo(log: Logger, counts: NodeCounts): EngineReports {
   };
 }
 
-function commitsTo(counts: NodeCounts): (commit: GroupCommit) => void {
+function commitsTo(counts: NodeCounts<RuntimeMetrics>): (commit: GroupCommit) => void {
   const seconds = counts.histogram('ringpost_commit_seconds');
   const entries = counts.histogram('ringpost_commit_entries');
   const bytes = counts.histogram('ringpost_commit_bytes');

@@ -1,21 +1,10 @@
 /**
- * All metrics of a node at one moment, as plain values: they are read in the core and written by whoever is asked for them
- * (`metrics-text.ts`), since a library for that would cost the core a tenth of its start, and a moment of its loop at each scrape.
+ * A snapshot of all metrics of a node, as plain values. The core reads them and the HTTP worker formats them (`metrics-text.ts`):
+ * loading prom-client in the core would add a tenth to its start time, and formatting would block its event loop at each scrape.
  */
 import type { CounterFamily, Histogram } from './counters.ts';
 import type { LoopDelay } from './event-loop.ts';
-import {
-  type CounterName,
-  counterRows,
-  type GaugeName,
-  type GaugeRow,
-  gaugeRows,
-  type HistogramName,
-  histogramRows,
-  type LabelledNumbers,
-  type NodeCounts,
-  type Readings,
-} from './metric-table.ts';
+import type { CounterSpec, GaugeSpec, LabelledNumbers, MetricTable, NodeCounts, Readings } from './metric-table.ts';
 
 export interface MetricsOptions {
   readonly counts: NodeCounts;
@@ -45,12 +34,47 @@ export interface MetricsReport {
   readonly metrics: readonly ShownMetric[];
 }
 
+/** An entry of the metrics reference. */
+export interface MetricDescription extends Pick<ShownMetric, 'name' | 'help' | 'type'> {
+  readonly label?: string;
+}
+
+const loopDelayMetric: MetricDescription = {
+  name: 'ringpost_event_loop_delay_seconds',
+  help: 'Event loop delay of the core thread since the last scrape.',
+  type: 'gauge',
+  label: 'quantile',
+};
+const memoryMetric: MetricDescription = {
+  name: 'process_resident_memory_bytes',
+  help: 'Resident memory of all threads.',
+  type: 'gauge',
+};
+const cpuMetric: MetricDescription = {
+  name: 'process_cpu_seconds_total',
+  help: 'User and system CPU time of all threads.',
+  type: 'counter',
+};
+
+/** Lists the metrics of a table and those of the process, in the order of a scrape. */
+export function describeMetrics({ counters, histograms, gauges }: MetricTable): MetricDescription[] {
+  return [
+    ...Object.entries(counters).map(([name, spec]): MetricDescription => ({ name, type: 'counter', ...spec })),
+    ...Object.entries(histograms).map(([name, { help }]): MetricDescription => ({ name, type: 'histogram', help })),
+    ...Object.entries(gauges).map(([name, spec]): MetricDescription => ({ name, type: 'gauge', ...spec })),
+    loopDelayMetric,
+    memoryMetric,
+    cpuMetric,
+  ];
+}
+
 export async function readMetrics({ counts, read, loopDelay, labels }: MetricsOptions): Promise<MetricsReport> {
   const readings = await read();
+  const { counters, histograms, gauges } = counts.table;
   const metrics = [
-    ...(Object.keys(counterRows) as CounterName[]).map((name) => shownCounters(name, counts.family(name))),
-    ...(Object.keys(histogramRows) as HistogramName[]).map((name) => shownHistogram(name, counts.histogram(name))),
-    ...(Object.keys(gaugeRows) as GaugeName[]).map((name) => shownGauge(name, readings[name] ?? null)),
+    ...Object.entries(counters).map(([name, spec]) => shownCounters(name, spec, counts.family(name))),
+    ...Object.entries(histograms).map(([name, { help }]) => shownHistogram(name, help, counts.histogram(name))),
+    ...Object.entries(gauges).map(([name, spec]) => shownGauge(name, spec, readings[name] ?? null)),
     ...processMetrics(loopDelay),
   ];
   return { labels, metrics };
@@ -58,43 +82,29 @@ export async function readMetrics({ counts, read, loopDelay, labels }: MetricsOp
 
 function processMetrics(loopDelay: LoopDelay): ShownMetric[] {
   const { user, system } = process.cpuUsage();
-  const delays = Object.entries(loopDelay.take());
   return [
-    {
-      name: 'ringpost_event_loop_delay_seconds',
-      help: 'Time by which the core loop was late since the last scrape.',
-      type: 'gauge',
-      values: delays.map(([quantile, value]) => ({ labels: { quantile }, value })),
-    },
-    {
-      name: 'process_resident_memory_bytes',
-      help: 'Resident memory, all threads.',
-      type: 'gauge',
-      values: [{ labels: {}, value: process.memoryUsage.rss() }],
-    },
-    {
-      name: 'process_cpu_seconds_total',
-      help: 'User and system time, all threads.',
-      type: 'counter',
-      values: [{ labels: {}, value: (user + system) / 1_000_000 }],
-    },
+    shownGauge(loopDelayMetric.name, loopDelayMetric, Object.entries(loopDelay.take())),
+    shownGauge(memoryMetric.name, memoryMetric, process.memoryUsage.rss()),
+    { ...cpuMetric, values: [{ labels: {}, value: (user + system) / 1_000_000 }] },
   ];
 }
 
-function shownGauge(name: GaugeName, reading: number | LabelledNumbers | null): ShownMetric {
-  const { help, label = '' }: GaugeRow = gaugeRows[name];
+function shownGauge(
+  name: string,
+  { help, label = '' }: GaugeSpec,
+  reading: number | LabelledNumbers | null,
+): ShownMetric {
   const numbers = typeof reading === 'number' ? [['', reading] as const] : (reading ?? []);
   const values = numbers.map(([text, value]) => ({ labels: label === '' ? {} : { [label]: text }, value }));
   return { name, help, type: 'gauge', values };
 }
 
-function shownCounters(name: CounterName, family: CounterFamily): ShownMetric {
-  const { help, label } = counterRows[name];
+function shownCounters(name: string, { help, label }: CounterSpec, family: CounterFamily): ShownMetric {
   const values = [...family].map(([text, { value }]) => ({ labels: { [label]: text }, value }));
   return { name, help, type: 'counter', values };
 }
 
-function shownHistogram(name: HistogramName, { bounds, counts, sum, count }: Histogram): ShownMetric {
+function shownHistogram(name: string, help: string, { bounds, counts, sum, count }: Histogram): ShownMetric {
   let below = 0;
   const buckets = [...bounds, '+Inf'].map((le, bucket) => {
     below += counts[bucket]!;
@@ -104,5 +114,5 @@ function shownHistogram(name: HistogramName, { bounds, counts, sum, count }: His
     { metricName: `${name}_sum`, labels: {}, value: sum },
     { metricName: `${name}_count`, labels: {}, value: count },
   ];
-  return { name, help: histogramRows[name].help, type: 'histogram', values: [...buckets, ...totals] };
+  return { name, help, type: 'histogram', values: [...buckets, ...totals] };
 }

@@ -1,6 +1,7 @@
 /** What the edge counts, and how that crosses a thread. */
 import { flatCounts } from '../../../runtime/observe/flat-counts.ts';
 import type { EdgeStats } from '../../../runtime/threads/control-channel.ts';
+import type { edgeMetrics } from '../metrics.ts';
 
 export interface ImapStats {
   /** Open ones. */
@@ -17,7 +18,7 @@ export function countIn(counts: Record<string, number>, key: string): void {
 }
 
 export function flatStats({ sessions, turnedAway, commands }: ImapStats): EdgeStats {
-  return flatCounts({
+  return flatCounts<typeof edgeMetrics>({
     counters: {
       ringpost_connections_refused_total: Object.entries(turnedAway),
       ringpost_imap_commands_total: Object.entries(commands),

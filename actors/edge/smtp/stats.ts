@@ -1,7 +1,7 @@
 /** What the edge counts, and how that crosses a thread. */
 import { Histogram } from '../../../runtime/observe/counters.ts';
 import { flatCounts } from '../../../runtime/observe/flat-counts.ts';
-import { histogramRows } from '../../../runtime/observe/metric-table.ts';
+import { edgeMetrics } from '../metrics.ts';
 import type { EdgeStats as FlatStats } from '../../../runtime/threads/control-channel.ts';
 
 /** What the edge counts. Plain numbers, so that they can cross a thread as they are. */
@@ -30,7 +30,7 @@ export function newStats(): EdgeStats {
     accepted: 0,
     acceptedBytes: 0,
     returned: 0,
-    deliverySeconds: new Histogram(histogramRows.ringpost_delivery_seconds.bounds),
+    deliverySeconds: new Histogram(edgeMetrics.histograms.ringpost_delivery_seconds.bounds),
     dataBytes: 0,
     connectionsRefused: {},
     refused: {},
@@ -49,7 +49,7 @@ export function countIn(counts: Record<string, number>, key: string): void {
 /** For metrics and status. */
 export function flatStats(stats: EdgeStats): FlatStats {
   const { sessions, accepted, returned, refused, connectionsRefused, deliverySeconds } = stats;
-  return flatCounts({
+  return flatCounts<typeof edgeMetrics>({
     counters: {
       ringpost_mails_accepted_total: [['smtp', accepted]],
       ringpost_mails_returned_total: [['smtp', returned]],

@@ -7,6 +7,7 @@ import { systemClock } from '../../../runtime/base/clock.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { takeFlat } from '../../../runtime/observe/flat-counts.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import { metrics } from '../../../runtime/composition/metrics.ts';
 import { courierWorld, shortLimits } from '../../support/courier-world.ts';
 import { until } from '../../support/smtp-until.ts';
 
@@ -102,7 +103,7 @@ void test('all of it crosses the thread', async (t) => {
   await until(() => core.attemptOf(job) !== undefined && courier.stats().connections === 0);
   core.mail('there.example', { to: 'bob@there.example' });
   await until(() => server.connections === 2);
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   assert.deepEqual(takeFlat(counts, structuredClone(flatStats(courier.stats()))), {
     ringpost_courier_connections: 1,
     ringpost_courier_domains: [

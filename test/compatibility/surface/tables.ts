@@ -5,13 +5,14 @@ import { statusOf } from '../../../actors/edge/http/v1/problem.ts';
 import { settingNames } from '../../../actors/settings/seeds.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { exitStatusOf } from '../../../runtime/cli/codes.ts';
-import { counterRows, type GaugeRow, gaugeRows } from '../../../runtime/observe/metric-table.ts';
+import { metrics } from '../../../runtime/composition/metrics.ts';
+import type { GaugeSpec } from '../../../runtime/observe/metric-table.ts';
 import { productFiles, readRepository } from '../../tidy/repository.ts';
 import { type Node, nodesOf } from '../../tidy/syntax.ts';
 import { commandRows } from './command-line.ts';
 
 export function declaredNames(): string[] {
-  const labelled = Object.entries<GaugeRow>({ ...counterRows, ...gaugeRows });
+  const labelled = Object.entries<GaugeSpec>({ ...metrics.counters, ...metrics.gauges });
   return [
     ...commandRows.flatMap(namesOfCommand),
     ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),

@@ -5,6 +5,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { openEmptyCore } from './empty-core.ts';
 import { coreTarget } from '../../../runtime/node/core-target.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import { runtimeMetrics } from '../../../runtime/node/metrics.ts';
 import { directoryOf } from '../store/temporary-directory.ts';
 
 void test('inspections: what can be in no key is refused before it is in one, since that would stop the node', async (t) => {
@@ -15,7 +16,7 @@ void test('inspections: what can be in no key is refused before it is in one, si
     clock: systemClock,
     topics: new Map(),
     inspections: new Map(),
-    counts: new NodeCounts(),
+    counts: new NodeCounts(runtimeMetrics),
     unknownMetric: () => undefined,
   });
   const isRefused = (error: unknown): boolean => error instanceof OperationError && error.code === 'badArgument';

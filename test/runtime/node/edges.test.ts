@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
+import { metrics } from '../../../runtime/composition/metrics.ts';
 import { Edges } from '../../../runtime/node/edges.ts';
 import type { FrailConfig } from '../threads/frail-edge.ts';
 import { PlainTarget } from '../threads/plain-target.ts';
@@ -17,7 +18,7 @@ void test('what a worker has counted stays when it goes down, and when it serves
   const info = (_fields: unknown, text: string): void => {
     if (text === 'worker serves again') back.resolve();
   };
-  const edges = new Edges(specs, { clock: systemClock, log: { info, warn: ignore, error: ignore } });
+  const edges = new Edges(specs, { clock: systemClock, log: { info, warn: ignore, error: ignore } }, metrics);
   t.after(() => edges.stop(0));
   await edges.start({ target });
   const accepted = async () => (await edges.stats('smtp'))['ringpost_mails_accepted_total smtp'];

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CounterFamily, Histogram } from '../../../runtime/observe/counters.ts';
-import { flatCounts, LastingCounts, sumOfFlat, takeFlat } from '../../../runtime/observe/flat-counts.ts';
-import { histogramRows, NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import { flatCounts, WorkerTotals, sumOfFlat, takeFlat } from '../../../runtime/observe/flat-counts.ts';
+import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import { metrics } from '../../../runtime/composition/metrics.ts';
 
 function worker(accepted: number, seconds: readonly number[]) {
-  const attempts = new Histogram(histogramRows.ringpost_attempt_seconds.bounds);
+  const attempts = new Histogram(metrics.histograms.ringpost_attempt_seconds.bounds);
   for (const each of seconds) attempts.observe(each);
-  return flatCounts({
+  return flatCounts<typeof metrics>({
     counters: {
       ringpost_mails_accepted_total: [['smtp', accepted]],
       ringpost_deferrals_total: [['451 4.7.1', 2]],
@@ -26,7 +27,7 @@ function worker(accepted: number, seconds: readonly number[]) {
 }
 
 void test('two workers are one: counters, histograms and gauges are sums', () => {
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   const flat = sumOfFlat([worker(4, [0.02, 1_000]), worker(5, [0.02]), { callsInFlight: 1 }]);
   for (const _ of ['once', 'again']) {
     assert.deepEqual(takeFlat(counts, flat), {
@@ -44,7 +45,7 @@ void test('two workers are one: counters, histograms and gauges are sums', () =>
 });
 
 void test('a worker that does not answer takes nothing back', () => {
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   takeFlat(counts, worker(4, [0.02]));
   assert.deepEqual(takeFlat(counts, {}), {});
   assert.equal(counts.counter('ringpost_mails_accepted_total', 'smtp').value, 4);
@@ -52,8 +53,8 @@ void test('a worker that does not answer takes nothing back', () => {
 });
 
 void test('one of several workers that is slow, down or new takes nothing back', () => {
-  const counts = new NodeCounts();
-  const [one, other] = [new LastingCounts(), new LastingCounts()];
+  const counts = new NodeCounts(metrics);
+  const [one, other] = [new WorkerTotals(metrics), new WorkerTotals(metrics)];
   const seen = (life: number, answer?: ReturnType<typeof worker>): unknown[] => {
     const gauges = takeFlat(counts, sumOfFlat([one.after(0, worker(10, [])), other.after(life, answer)]));
     const { count } = counts.histogram('ringpost_attempt_seconds');
@@ -68,11 +69,11 @@ void test('one of several workers that is slow, down or new takes nothing back',
 });
 
 void test('labels beyond the bound are counted together, also when a worker began anew with others', () => {
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   const reasons = (from: number) => {
     const family = new CounterFamily();
     for (let i = from; i < from + 300; i++) family.of(`4${i} 4.0.0`).add();
-    return flatCounts({
+    return flatCounts<typeof metrics>({
       counters: { ringpost_deferrals_total: [...family].map(([label, { value }]) => [label, value] as const) },
       histograms: {},
       gauges: {},

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CounterFamily, Histogram } from '../../../runtime/observe/counters.ts';
 import { watchLoopDelay } from '../../../runtime/observe/event-loop.ts';
-import { NodeCounts, type Readings } from '../../../runtime/observe/metric-table.ts';
-import { type MetricsOptions, readMetrics } from '../../../runtime/observe/metrics.ts';
+import { mergeMetrics, NodeCounts, type Readings } from '../../../runtime/observe/metric-table.ts';
+import { metrics } from '../../../runtime/composition/metrics.ts';
+import { describeMetrics, type MetricsOptions, readMetrics } from '../../../runtime/observe/metrics.ts';
 import { metricsText } from '../../../runtime/observe/metrics-text.ts';
 
 const readings: Readings = {
@@ -21,7 +22,7 @@ const scrape = async (options: MetricsOptions): Promise<string> =>
   metricsText(structuredClone(await readMetrics(options)));
 
 void test('a scrape shows counters, histograms and readings as Prometheus wants them', async () => {
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   const loopDelay = watchLoopDelay();
   const options = { counts, read: async () => readings, loopDelay, labels: { node: 'n1' } };
   counts.counter('ringpost_mails_refused_total', '550 5.1.1').add(2);
@@ -52,15 +53,30 @@ void test('a label that was there at one scrape and is gone at the next is not s
   const loopDelay = watchLoopDelay();
   let domain = 'a.example';
   const read = (): Promise<Readings> => Promise.resolve({ ringpost_queue_domain_mails: [[domain, 1]] });
-  const options = { counts: new NodeCounts(), read, loopDelay, labels: {} };
+  const options = { counts: new NodeCounts(metrics), read, loopDelay, labels: {} };
   assert.match(await scrape(options), /^ringpost_queue_domain_mails\{domain="a\.example"\} 1$/m);
   domain = 'b.example';
   assert.doesNotMatch(await scrape(options), /a\.example/);
   loopDelay.stop();
 });
 
+void test('the reference lists exactly the metrics of a scrape', async () => {
+  const loopDelay = watchLoopDelay();
+  const report = await readMetrics({ counts: new NodeCounts(metrics), read: async () => ({}), loopDelay, labels: {} });
+  loopDelay.stop();
+  assert.deepEqual(
+    describeMetrics(metrics).map(({ name, type, help }) => [name, type, help]),
+    report.metrics.map(({ name, type, help }) => [name, type, help]),
+  );
+});
+
+void test('two subsystems cannot declare the same metric', () => {
+  const table = { counters: {}, histograms: {}, gauges: { ringpost_sessions: { help: 'Again.' } } };
+  assert.throws(() => mergeMetrics([metrics, table]), /each metric is declared once/);
+});
+
 void test('a worker counts what is in the table, and nothing else', () => {
-  const counts = new NodeCounts();
+  const counts = new NodeCounts(metrics);
   assert.equal(counts.count('ringpost_mails_accepted_total', { edge: 'smtp' }, 4), true);
   assert.equal(counts.count('made_up_total', {}, 1), false);
   assert.equal(counts.counter('ringpost_mails_accepted_total', 'smtp').value, 4);

@@ -17,6 +17,7 @@ import type { LogParts } from '../../../runtime/actor/log.ts';
 import { coreTarget } from '../../../runtime/node/core-target.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
+import { runtimeMetrics } from '../../../runtime/node/metrics.ts';
 import { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import { SpaceGuard } from '../../../runtime/store/space-guard.ts';
@@ -100,7 +101,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
       clock,
       topics: new Map(),
       inspections: new Map(),
-      counts: new NodeCounts(),
+      counts: new NodeCounts(runtimeMetrics),
       unknownMetric: (name) => events.bug(`there is no metric ${name}`, new Error(name)),
     }),
   );

@@ -1,0 +1,41 @@
+/** Metrics of outbound delivery. `stats.ts` counts them. */
+import type { MetricTable } from '../../runtime/observe/metric-table.ts';
+
+const [minute, hour] = [60, 3_600];
+
+export const courierMetrics = {
+  counters: {
+    ringpost_attempts_total: {
+      help: 'Outbound delivery attempts per recipient, by outcome: delivered, deferred, failed or inDoubt (connection lost after the final dot).',
+      label: 'outcome',
+    },
+    ringpost_deferrals_total: {
+      help: 'Deferred recipients, by reply code and enhanced status code. Code 0 means that there was no reply.',
+      label: 'reason',
+    },
+    ringpost_reports_total: {
+      help: 'Delivery status notifications (DSNs) submitted, by kind: failure, delay, success or refused (no recipient accepted it).',
+      label: 'kind',
+    },
+  },
+  histograms: {
+    ringpost_outbound_seconds: {
+      help: 'Time from entering the queue to acceptance by the remote server, per recipient.',
+      // Most messages leave at once. Deferred ones follow the retry schedule, which spans days.
+      bounds: [0.1, 0.3, 1, 3, 10, 30, minute, 5 * minute, 15 * minute, hour, 4 * hour, 12 * hour, 24 * hour],
+    },
+    ringpost_attempt_seconds: {
+      help: 'Duration of an outbound delivery attempt.',
+      // A server may take ten minutes to answer the final dot (RFC 5321 §4.5.3.2.6).
+      bounds: [0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, minute, 2 * minute, 5 * minute, 10 * minute],
+    },
+  },
+  gauges: {
+    ringpost_courier_connections: { help: 'Outbound connections that are open or being opened.' },
+    ringpost_courier_domains: {
+      help: 'Destination domains with mail due, by state: served (has a connection) or waiting (needs one). A domain can be both.',
+      label: 'state',
+    },
+    ringpost_courier_reports: { help: 'Delivery status notifications (DSNs) being composed.' },
+  },
+} as const satisfies MetricTable;

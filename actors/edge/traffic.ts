@@ -1,0 +1,29 @@
+/** The client traffic of a node, as `ringpost status` shows it. */
+import type { Edges } from '../../runtime/node/edges.ts';
+import { flatName } from '../../runtime/observe/flat-counts.ts';
+import type { edgeMetrics } from './metrics.ts';
+
+export interface Traffic {
+  /** Open sessions of all protocols. */
+  readonly sessions: number;
+  /** Messages accepted by SMTP since the start. */
+  readonly accepted: number;
+  /** SMTP rejections since the start. */
+  readonly refused: number;
+}
+
+type Metrics = typeof edgeMetrics;
+
+const sessions: keyof Metrics['gauges'] = 'ringpost_sessions';
+const accepted: keyof Metrics['counters'] = 'ringpost_mails_accepted_total';
+const refused: keyof Metrics['counters'] = 'ringpost_mails_refused_total';
+
+export async function readTraffic(edges: Pick<Edges, 'stats'>): Promise<Traffic> {
+  const [smtp, all] = await Promise.all([edges.stats('smtp'), edges.stats('')]);
+  const refusals = Object.entries(smtp).filter(([name]) => name.startsWith(`${refused} `));
+  return {
+    sessions: all[flatName(sessions, '')] ?? 0,
+    accepted: smtp[flatName(accepted, 'smtp')] ?? 0,
+    refused: refusals.reduce((sum, [, count]) => sum + count, 0),
+  };
+}

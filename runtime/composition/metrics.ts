@@ -1,0 +1,9 @@
+/** All metrics of a node, collected from the subsystems. Importing this file has no side effects. */
+import { courierMetrics } from '../../actors/courier/metrics.ts';
+import { queueMetrics } from '../../actors/delivery-domain/metrics.ts';
+import { edgeMetrics } from '../../actors/edge/metrics.ts';
+import { clusterMetrics } from '../../cluster/node/metrics.ts';
+import { runtimeMetrics } from '../node/metrics.ts';
+import { mergeMetrics } from '../observe/metric-table.ts';
+
+export const metrics = mergeMetrics([edgeMetrics, courierMetrics, queueMetrics, clusterMetrics, runtimeMetrics]);

@@ -1,0 +1,40 @@
+/** Metrics of the runtime: the actor engine, the log, the store and the worker threads. */
+import { latencyBounds, type MetricTable } from '../observe/metric-table.ts';
+
+export const runtimeMetrics = {
+  counters: {
+    ringpost_commands_refused_total: {
+      help: 'Commands and queries that an actor or the engine rejected, by error code.',
+      label: 'code',
+    },
+    ringpost_turns_slow_total: { help: 'Actor turns that exceeded their time limit, by actor kind.', label: 'kind' },
+    ringpost_dead_letters_total: {
+      help: 'Notices between actors that failed permanently, by actor kind.',
+      label: 'kind',
+    },
+    ringpost_bugs_total: { help: 'Unexpected internal errors. Each one is logged.', label: 'where' },
+    ringpost_worker_crashes_total: { help: 'Worker threads that crashed and were restarted.', label: 'thread' },
+  },
+  histograms: {
+    ringpost_commit_seconds: { help: 'Duration of a group commit, including its fsync.', bounds: latencyBounds },
+    ringpost_commit_entries: {
+      help: 'Log entries per group commit.',
+      bounds: Array.from({ length: 11 }, (_, i) => 2 ** i),
+    },
+    ringpost_commit_bytes: {
+      help: 'Bytes of rows written per group commit.',
+      bounds: Array.from({ length: 8 }, (_, i) => 1024 * 4 ** i),
+    },
+    ringpost_turn_seconds: { help: 'Duration of an actor turn.', bounds: latencyBounds.map((bound) => bound / 10) },
+  },
+  gauges: {
+    ringpost_backlog_commands: { help: 'Commands waiting for their actor.' },
+    ringpost_pending_bytes: { help: 'Bytes appended to the log that are not yet durable.' },
+    ringpost_activations: { help: 'Actors loaded in memory.' },
+    ringpost_store_size_bytes: { help: 'Size of the store on disk.' },
+    ringpost_store_size_bytes_max: { help: 'Maximum size of the store.' },
+    ringpost_store_free_bytes: { help: 'Free space on the file system of the store.' },
+  },
+} as const satisfies MetricTable;
+
+export type RuntimeMetrics = typeof runtimeMetrics;
