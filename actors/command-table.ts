@@ -29,7 +29,10 @@ export function runCommand<Context, Message extends Kinded, Answers>(
   const rows: Readonly<Record<string, unknown>> = table;
   const run = Object.hasOwn(rows, message.kind) ? rows[message.kind] : undefined;
   if (run === undefined) {
-    throw refused('unknownCommand', `this node does not know "${message.kind}"; is it older than the one that asks?`);
+    throw refused(
+      'unknownCommand',
+      `This node does not support "${message.kind}". It may run an older version than the node that sent the request.`,
+    );
   }
   return (run as (context: Context, message: Message) => unknown)(context, message);
 }

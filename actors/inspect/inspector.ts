@@ -52,7 +52,7 @@ export async function inspectMail(inspectors: readonly Inspector[], mail: Inspec
     if (verdict.kind !== 'accept') return verdict;
     for (const line of verdict.headerLines ?? []) {
       if (line.length > 998 || !headerLine.test(line))
-        throw new Error(`inspector ${inspector.name} adds a malformed header line`);
+        throw new Error(`inspector ${inspector.name} added a malformed header line`);
       headerLines.push(line);
     }
     folder = verdict.folder ?? folder;

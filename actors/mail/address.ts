@@ -97,7 +97,7 @@ export function parseSender(text: string): Address {
 function parseAnySender(text: string): Address {
   if (text.length > textCharactersMax) throw pathTooLong(addressBytesMax);
   if (text.startsWith('@')) throw addressRoute();
-  if (!text.includes('@')) throw badAddress('it has no @');
+  if (!text.includes('@')) throw badAddress('the @ is missing');
   const written = localPartOf(text);
   const local = foldLocal(unquote(written), written);
   const domain = parseDomain(text.slice(written.length + 1));
@@ -118,9 +118,9 @@ export function parseDomain(text: string): string {
   if (!plainDomain.test(domain) || domain.includes('xn--')) {
     // domainToASCII parses its input as the host of a URL, so what means something in a URL must not reach it.
     if (!/^[a-z0-9_.\u0080-\u{10FFFF}-]+$/u.test(domain) || unprintable.test(domain))
-      throw badAddress('its domain is malformed');
+      throw badAddress('the domain is malformed');
     domain = domainToASCII(domain);
-    if (!plainDomain.test(domain)) throw badAddress('its domain is malformed');
+    if (!plainDomain.test(domain)) throw badAddress('the domain is malformed');
   }
   if (domain.length > domainBytesMax) throw addressTooLong();
   const labels = domain.split('.');
@@ -157,7 +157,7 @@ const isDotString = (local: string): boolean => atoms.test(local.replace(/[%!]/g
 /** RFC 5321 §4.1.2, Local-part. */
 const isWellFormed = (written: string): boolean => isDotString(written) || quotedString.test(written);
 
-const malformedLocalPart = (): OperationError => badAddress('the part before the @ is malformed');
+const malformedLocalPart = (): OperationError => badAddress('the local part is malformed');
 
 /** The one spelling of a local part. Composed before and after, since some characters compose to capitals (K, Å). */
 function foldLocal(local: string, written: string): string {
@@ -165,7 +165,7 @@ function foldLocal(local: string, written: string): string {
   const folded = local.normalize('NFC').toLowerCase().normalize('NFC');
   // Composing can make ASCII of what was none (U+037E is a semicolon), which may then need quotes that it has not got.
   if (written === local && !unquotedText.test(folded)) throw malformedLocalPart();
-  if (unprintable.test(folded) || /[^\S ]/u.test(folded)) throw badAddress('it holds unprintable characters');
+  if (unprintable.test(folded) || /[^\S ]/u.test(folded)) throw badAddress('it contains unprintable characters');
   return folded;
 }
 
@@ -176,6 +176,6 @@ function unquote(written: string): string {
     quotedPart,
     (_, quoted: string | undefined, escaped: string) => quoted?.replace(/\\([^])/g, '$1') ?? escaped,
   );
-  if (local === '') throw badAddress('the part before the @ is empty');
+  if (local === '') throw badAddress('the local part is empty');
   return local;
 }

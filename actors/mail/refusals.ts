@@ -2,48 +2,51 @@
 import { type OperationError, refused } from '../../runtime/base/errors.ts';
 
 /** RFC 3463 X.1.3, SMTP 501 or 553: what was given is no address. */
-export const badAddress = (what: string): OperationError => refused('badAddress', `bad address: ${what}`);
+export const badAddress = (what: string): OperationError => refused('badAddress', `Invalid address: ${what}.`);
 
 /** RFC 5321 §4.5.3.1: SMTP 553. */
 export const addressTooLong = (): OperationError =>
-  refused('addressTooLong', 'address too long: at most 64 bytes before the @ and 255 behind it');
+  refused(
+    'addressTooLong',
+    'The address is too long: the limit is 64 bytes for the local part and 255 for the domain.',
+  );
 
 /** As `addressTooLong`, for an address that this cluster does not host. */
 export const pathTooLong = (bytesMax: number): OperationError =>
-  refused('addressTooLong', `address too long: at most ${bytesMax} bytes`);
+  refused('addressTooLong', `The address is longer than the limit of ${bytesMax} bytes.`);
 
 /** RFC 5321 §4.1.3: SMTP 553. We are reached by name only. */
 export const addressLiteral = (): OperationError =>
-  refused('addressLiteral', 'address literals are not accepted; use a domain name');
+  refused('addressLiteral', { problem: 'Address literals are not accepted.', fix: 'use a domain name.' });
 
 /** `x%y@local`, `y!x@local` and `@a,@b:x@c` ask for relaying (RFC 5321 §3.6.1): SMTP 553, RFC 3463 X.1.3. */
 export const addressRoute = (): OperationError =>
-  refused('addressRoute', 'routes in addresses (% and ! and @host:) are not accepted');
+  refused('addressRoute', 'Source routes in addresses (%, ! and @host:) are not accepted.');
 
 /** SMTP 552, RFC 3463 X.3.4. */
 export const headerTooLarge = (bytesMax: number, fieldsMax: number): OperationError =>
-  refused(
-    'headerTooLarge',
-    `the header is larger than ${bytesMax / 1024} KiB or has more than ${fieldsMax} fields. Cure: say less in it`,
-  );
+  refused('headerTooLarge', {
+    problem: `The header is larger than ${bytesMax / 1024} KiB or has more than ${fieldsMax} fields.`,
+    fix: 'remove or shorten header fields.',
+  });
 
 /** RFC 5322 §2.2: SMTP 554, RFC 3463 X.6.0. */
 export const notAField = (line: number): OperationError =>
-  refused(
-    'notAField',
-    `line ${line} of the header is no field. Cure: begin each with a name and a colon, and end the header with an empty line`,
-  );
+  refused('notAField', {
+    problem: `Line ${line} of the header is not a valid field.`,
+    fix: 'start each field with a name and a colon, and end the header with an empty line.',
+  });
 
 /** RFC 5322 §3.6: SMTP 554, RFC 3463 X.6.0. */
 export const duplicateField = (name: string): OperationError =>
-  refused(
-    'duplicateField',
-    `the header has more than one ${name} field, which RFC 5322 3.6 forbids. Cure: merge them or remove all but one`,
-  );
+  refused('duplicateField', {
+    problem: `The header has more than one ${name} field, which RFC 5322 3.6 forbids.`,
+    fix: 'merge them or remove all but one.',
+  });
 
 /** RFC 5322 §2.1: what ends the header is missing. */
 export const notAMail = (): OperationError =>
-  refused(
-    'notAMail',
-    'this is no mail: the empty line that ends a header is missing. Cure: send a message of RFC 5322',
-  );
+  refused('notAMail', {
+    problem: 'The message has no empty line after its header.',
+    fix: 'send a message in RFC 5322 format.',
+  });

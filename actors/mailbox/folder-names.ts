@@ -20,13 +20,13 @@ export function parseFolderName(name: string): readonly string[] {
   if (name.length > depthMax * (partCharactersMax + 1)) throw badFolderName('it is too long');
   // RFC 9051 §6.3.4: a final separator only says that folders will be made below.
   const parts = name.normalize('NFC').replace(/\/$/, '').split('/');
-  if (parts.length > depthMax) throw badFolderName(`it has more than ${depthMax} parts`);
+  if (parts.length > depthMax) throw badFolderName(`it has more than ${depthMax} levels`);
   for (const part of parts) {
-    if (part === '') throw badFolderName('a part of it is empty');
-    if (part === '.' || part === '..') throw badFolderName(`"${part}" is no part of a name`);
+    if (part === '') throw badFolderName('it has an empty component');
+    if (part === '.' || part === '..') throw badFolderName(`"${part}" is not allowed as a component`);
     if (forbidden.test(part)) throw badFolderName('it contains a control character or a line separator');
     if (part.length > partCharactersMax)
-      throw badFolderName(`a part of it is longer than ${partCharactersMax} characters`);
+      throw badFolderName(`a component is longer than ${partCharactersMax} characters`);
   }
   return parts;
 }

@@ -87,7 +87,7 @@ export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFold
   const there = childOf(turn, parentId, own);
   if (there !== null && there !== folderId) throw folderExists();
   if (parts.length - 1 + heightOf(turn, folderId) > depthMax) {
-    throw badFolderName(`what is below it would have more than ${depthMax} parts`);
+    throw badFolderName(`its subfolders would be more than ${depthMax} levels deep`);
   }
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
   turn.put(folderNameKey(parentId, foldName(own)), folderId);
@@ -143,7 +143,7 @@ function makeParents(box: OpenMailbox, parts: readonly string[], renamed?: Folde
   let parentId = rootId;
   for (const part of parts.slice(0, -1)) {
     parentId = childOf(box.turn, parentId, part) ?? newFolder(box, parentId, part, null).id;
-    if (parentId === renamed) throw badFolderName('a folder cannot go below itself');
+    if (parentId === renamed) throw badFolderName('a folder cannot be moved into itself');
   }
   return parentId;
 }

@@ -28,7 +28,7 @@ export function subscribe(
   const there = turn.get<SubscriptionRow>(key);
   if (there?.[1] === isSubscribed) return {};
   if (there === undefined && Buffer.byteLength(folded) > nameBytesMax) {
-    throw badFolderName(`only names of up to ${nameBytesMax} bytes can be subscribed`);
+    throw badFolderName(`a subscribed name is limited to ${nameBytesMax} bytes`);
   }
   if (isSubscribed && findFolder(turn, whole) === null) throw noSuchFolder();
   const { subscriptions = 0 } = box.head;

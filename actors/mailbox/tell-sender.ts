@@ -16,8 +16,12 @@ type Said = Pick<RecipientResult, 'outcome' | 'enhanced' | 'text'>;
 
 /** Status codes: RFC 3463 §3.2. */
 const said: Readonly<Record<'failure' | 'success', Said>> = {
-  failure: { outcome: 'failed', enhanced: '5.1.1', text: 'the mailbox was removed before the mail was put into it' },
-  success: { outcome: 'delivered', enhanced: '2.1.5', text: 'the mail is in the mailbox' },
+  failure: {
+    outcome: 'failed',
+    enhanced: '5.1.1',
+    text: 'the mailbox was removed before the message could be delivered',
+  },
+  success: { outcome: 'delivered', enhanced: '2.1.5', text: 'the message was delivered to the mailbox' },
 };
 
 /** What he has sent, for his own folder: it was given for no address. */

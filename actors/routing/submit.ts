@@ -100,7 +100,8 @@ export async function submitResolved(
   submission: Submission,
   { routed, bodyHash, header, authors, commitMsMax }: Resolved,
 ): Promise<Taken> {
-  if (routed.length === 0) throw refused('noRecipients', 'a mail has at least one recipient; name one');
+  if (routed.length === 0)
+    throw refused('noRecipients', { problem: 'The message has no recipients.', fix: 'add at least one recipient.' });
   const { bytes: given, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
   const nowMs = clock.nowMs();
   const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
@@ -140,7 +141,10 @@ export async function submitResolved(
 function withSendableLines(given: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
   const bytes = withShortLines(given);
   if (bytes === given || isDeepStrictEqual(authorsOf(bytes), authorsOf(given))) return bytes;
-  throw refused('notAField', 'a From or Sender line is longer than 998 bytes and has no space to fold at; shorten it');
+  throw refused('notAField', {
+    problem: 'A From or Sender line is longer than 998 bytes and has no space at which to fold it.',
+    fix: 'shorten the line.',
+  });
 }
 
 async function resolve(router: RecipientRouter, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {
@@ -159,7 +163,7 @@ function parseRecipient(given: string): ReturnType<typeof parseSender> {
     return parseSender(given);
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
-    throw refused(error.code, `recipient ${printable(given)}: ${error.message}`);
+    throw new OperationError({ ...error.data, text: `Recipient ${printable(given)}: ${error.message}` });
   }
 }
 
@@ -167,13 +171,25 @@ function refusalOf(given: string, why: RouteRefusal): OperationError {
   const address = printable(given);
   switch (why) {
     case 'unknownUser':
-      return refused('unknownRecipient', `${address} is unknown here; check its spelling, or leave it out`);
+      return refused('unknownRecipient', {
+        problem: `Unknown recipient ${address}.`,
+        fix: 'check the spelling, or remove the recipient.',
+      });
     case 'full':
-      return tryLater('recipientOverQuota', `the mailbox of ${address} is over quota; try later, or leave it out`);
+      return tryLater('recipientOverQuota', {
+        problem: `The mailbox of ${address} is over quota.`,
+        fix: 'try again later, or remove the recipient.',
+      });
     case 'aliasLoops':
-      return refused('aliasLoops', `${address} leads through too many other addresses; an operator can shorten that`);
+      return refused('aliasLoops', {
+        problem: `${address} is an alias loop or has too many levels of aliases.`,
+        fix: 'ask an operator to shorten the alias chain.',
+      });
     case 'aliasTooWide':
-      return refused('aliasTooWide', `${address} leads to too many mailboxes; an operator can split it`);
+      return refused('aliasTooWide', {
+        problem: `${address} expands to too many mailboxes.`,
+        fix: 'ask an operator to split the alias.',
+      });
   }
 }
 

@@ -43,7 +43,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
     }
     if (remote.length > 0) {
       if (outgoing === undefined)
-        throw refused('noOutgoing', 'a mail for other servers says what they get before its body');
+        throw refused('noOutgoing', 'A message with remote recipients requires its outgoing header lines.');
       // What IMAP tells of a mail is for mailboxes.
       const { structure: _shown, ...mail } = message;
       const leaving: OutgoingMessage = { ...mail, ...outgoing };
@@ -90,20 +90,20 @@ function inParts({ domain, recipients }: RemoteShare): RemoteShare[] {
 function checkRecipients(recipients: readonly Recipient[], remote: readonly RemoteShare[], parts: number): void {
   const notices = recipients.length + parts;
   if (notices === 0 || remote.some((share) => share.recipients.length === 0)) {
-    throw refused('noRecipients', 'a mail has at least one recipient');
+    throw refused('noRecipients', 'The message has no recipients.');
   }
   // One commit takes all of them or none, and one turn sends so many notices at most.
   if (notices > limits.turnNoticesMax) {
-    throw refused(
-      'tooManyRecipients',
-      `one mail goes to at most ${limits.turnNoticesMax} mailboxes and domains; send it in parts`,
-    );
+    throw refused('tooManyRecipients', {
+      problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
+      fix: 'split the recipients across several messages.',
+    });
   }
   // A sender's own copy in Sent is another one than what he sent himself.
   if (new Set(recipients.map(({ mailboxId, folder }) => `${mailboxId} ${folder}`)).size < recipients.length) {
-    throw refused('sameMailboxTwice', 'each folder of a mailbox gets a mail once');
+    throw refused('sameMailboxTwice', 'The recipients list the same folder of a mailbox twice.');
   }
   if (new Set(remote.map(({ domain }) => domain)).size < remote.length) {
-    throw refused('sameDomainTwice', 'each remote domain gets a mail once');
+    throw refused('sameDomainTwice', 'The recipients list the same remote domain twice.');
   }
 }

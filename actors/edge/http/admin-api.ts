@@ -98,7 +98,7 @@ async function* reported(
   try {
     for (let piece = first; !piece.done; piece = await pieces.next()) yield piece.value;
   } catch (error) {
-    bug(`admin API, ${row.name}, while it was sent`, error);
+    bug(`admin API, ${row.name}, while sending the response`, error);
     throw error;
   }
 }
@@ -107,15 +107,24 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text === '' ? '{}' : text);
   } catch {
-    throw refused('badArguments', 'the arguments are no JSON. Cure: use the ringpost command');
+    throw refused('badArguments', {
+      problem: 'The arguments are not valid JSON.',
+      fix: 'use the ringpost command to call the admin API.',
+    });
   }
 }
 
 const unknownCommand = (path: string): OperationError =>
-  refused('unknownCommand', `this node knows no ${path}. Cure: use a ringpost command of the same version as the node`);
+  refused('unknownCommand', {
+    problem: `This node has no admin endpoint ${path}.`,
+    fix: 'use a ringpost command of the same version as the node.',
+  });
 
 const notAllowed = (row: AdminRow): OperationError =>
-  refused('notAllowed', `${row.name} needs the permission ${row.permission}. Cure: ask an operator who has it`);
+  refused('notAllowed', {
+    problem: `${row.name} requires the permission ${row.permission}.`,
+    fix: 'ask an operator who has that permission.',
+  });
 
 function errorResponse(c: Context, error: unknown): Response {
   const data = errorData(error);

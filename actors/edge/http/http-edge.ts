@@ -156,7 +156,7 @@ function httpApp({ core, clock, api, bug }: HttpEdgeOptions): Hono {
   });
   app.get('/metrics', async (c) => {
     const report = await inspected<MetricsReport>('metrics').catch((error: unknown) => errorData(error));
-    if ('code' in report) return problem(c, 503, 'no metrics', report.text);
+    if ('code' in report) return problem(c, 503, 'metrics unavailable', report.text);
     // Loaded here, since a node that starts is to be ready before somebody reads its metrics.
     const { metricsText } = await import('../../../runtime/observe/metrics-text.ts');
     const text = await metricsText(report);
@@ -164,7 +164,7 @@ function httpApp({ core, clock, api, bug }: HttpEdgeOptions): Hono {
     return c.body(text, 200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' });
   });
   const notFound = (c: Context): Response =>
-    problem(c, 404, 'not found', 'there are /healthz, /readyz, /metrics and /openapi.json here');
+    problem(c, 404, 'not found', 'No such endpoint. Available: /healthz, /readyz, /metrics and /openapi.json.');
   if (api !== null) app.all('*', async (c) => (await api()).notFound(notFound).fetch(c.req.raw, c.env));
   app.notFound(notFound);
   app.onError((error, c) => {
@@ -174,7 +174,7 @@ function httpApp({ core, clock, api, bug }: HttpEdgeOptions): Hono {
   return app;
 }
 
-const noAnswer = () => tryLater('noAnswer', `the core did not answer within ${answerMsMax} ms`);
+const noAnswer = () => tryLater('noAnswer', `The core thread did not respond within ${answerMsMax} ms.`);
 
 const asUnready = (error: unknown): HealthReport => ({
   isReady: false,

@@ -23,10 +23,10 @@ const spareBytes = 12;
 export async function listenPrivately(server: Server, path: string, random: Random): Promise<() => Promise<void>> {
   const target = bindableSocketPath(path, spareBytes);
   if (await answers(target)) {
-    throw refused(
-      'alreadyRunning',
-      `a node runs on ${dirname(path)} already. Cure: stop it first, or choose another --data`,
-    );
+    throw refused('alreadyRunning', {
+      problem: `A node is already running in ${dirname(path)}.`,
+      fix: 'stop it first, or choose another directory with --data.',
+    });
   }
   const nursery = join(dirname(target), `.admin-${randomText(random, 8)}`);
   await files.mkdir(nursery, { mode: 0o700 });

@@ -10,7 +10,10 @@ export async function readBody(
   bytesMax: number,
   watch: (bytes: number) => void = () => undefined,
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const tooLarge = refused('requestTooLarge', `a request has at most ${bytesMax} bytes. Cure: send it in parts`);
+  const tooLarge = refused('requestTooLarge', {
+    problem: `The request is larger than the limit of ${bytesMax} bytes.`,
+    fix: 'split it into smaller requests.',
+  });
   if (Number(request.headers.get('content-length') ?? 0) > bytesMax) throw tooLarge;
   if (request.body === null) return new Uint8Array(0);
   const chunks: Uint8Array[] = [];

@@ -57,7 +57,7 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     bug,
     commands: async () => (await services()).commands,
   });
-  for (const address of http.addresses) log.info({ ...address }, 'HTTP listens');
+  for (const address of http.addresses) log.info({ ...address }, 'HTTP listener started');
   return {
     async stop(graceMs) {
       await Promise.all([http.stop(graceMs), admin.stop(graceMs)]);

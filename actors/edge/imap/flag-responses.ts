@@ -37,7 +37,7 @@ export class FlagResponses {
     this.#isAnnounced = true;
     const flags = [...systemFlags, ...this.#keywords.values()];
     const permanent = this.#isReadOnly ? [] : [...flags, '\\*'];
-    return `* FLAGS ${formatFlags(flags)}\r\n* OK [PERMANENTFLAGS ${formatFlags(permanent)}] Flags that stay\r\n`;
+    return `* FLAGS ${formatFlags(flags)}\r\n* OK [PERMANENTFLAGS ${formatFlags(permanent)}] Flags permitted\r\n`;
   }
 
   #format(flags: readonly string[]): string {

@@ -21,7 +21,7 @@ export async function requireFolder(
   // No change is after this one: only the folder is told, at the price of one, however many there are.
   const query = { kind: 'feed', since: Number.MAX_SAFE_INTEGER, removedSince: null, limit: 1, folder: name } as const;
   const { folder } = await dialogue.edge.core.query(ref, query, dialogue.options);
-  if (folder === null) throw new Refusal(code, 'There is no such folder');
+  if (folder === null) throw new Refusal(code, 'Folder does not exist');
   return folder;
 }
 

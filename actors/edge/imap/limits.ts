@@ -47,7 +47,7 @@ export const defaultLimits: ImapLimits = {
 /** @throws {InvariantError} when the limits contradict each other */
 export function checkLimits(limits: ImapLimits): void {
   for (const [name, value] of Object.entries(limits)) {
-    invariant(Number.isSafeInteger(value) && value > 0, `imap limit ${name} is a positive integer`);
+    invariant(Number.isSafeInteger(value) && value > 0, `IMAP limit ${name} is a positive integer`);
   }
-  invariant(limits.messageBytesMax <= limits.uploadBytesMax, 'one mail of messageBytesMax fits into uploadBytesMax');
+  invariant(limits.messageBytesMax <= limits.uploadBytesMax, 'messageBytesMax does not exceed uploadBytesMax');
 }

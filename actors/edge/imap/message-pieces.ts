@@ -100,7 +100,7 @@ export class PieceReader {
     // RFC 3516 §4.3: without a part it is the message itself, in which nothing is decoded.
     const encoding = item.part.length === 0 ? 'binary' : (partAt(structure, item.part)?.encoding ?? '7bit');
     const decoder = contentDecoder(encoding);
-    if (decoder === null) throw new Refusal('UNKNOWN-CTE', `Nobody here knows the encoding of ${item.label}`);
+    if (decoder === null) throw new Refusal('UNKNOWN-CTE', `Cannot decode ${item.label}: unknown transfer encoding`);
     const decoded: Uint8Array[] = [];
     for await (const slice of this.slices(message, range)) decoded.push(decoder.write(slice));
     decoded.push(decoder.end());

@@ -46,7 +46,7 @@ export interface RunningImapEdge {
 }
 
 const turnedAway: Readonly<Record<Turnaway, string>> = {
-  closed: '* BYE [UNAVAILABLE] This server takes no sessions just now; try another one\r\n',
+  closed: '* BYE [UNAVAILABLE] Not accepting connections; try another server\r\n',
   tooManyConnections: '* BYE [UNAVAILABLE] Too many connections; try again later\r\n',
   tooManyFromClient: '* BYE [LIMIT] Too many connections from your network\r\n',
 };
@@ -95,7 +95,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const addresses = await openDoors(doors);
   const ends = [
     watchSilence(edge, sessions),
-    watchAccounts(edge, sessions, (session) => session.leave('This password is no longer taken; log in again')),
+    watchAccounts(edge, sessions, (session) => session.leave('Credentials are no longer valid; log in again')),
     core.subscribe(closedTopic, (value) => {
       admission.isClosed = value === true;
     }),
@@ -143,7 +143,7 @@ function watchSilence({ clock, limits }: ImapEdge, sessions: ReadonlySet<ImapSes
     const nowMs = clock.monotonicMs();
     for (const session of sessions) {
       const patienceMs = session.account === null ? limits.greetedMsMax : limits.silenceMsMax;
-      if (session.silentMs(nowMs) >= patienceMs) session.leave('Nothing was said for too long');
+      if (session.silentMs(nowMs) >= patienceMs) session.leave('Idle timeout');
     }
     cancel = clock.after(everyMs, look);
   };

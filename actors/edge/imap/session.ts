@@ -86,8 +86,8 @@ export class ImapSession implements Dialogue, ConnectionHost {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       if (error instanceof SessionOver) return;
-      this.edge.log.error({ err: error, client: this.clientAddress }, 'an IMAP session broke');
-      this.leave('An error here ended this session; log in again');
+      this.edge.log.error({ err: error, client: this.clientAddress }, 'IMAP session failed');
+      this.leave('Internal error; log in again');
     } finally {
       // However it came to that: nobody hears the client any more.
       this.#end();
@@ -164,8 +164,8 @@ export class ImapSession implements Dialogue, ConnectionHost {
       if (error instanceof SessionOver || error instanceof InvariantError) throw error;
       const fields = { err: error, client: this.clientAddress };
       // Often another client has deleted the mail meanwhile.
-      if (error instanceof OperationError) this.edge.log.info(fields, 'an IMAP answer could not be ended');
-      else this.edge.log.error(fields, 'an IMAP answer broke');
+      if (error instanceof OperationError) this.edge.log.info(fields, 'could not complete an IMAP response');
+      else this.edge.log.error(fields, 'IMAP response failed');
       throw new SessionOver();
     }
   }
@@ -184,7 +184,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
     this.#connection.write(`+ ${text}\r\n`);
     const input = await this.#next();
     if (input.kind === 'line') return input.text;
-    throw new BadSyntax(input.kind === 'bad' ? input.text : 'a line was to come here');
+    throw new BadSyntax(input.kind === 'bad' ? input.text : 'Expected a continuation line');
   }
 
   async tellNews(options: NewsOptions): Promise<void> {
@@ -318,7 +318,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
         break;
       }
       case 'continue':
-        this.send('+ Go on\r\n');
+        this.send('+ Ready for literal data\r\n');
         break;
       case 'bad':
         this.#mistake(input.tag, `BAD ${input.text}`);
@@ -334,7 +334,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   async #run({ tag, name, isUid, arguments: text }: SentCommand): Promise<void> {
     const row = commands.get(name);
     if (row === undefined || (isUid && row.hasUidForm !== true)) {
-      this.#mistake(tag, `BAD There is no command ${isUid ? 'UID ' : ''}${name}`);
+      this.#mistake(tag, `BAD Unknown command ${isUid ? 'UID ' : ''}${name}`);
       return;
     }
     countIn(this.edge.stats.commands, name);
@@ -365,8 +365,8 @@ export class ImapSession implements Dialogue, ConnectionHost {
     } catch (error) {
       if (error instanceof SessionOver || error instanceof InvariantError) throw error;
       const failure = failureText(error);
-      if (failure === null) this.edge.log.error({ err: error, command: name }, 'an IMAP command broke');
-      answer = failure ?? 'NO [SERVERBUG] This failed for a reason that the log of the server tells; try again later';
+      if (failure === null) this.edge.log.error({ err: error, command: name }, 'IMAP command failed');
+      answer = failure ?? 'NO [SERVERBUG] Internal error, see the server log; try again later';
       if (answer.startsWith('BAD')) {
         this.#mistake(tag, answer);
         return;
@@ -383,18 +383,18 @@ export class ImapSession implements Dialogue, ConnectionHost {
   }
 
   #tellHighestModSeq(): void {
-    if (this.#selection !== null) this.untagged(`OK ${highestModSeqCode(this.#selection)} Reported up to here`);
+    if (this.#selection !== null) this.untagged(`OK ${highestModSeqCode(this.#selection)} Highest mod-sequence`);
   }
 
   #stateProblem({ needs }: Command): string | null {
-    if (needs === 'noLogin') return this.account === null ? null : 'You are logged in already';
+    if (needs === 'noLogin') return this.account === null ? null : 'Already logged in';
     if (needs !== 'nothing' && this.account === null) return 'Log in first';
     return needs === 'selection' && this.#selection === null ? 'Select a folder first' : null;
   }
 
   #mistake(tag: string, answer: string): void {
     this.send(`${tag} ${answer}\r\n`);
-    if (++this.#mistakes > this.edge.limits.mistakesMax) this.leave('Too many commands that are none');
+    if (++this.#mistakes > this.edge.limits.mistakesMax) this.leave('Too many invalid commands');
   }
 
   #end(): void {
@@ -406,4 +406,4 @@ export class ImapSession implements Dialogue, ConnectionHost {
 }
 
 const none: ReadonlySet<Extension> = new Set();
-const shuttingDown = 'This server is going down; connect again';
+const shuttingDown = 'Server is shutting down; reconnect';

@@ -4,10 +4,10 @@ import type { CertificatePem } from '../../../runtime/threads/control-channel.ts
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 
 const badCertificate = (what: string, cause?: unknown): OperationError =>
-  refused('badCertificate', `${what}${cause instanceof Error ? `: ${cause.message}` : ''}`);
+  refused('badCertificate', `${what}${cause instanceof Error ? `: ${cause.message}` : ''}.`);
 
 export const noCertificate = (): OperationError =>
-  refused('noCertificate', 'a listener with implicit TLS needs a certificate');
+  refused('noCertificate', 'A listener with implicit TLS requires a certificate.');
 
 /**
  * `certificate` may hold the chain, own certificate first.
@@ -19,14 +19,14 @@ export function checkCertificate({ key, certificate: pem }: CertificatePem): voi
   try {
     certificate = new X509Certificate(pem);
   } catch (error) {
-    throw badCertificate('the certificate is no PEM', error);
+    throw badCertificate('The certificate is not valid PEM', error);
   }
   try {
     privateKey = createPrivateKey(key);
   } catch (error) {
-    throw badCertificate('the private key is no PEM, or has a passphrase', error);
+    throw badCertificate('The private key is not valid PEM or is protected by a passphrase', error);
   }
-  if (!certificate.checkPrivateKey(privateKey)) throw badCertificate('the private key is not that of the certificate');
+  if (!certificate.checkPrivateKey(privateKey)) throw badCertificate('The private key does not match the certificate');
 }
 
 /** As `node:tls` names them. */

@@ -9,17 +9,17 @@ import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { Maildrop } from './maildrop.ts';
 
-const needsTls = 'Begin TLS first: STLS';
-const wrong = 'Name or password is wrong, or may not read mail';
+const needsTls = 'Login requires TLS; send STLS first';
+const wrong = 'Invalid username or password, or no permission to read mail';
 
 export const userCommand: Command = {
   state: 'authorization',
   run(dialogue, argument) {
     if (!dialogue.isEncrypted) return dialogue.refuse(needsTls);
-    if (argument === '') return dialogue.refuse('USER wants an address');
+    if (argument === '') return dialogue.refuse('USER requires an address');
     dialogue.name = argument;
     // Whoever it is: that there is no such account is told to nobody.
-    dialogue.ok('Now PASS');
+    dialogue.ok('Send PASS');
   },
 };
 
@@ -27,7 +27,7 @@ export const passCommand: Command = {
   state: 'authorization',
   async run(dialogue, argument) {
     const { name } = dialogue;
-    if (name === null) return dialogue.refuse('USER comes first');
+    if (name === null) return dialogue.refuse('Send USER first');
     dialogue.name = null;
     // It is the whole rest of the line, blanks included.
     await logIn(dialogue, name, argument);
@@ -41,10 +41,10 @@ export const authCommand: Command = {
     const [mechanism = '', initial = null] = argument.split(/ +/);
     // RFC 5034 §4 has CAPA for it; some programs ask this way.
     if (mechanism === '') return void (await dialogue.send('+OK\r\nPLAIN\r\n.\r\n'));
-    if (mechanism.toUpperCase() !== 'PLAIN') return dialogue.refuse('There is PLAIN only');
+    if (mechanism.toUpperCase() !== 'PLAIN') return dialogue.refuse('Unsupported mechanism; use PLAIN');
     const line = initial ?? (await dialogue.askLine(''));
     if (line === null) return;
-    if (line === '*') return dialogue.refuse('Given up, as you wish');
+    if (line === '*') return dialogue.refuse('Authentication cancelled');
     const names = parsePlain(decodeBase64(line) ?? '');
     if (names === null) return dialogue.refuse(wrong, 'AUTH');
     await logIn(dialogue, names.login, names.password);
@@ -58,10 +58,10 @@ async function logIn(dialogue: Dialogue, login: string, password: string): Promi
   if (answer.kind === 'authenticated') {
     dialogue.drop = await Maildrop.open(core, lists, answer.principal, answer.facts.mailboxId);
     dialogue.account = answer;
-    dialogue.ok(`${dialogue.drop.count} mails`);
+    dialogue.ok(`${dialogue.drop.count} messages`);
     return;
   }
   if (answer.kind === 'refused') return dialogue.refuse(wrong, 'AUTH');
-  dialogue.refuse('Too many failed log-ins; try again later', 'SYS/TEMP');
+  dialogue.refuse('Too many failed logins; try again later', 'SYS/TEMP');
   dialogue.end();
 }

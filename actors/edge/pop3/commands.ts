@@ -19,15 +19,15 @@ const capaCommand: Command = {
       ...(canStartTls ? ['STLS'] : []),
       'IMPLEMENTATION Ringpost',
     ];
-    await dialogue.send(`+OK What there is here\r\n${lines.join('\r\n')}\r\n.\r\n`);
+    await dialogue.send(`+OK Capability list follows\r\n${lines.join('\r\n')}\r\n.\r\n`);
   },
 };
 
 const stlsCommand: Command = {
   state: 'authorization',
   async run(dialogue) {
-    if (!dialogue.canStartTls) return dialogue.refuse('There is no TLS to begin here');
-    dialogue.ok('Begin');
+    if (!dialogue.canStartTls) return dialogue.refuse('TLS is not available');
+    dialogue.ok('Begin TLS negotiation');
     await dialogue.startTls();
   },
 };
@@ -71,7 +71,7 @@ const retrCommand = inDrop((dialogue, drop, argument) => sendMail(dialogue, drop
 
 const topCommand = inDrop((dialogue, drop, argument) => {
   const [, number = '', lines = ''] = /^(\d+) +(\d{1,9})$/.exec(argument) ?? [];
-  if (lines === '') return dialogue.refuse('TOP wants a mail and a number of lines');
+  if (lines === '') return dialogue.refuse('TOP requires a message number and a line count');
   return sendMail(dialogue, drop, number, new MessageLines(Number(lines)));
 });
 
@@ -93,7 +93,7 @@ export const commands: ReadonlyMap<string, Command> = new Map<string, Command>([
   ['QUIT', quitCommand],
 ]);
 
-const noSuchMail = 'There is no such mail';
+const noSuchMail = 'No such message';
 
 function inDrop(run: (dialogue: Dialogue, drop: Maildrop, argument: string) => void | Promise<void>): Command {
   return {
@@ -109,7 +109,7 @@ function listing(fact: (drop: Maildrop, number: number) => string | number): Com
       const number = numberOf(drop, argument);
       return number === null ? dialogue.refuse(noSuchMail) : dialogue.ok(`${number} ${fact(drop, number)}`);
     }
-    let piece = `+OK ${drop.count} mails\r\n`;
+    let piece = `+OK ${drop.count} messages\r\n`;
     for (const number of drop.numbers()) {
       piece += `${number} ${fact(drop, number)}\r\n`;
       if (piece.length < pieceCharacters) continue;

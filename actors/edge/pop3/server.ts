@@ -39,7 +39,7 @@ const admissionLimits: AdmissionLimits = { connectionsMax: 2_000, connectionsPer
 const handshakeMsMax = 30_000;
 const unreadMsMax = 60_000;
 const turnedAway: Readonly<Record<Turnaway, string>> = {
-  closed: '-ERR [SYS/TEMP] This server takes no new sessions just now; try again\r\n',
+  closed: '-ERR [SYS/TEMP] Not accepting connections; try again later\r\n',
   tooManyConnections: '-ERR [SYS/TEMP] Too many connections; try again later\r\n',
   tooManyFromClient: '-ERR [SYS/TEMP] Too many connections from your network\r\n',
 };

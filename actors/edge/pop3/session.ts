@@ -174,7 +174,7 @@ export class Pop3Session implements Dialogue, ConnectionHost {
     const state = this.drop === null ? 'authorization' : 'transaction';
     if (command === undefined) return this.#mistake('Unknown command');
     if (command.state !== 'any' && command.state !== state) {
-      return this.#mistake(state === 'authorization' ? 'Log in first' : 'You have logged in already');
+      return this.#mistake(state === 'authorization' ? 'Log in first' : 'Already logged in');
     }
     this.#isAnswering = false;
     try {
@@ -185,7 +185,7 @@ export class Pop3Session implements Dialogue, ConnectionHost {
       // A program would take the refusal for a line of its mail. Often another one has deleted it meanwhile.
       if (this.#isAnswering) return this.cutOff();
       const isTransient = !(error instanceof OperationError) || error.transient;
-      const text = error instanceof OperationError ? error.message : 'Something went wrong here';
+      const text = error instanceof OperationError ? error.message : 'Internal error';
       this.refuse(text, isTransient ? 'SYS/TEMP' : 'SYS/PERM');
     }
   }
@@ -199,7 +199,7 @@ export class Pop3Session implements Dialogue, ConnectionHost {
   #nextLine(): string | null {
     const end = this.#bytes.indexOf(lineFeed);
     if (end > lineBytesMax || (end < 0 && this.#bytes.length > lineBytesMax)) {
-      this.refuse('A line is too long');
+      this.refuse('Line too long');
       this.#hangUp();
       return null;
     }

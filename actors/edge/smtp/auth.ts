@@ -78,7 +78,7 @@ function check(dialogue: Dialogue, names: PlainNames): void {
         dialogue.account = answer;
         reply(replies.loggedIn);
       } else if (answer.kind === 'refused') {
-        log.info({ client: dialogue.clientAddress, trace: dialogue.trace }, 'a log-in failed');
+        log.info({ client: dialogue.clientAddress, trace: dialogue.trace }, 'login failed');
         reply(replies.badCredentials);
       } else {
         reply(replies.tooManyLogins);
@@ -87,7 +87,8 @@ function check(dialogue: Dialogue, names: PlainNames): void {
     },
     (error: unknown) => {
       if (error instanceof InvariantError) throw error;
-      if (!(error instanceof OperationError)) log.error({ err: error, trace: dialogue.trace }, 'a log-in broke');
+      if (!(error instanceof OperationError))
+        log.error({ err: error, trace: dialogue.trace }, 'could not check a login');
       reply(replies.cannotLogIn);
     },
   );

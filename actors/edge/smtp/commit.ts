@@ -86,7 +86,7 @@ function parcelOf(
 /** With success: a refusal would make the server that sent it back report a failure to the author of a mail that arrived. */
 function deliveredBefore({ edge, trace }: Dialogue, messageId: string | null): Reply {
   edge.stats.returned++;
-  edge.log.info({ trace, messageId }, 'a mail that was sent on came back to who has it, and was left out');
+  edge.log.info({ trace, messageId }, 'dropped a forwarded message that looped back to recipients who already have it');
   return replies.deliveredBefore;
 }
 

@@ -58,7 +58,7 @@ function received(
       if (error instanceof InvariantError) throw error;
       collector.release();
       const known = error instanceof OperationError;
-      if (!known) dialogue.edge.log.error({ err: error, trace: dialogue.trace }, 'a mail could not be committed');
+      if (!known) dialogue.edge.log.error({ err: error, trace: dialogue.trace }, 'could not commit a message');
       reply(errorReply(error));
     },
   );

@@ -83,14 +83,14 @@ export const defaultSettings: SmtpSettings = {
 /** @throws {InvariantError} when the limits contradict each other */
 export function checkLimits(limits: SmtpLimits): void {
   for (const [name, value] of Object.entries(limits)) {
-    invariant(Number.isSafeInteger(value) && value > 0, `smtp limit ${name} is a positive integer`);
+    invariant(Number.isSafeInteger(value) && value > 0, `SMTP limit ${name} is a positive integer`);
   }
-  invariant(limits.messageBytesMax <= limits.dataBytesMax, 'one mail of messageBytesMax fits into dataBytesMax');
-  invariant(limits.commandBytesMax >= 512, 'commandBytesMax holds what RFC 5321 §4.5.3.1.4 asks for');
-  invariant(limits.aliasMailboxesMax <= limits.mailboxesMax, 'the widest alias fits into one mail');
-  invariant(limits.mailboxesMax <= coreLimits.turnNoticesMax, 'the spool can tell all mailboxes of a mail in one turn');
+  invariant(limits.messageBytesMax <= limits.dataBytesMax, 'messageBytesMax does not exceed dataBytesMax');
+  invariant(limits.commandBytesMax >= 512, 'commandBytesMax is at least 512 (RFC 5321 §4.5.3.1.4)');
+  invariant(limits.aliasMailboxesMax <= limits.mailboxesMax, 'aliasMailboxesMax does not exceed mailboxesMax');
+  invariant(limits.mailboxesMax <= coreLimits.turnNoticesMax, 'mailboxesMax does not exceed the notices of one turn');
   invariant(
     limits.connectionsPerClientMax <= limits.connectionsMax,
-    'one client cannot have more connections than all',
+    'the connection limit per client does not exceed the total limit',
   );
 }

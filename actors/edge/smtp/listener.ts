@@ -5,7 +5,7 @@
  */
 import type { AddressInfo, Socket } from 'node:net';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
-import type { Admission } from '../listener/admission.ts';
+import type { Admission, Turnaway } from '../listener/admission.ts';
 import { tlsOptionsOf } from '../listener/certificate.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import type { Edge, ListenerRole } from './dialogue.ts';
@@ -29,6 +29,13 @@ export interface SmtpListener {
   /** Several workers share the port. */
   readonly reusePort?: boolean;
 }
+
+/** Values of the `reason` label of `ringpost_connections_refused_total`. They are public and do not follow the reply texts. */
+const reasonLabels: Readonly<Record<Turnaway, string>> = {
+  closed: 'Not taking sessions now, try another server',
+  tooManyConnections: 'Too many connections, try again later',
+  tooManyFromClient: 'Too many connections from your address',
+};
 
 export class SmtpListenerServer extends SMTPServer {
   readonly edge: Edge;
@@ -122,9 +129,8 @@ export class SmtpListenerServer extends SMTPServer {
   #enter(socket: Socket, address: string, canSpeak: boolean): boolean {
     const turnaway = this.#admission.enter(address);
     if (turnaway === null) return true;
-    const refusal = replies[turnaway];
-    refuseSocket(socket, canSpeak ? refusal : null);
-    countIn(this.edge.stats.connectionsRefused, refusal.lines[0] ?? '');
+    refuseSocket(socket, canSpeak ? replies[turnaway] : null);
+    countIn(this.edge.stats.connectionsRefused, reasonLabels[turnaway]);
     return false;
   }
 }

@@ -12,7 +12,7 @@ import { refusalReply, type Reply, replies } from './replies.ts';
 
 const resentFields = 'Resent-From or Resent-Sender';
 
-/** The reply that refuses it, with the cure; null when it is the account's. @throws {OperationError} cannot say now */
+/** The reply that refuses it, with the fix; null when it is the account's. @throws {OperationError} cannot say now */
 export async function senderRefusal(edge: Edge, account: Account, sender: string): Promise<Reply | null> {
   const foreign = await foreignAddress(edge.router, account.facts.mailboxId, [sender]);
   return foreign === null ? null : notYours('The sender', sender, account);
@@ -63,6 +63,6 @@ export async function freshAccount(edge: Edge, account: Account): Promise<Accoun
 }
 
 function notYours(what: string, address: string, { facts }: Account): Reply {
-  const cure = `Use ${facts.address}, or have an operator make it an alias of yours`;
-  return refusalReply(550, '5.7.1', `${what} ${address.slice(0, 320)} is not an address of this account. ${cure}`);
+  const fix = `Use ${facts.address}, or ask an operator to add the address to your account`;
+  return refusalReply(550, '5.7.1', `${what} ${address.slice(0, 320)} is not an address of this account. ${fix}`);
 }

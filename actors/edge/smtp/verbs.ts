@@ -75,7 +75,7 @@ const helpReply: Reply = {
   code: 214,
   enhanced: '2.0.0',
   lines: [
-    'Ringpost takes mail for its local domains. Commands:',
+    'Ringpost accepts mail for its local domains. Commands:',
     'EHLO HELO STARTTLS MAIL RCPT DATA RSET NOOP VRFY HELP QUIT',
   ],
 };

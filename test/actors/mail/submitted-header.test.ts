@@ -19,9 +19,9 @@ void test('a line that is no field is refused, by its number', () => {
     ...['hello', ': x', 'From a@x: y', 'From a@x', `${'a'.repeat(129)}: x`, 'Fr\xf6m: x', '\xef\xbb\xbfFrom: x'],
     ...['From\0: x', 'From\x0b: x', 'From\xa0: x', '\x7f: x'],
   ]) {
-    assert.throws(() => check(`A: x\r\n\tfolded\r\n${line}\r\n\r\n`), { code: 'notAField', message: /^line 3 / }, line);
+    assert.throws(() => check(`A: x\r\n\tfolded\r\n${line}\r\n\r\n`), { code: 'notAField', message: /^Line 3 / }, line);
   }
-  assert.throws(() => check(' folded\r\nFrom: x\r\n\r\n'), { code: 'notAField', message: /^line 1 / });
+  assert.throws(() => check(' folded\r\nFrom: x\r\n\r\n'), { code: 'notAField', message: /^Line 1 / });
 });
 
 void test('a field that may occur once is refused the second time, by name', () => {

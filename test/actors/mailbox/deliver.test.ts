@@ -165,7 +165,7 @@ void test('a mailbox that is not there: the sender hears of it, unless he has no
       return [kind, key, notice.kind, notice['report'], notice['wishes'], notice['result']];
     });
   };
-  const text = 'the mailbox was removed before the mail was put into it';
+  const text = 'the mailbox was removed before the message could be delivered';
   const result = { address: 'ann@example.org', code: 0, outcome: 'failed', enhanced: '5.1.1', text };
   const wishes = { notify: ['failure'], orcpt: 'rfc822;ann@x', dsn } as const;
   const nothing = { notify: null, orcpt: null, dsn: { ret: null, envelopeId: null } };
@@ -188,7 +188,7 @@ void test('a delivery is told to a sender who asked for that, once', () => {
     return box.takeTold().map(({ key, notice }) => [key, notice['report'], notice['result']]);
   };
   const wishes = { notify: ['success', 'failure'], orcpt: null, dsn } as const;
-  const text = 'the mail is in the mailbox';
+  const text = 'the message was delivered to the mailbox';
   const result = { address: 'ann@example.org', code: 0, outcome: 'delivered', enhanced: '2.1.5', text };
   assert.deepEqual(deliver({ wishes, fingerprint: 'print' }), [['example.net', 'success', result]]);
   assert.deepEqual(deliver({ wishes: { ...wishes, notify: null } }), []);

@@ -79,6 +79,9 @@ void test('a mail to one remote domain is its queue, and a resend is not', async
 });
 
 void test('a mail with an unknown recipient is nowhere', async () => {
-  await assert.rejects(handIn('nowhere', ['bob@example.org', 'nobody@example.org']), /nobody@example\.org is unknown/);
+  await assert.rejects(handIn('nowhere', ['bob@example.org', 'nobody@example.org']), {
+    code: 'unknownRecipient',
+    message: /nobody@example\.org/,
+  });
   assert.equal((await subjects('bob@example.org')).includes('nowhere'), false);
 });

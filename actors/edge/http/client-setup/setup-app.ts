@@ -30,7 +30,7 @@ export interface SetupContext {
 export function setupApp({ core, services, bug }: SetupContext): Hono<ApiEnv> {
   const app = new Hono<ApiEnv>();
   app.onError((error, c) => {
-    if (!(error instanceof OperationError)) bug('setup of mail programs', error);
+    if (!(error instanceof OperationError)) bug('mail client setup', error);
     return problemResponse(c, error);
   });
   const autoconfig = async (c: Context): Promise<Response> => {

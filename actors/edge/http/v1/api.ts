@@ -17,16 +17,16 @@ import { problemResponse, problems } from './problem.ts';
 import { always, json, security } from './route-parts.ts';
 import { send } from './send.ts';
 
-const description = `Send mail, see what became of it, and read and change the own mailbox.
+const description = `Send messages, follow their delivery, and read and modify the mailbox of the account.
 
-Log in with \`Authorization: Basic\` (address and password) or \`Bearer\` (a token of \`ringpost token create\`), over TLS or on
-loopback. Scopes: \`submit\` sends, \`mail\` reads and changes the mailbox, \`api\` and \`all\` do both. Errors are problem+json (RFC 9457); \`code\` is
-stable. 503 and 429 say by Retry-After when to try again.`;
+Authenticate with \`Authorization: Basic\` (address and password) or \`Bearer\` (a token from \`ringpost token create\`), over
+TLS or on loopback. The scope \`submit\` allows sending, \`mail\` allows access to the mailbox, and \`api\` and \`all\` allow both.
+Errors are problem+json (RFC 9457) with a stable \`code\`. Responses with status 503 and 429 carry Retry-After.`;
 
 const accepted = z
   .object({
-    id: z.string().openapi({ description: 'Of the mail, for GET /v1/messages/{id} and ringpost trace' }),
-    messageId: z.string().openapi({ description: 'Its Message-ID, without angle brackets' }),
+    id: z.string().openapi({ description: 'Message id, for GET /v1/messages/{id} and ringpost trace' }),
+    messageId: z.string().openapi({ description: 'The Message-ID header, without angle brackets' }),
   })
   .openapi('Accepted');
 
@@ -36,19 +36,22 @@ const sendHeaders = z.object({
     .optional()
     .openapi({
       description:
-        'Up to 255 characters, e.g. a UUID. For 24 hours the same key and the same bytes make one mail and get the same ' +
-        'answer, also when a node crashed in between; other bytes under the key are 422',
+        'Up to 255 characters, such as a UUID. For 24 hours, repeating the request with the same key and body sends one ' +
+        'message and returns the same response, even after a node crash. A different body with the same key returns 422',
     }),
 });
 const sendQuery = z.object({
-  from: z.string().optional().openapi({ description: 'message/rfc822 only: the reverse-path; else the author' }),
+  from: z
+    .string()
+    .optional()
+    .openapi({ description: 'message/rfc822 only: the envelope sender. Default: the From address' }),
   to: z
     .union([z.string(), z.array(z.string())])
     .optional()
     .openapi({
       type: 'array',
       items: { type: 'string' },
-      description: 'message/rfc822 only: the recipients, repeated or with commas',
+      description: 'message/rfc822 only: the recipients, as repeated parameters or separated by commas',
     }),
 });
 
@@ -82,8 +85,9 @@ function addSending(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       method: 'post',
       path: '/v1/messages',
       operationId: 'sendMessage',
-      summary: 'Send a mail',
-      description: '202 when it is committed for all recipients. Each address that it is from must be the own.',
+      summary: 'Send a message',
+      description:
+        'Returns 202 once the message is committed for all recipients. Every sender address must belong to the account.',
       security,
       middleware: guard(context, ['submit']),
       request: {
@@ -109,11 +113,14 @@ function addSending(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       method: 'get',
       path: '/v1/messages/{id}',
       operationId: 'getMessage',
-      summary: 'See what became of a mail that was sent or received',
+      summary: 'Get the delivery history of a sent or received message',
       security,
       middleware: guard(context, ['submit', 'mail']),
       request: { params: z.object({ id: z.string().openapi({ param: { name: 'id', in: 'path' } }) }) },
-      responses: { 200: { description: 'Its history', ...json(messageStory) }, ...problems(404, ...always) },
+      responses: {
+        200: { description: 'The history of the message', ...json(messageStory) },
+        ...problems(404, ...always),
+      },
     }),
     async (c) => c.json(await storyFor(context, c.get('caller'), c.req.valid('param').id), 200),
   );

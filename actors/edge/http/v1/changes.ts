@@ -16,7 +16,7 @@ const uids = z
   .array(z.int().min(1).max(largestUid))
   .min(1)
   .max(uidsMax)
-  .openapi({ description: `1 to ${uidsMax}; those that are not in the folder are passed over` });
+  .openapi({ description: `1 to ${uidsMax} UIDs. UIDs that are not in the folder are ignored` });
 
 const flagChange = z
   .strictObject({
@@ -26,11 +26,9 @@ const flagChange = z
       .array(z.string())
       .max(100)
       .openapi({ description: 'System flags with a backslash, keywords without', example: ['\\Seen'] }),
-    unchangedSince: z
-      .int()
-      .min(0)
-      .optional()
-      .openapi({ description: 'A `modSeq`: mails that changed after it stay as they are, and are in `conflicting`' }),
+    unchangedSince: z.int().min(0).optional().openapi({
+      description: 'A `modSeq`. Messages modified after it are left unchanged and listed in `conflicting`',
+    }),
   })
   .openapi('FlagChange');
 const flagsChanged = z
@@ -42,7 +40,7 @@ const moved = z
   .object({
     moved: z
       .array(z.object({ uid: z.int(), newUid: z.int() }))
-      .openapi({ description: 'A mail has another UID in another folder' }),
+      .openapi({ description: 'A message gets a new UID in the target folder' }),
   })
   .openapi('Moved');
 
@@ -65,7 +63,7 @@ export const changes: readonly Change[] = [
   {
     path: 'flags',
     operationId: 'changeFlags',
-    summary: 'Change the flags of mails',
+    summary: 'Change the flags of messages',
     name: 'FlagChange',
     schema: flagChange,
     answer: flagsChanged,
@@ -79,7 +77,7 @@ export const changes: readonly Change[] = [
   {
     path: 'move',
     operationId: 'moveMessages',
-    summary: 'Move mails to another folder',
+    summary: 'Move messages to another folder',
     name: 'Move',
     schema: move,
     answer: moved,
@@ -91,7 +89,7 @@ export const changes: readonly Change[] = [
   {
     path: 'delete',
     operationId: 'deleteMessages',
-    summary: 'Delete mails for good, not into a trash folder',
+    summary: 'Delete messages permanently, without moving them to a trash folder',
     name: 'Deletion',
     schema: deletion,
     answer: deleted,

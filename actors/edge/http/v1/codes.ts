@@ -1,85 +1,108 @@
-/** Every refusal of the API itself, by code. Each text ends with what cures it. What the operations refuse is theirs. */
+/** The errors of the API itself, by code. Errors of the operations behind it are declared with those operations. */
 import type { z } from '@hono/zod-openapi';
-import { type OperationError, refused, tryLater } from '../../../../runtime/base/errors.ts';
+import { type Explanation, type OperationError, refused, tryLater } from '../../../../runtime/base/errors.ts';
 import type { Scope } from '../../../account/protocol.ts';
 
 export const notAuthenticated = (): OperationError =>
-  refused(
-    'notAuthenticated',
-    'name and password, or the token, are missing, wrong or expired. Cure: Authorization: Basic with the address and ' +
-      'a password, or Bearer with a token of `ringpost token create`',
-  );
+  refused('notAuthenticated', {
+    problem: 'The credentials are missing, invalid or expired.',
+    fix: 'send "Authorization: Basic" with the address and password, or "Bearer" with a token from "ringpost token create".',
+  });
 
 export const tooManyFailures = (): OperationError =>
-  refused('tooManyFailures', 'too many failed log-ins. Cure: wait as long as Retry-After says, then mend the password');
+  refused('tooManyFailures', {
+    problem: 'Too many failed logins.',
+    fix: 'wait for the time in Retry-After, then log in with the correct password.',
+  });
 
 export const missingScope = (needs: readonly Scope[]): OperationError =>
-  refused('missingScope', `this needs the scope ${needs.join(' or ')}. Cure: use a token or password that has it`);
+  refused('missingScope', {
+    problem: `This request requires the scope ${needs.join(' or ')}.`,
+    fix: 'use a token or password with that scope.',
+  });
 
 export const tlsRequired = (): OperationError =>
-  refused(
-    'tlsRequired',
-    'passwords, tokens and mail do not travel in clear. Cure: use https, or a connection on loopback',
-  );
+  refused('tlsRequired', {
+    problem: 'The API does not accept unencrypted connections from other hosts.',
+    fix: 'use HTTPS, or connect over loopback.',
+  });
 
 export const noSuchRoute = (): OperationError =>
-  refused('noSuchRoute', 'there is no such resource. Cure: GET /openapi.json describes all that there are');
+  refused('noSuchRoute', { problem: 'No such endpoint.', fix: 'see GET /openapi.json for the list of endpoints.' });
 
-export const badRequest = (what: string): OperationError => refused('badRequest', what);
+export const badRequest = (explanation: Explanation): OperationError => refused('badRequest', explanation);
 
 /** Names the first thing that is wrong. */
 export function malformed({ issues: [issue] }: z.core.$ZodError): OperationError {
   const where = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `;
-  const what = issue?.message ?? 'something is malformed';
-  return badRequest(`${where}${what}. Cure: /openapi.json says what may stand there`);
+  const what = issue?.message ?? 'the request is malformed';
+  return badRequest({
+    problem: `Invalid request: ${where}${what}${what.endsWith('.') ? '' : '.'}`,
+    fix: 'see /openapi.json for the allowed values.',
+  });
 }
 
 export const notYourAddress = (address: string, own: string): OperationError =>
-  refused(
-    'notYourAddress',
-    `this account may not send as ${printable(address)}. Cure: send as ${own} or another address that leads to this ` +
-      'account; an operator adds one with `ringpost address add`',
-  );
+  refused('notYourAddress', {
+    problem: `This account may not send as ${printable(address)}.`,
+    fix: `send as ${own} or another address of this account. An operator can add one with "ringpost address add".`,
+  });
 
 export const connectionLost = (): OperationError =>
-  refused('connectionLost', 'the connection ended before the request did. Cure: send it again');
+  refused('connectionLost', {
+    problem: 'The connection closed before the request was complete.',
+    fix: 'send the request again.',
+  });
 
 export const unsupportedMediaType = (): OperationError =>
-  refused(
-    'unsupportedMediaType',
-    'a mail is posted as application/json or as message/rfc822. Cure: say which in Content-Type',
-  );
+  refused('unsupportedMediaType', {
+    problem: 'The media type of the request is not supported.',
+    fix: 'set Content-Type to application/json or message/rfc822.',
+  });
 
 export const notJson = (): OperationError =>
-  refused('unsupportedMediaType', 'this takes JSON. Cure: Content-Type: application/json');
+  refused('unsupportedMediaType', {
+    problem: 'This endpoint accepts only JSON.',
+    fix: 'set Content-Type to application/json.',
+  });
 
 export const messageTooLarge = (bytesMax: number): OperationError =>
-  refused('messageTooLarge', `a mail has at most ${bytesMax} bytes here, attachments in base64. Cure: send less`);
+  refused('messageTooLarge', {
+    problem: `The message is larger than the limit of ${bytesMax} bytes, counting attachments as base64.`,
+    fix: 'send a smaller message.',
+  });
 
 export const tooIntricate = (marksMax: number): OperationError =>
-  refused(
-    'tooIntricate',
-    `the JSON has more than ${marksMax} commas, colons and opening brackets outside of its strings. Cure: send the ` +
-      'mail in parts, with fewer recipients, header fields or attachments each',
-  );
+  refused('tooIntricate', {
+    problem: `The JSON has more than ${marksMax} commas, colons and opening brackets outside strings.`,
+    fix: 'split it into several messages with fewer recipients, header fields or attachments each.',
+  });
 
 export const tooSlow = (): OperationError =>
-  refused('tooSlow', 'the request came too slowly and was given up. Cure: send it again over a better line');
+  refused('tooSlow', {
+    problem: 'The request body arrived too slowly.',
+    fix: 'send the request again over a faster connection.',
+  });
 
 export const busyWithUploads = (): OperationError =>
-  tryLater('busy', 'too many large requests at a time. Cure: try again in a moment');
+  tryLater('busy', { problem: 'Too many large requests are in progress.', fix: 'try again in a moment.' });
 
 export const answerUnknown = (): OperationError =>
-  tryLater(
-    'deadlinePassed',
-    'no answer came in time; the mail may have been accepted. Cure: send it again with the same Idempotency-Key, or, ' +
-      'without one, look whether it arrived first',
-  );
+  tryLater('deadlinePassed', {
+    problem: 'The request timed out. The message may have been accepted.',
+    fix: 'repeat the request with the same Idempotency-Key. Without a key, first check whether the message arrived.',
+  });
 
 export const noSuchMessage = (): OperationError =>
-  refused('noSuchMessage', 'there is no such mail, or it is not yours. Cure: use an id that this account was given');
+  refused('noSuchMessage', {
+    problem: 'The message does not exist or belongs to another account.',
+    fix: 'use the id of a message that this account sent or received.',
+  });
 
 export const noSuchFolder = (): OperationError =>
-  refused('noSuchFolder', 'this mailbox has no such folder. Cure: GET /v1/folders lists those that exist');
+  refused('noSuchFolder', {
+    problem: 'The folder does not exist in this mailbox.',
+    fix: 'list the folders with GET /v1/folders.',
+  });
 
 const printable = (text: string): string => text.replace(/\p{Cc}+/gu, '_').slice(0, 320);

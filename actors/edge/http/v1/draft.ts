@@ -58,14 +58,18 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
   const mail = readRawMessage(given);
   const recipients = query.getAll('to').flatMap((list) => list.split(',').map((one) => one.trim()));
   if (recipients.length === 0 || recipients.length > recipientsMax) {
-    throw badRequest(
-      `a raw mail has 1 to ${recipientsMax} recipients in ?to=. Cure: ?from=ADDRESS&to=ADDRESS&to=ADDRESS`,
-    );
+    throw badRequest({
+      problem: `A raw message needs 1 to ${recipientsMax} recipients in the query string, but has ${recipients.length}.`,
+      fix: 'add ?from=ADDRESS&to=ADDRESS&to=ADDRESS to the URL.',
+    });
   }
   const { from, sender, resent } = authorsOf(mail.bytes);
   const [author] = from ?? [];
   if (from === null || author === undefined || sender === null || resent === null) {
-    throw badRequest('From must be there once, Sender at most once, with addresses, not groups. Cure: mend the header');
+    throw badRequest({
+      problem: 'The From, Sender or Resent- fields of the message are missing or malformed.',
+      fix: 'use exactly one From field and at most one Sender field, with addresses and no groups.',
+    });
   }
   const resenders = resendersOf(mail.bytes);
   const responsible = resenders[0] ?? author;

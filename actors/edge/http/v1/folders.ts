@@ -21,8 +21,8 @@ export const readQuery = z.object({
     .default('newest')
     .openapi({
       description:
-        '`local`: from a copy near by, without asking whether it is the newest. It may be old; the header ' +
-        'Ringpost-As-Of says of when its newest change is, and all that was committed up to then is in the answer',
+        '`local` reads from a nearby replica without checking that it is current, so the result may be stale. The ' +
+        'Ringpost-As-Of header gives the time of its latest change; everything committed up to then is included',
     }),
 });
 
@@ -72,7 +72,7 @@ export const folderSchema = z
 export const messageSchema = z
   .object({
     uid: z.int(),
-    id: z.string().openapi({ description: 'Of the mail, for GET /v1/messages/{id}' }),
+    id: z.string().openapi({ description: 'Message id, for GET /v1/messages/{id}' }),
     emailId: z.string(),
     threadId: z.string(),
     subject: z.string(),
@@ -88,7 +88,7 @@ export const messageSchema = z
 export const pageSchema = z
   .object({
     messages: z.array(messageSchema),
-    next: z.string().nullable().openapi({ description: '`cursor` of the following page; null on the last one' }),
+    next: z.string().nullable().openapi({ description: 'The `cursor` of the next page; null on the last page' }),
   })
   .openapi('MessagePage');
 
@@ -99,9 +99,9 @@ export const messagePath = folderPath.extend({ uid: wholeNumber.openapi({ param:
 export const pageQuery = readQuery.extend({
   cursor: z
     .string()
-    .regex(/^\d{1,10}$/, 'it is no cursor of a page before')
+    .regex(/^\d{1,10}$/, 'must be the "next" value of a previous page')
     .optional()
-    .openapi({ description: '`next` of the page before; left out: from the oldest mail on' }),
+    .openapi({ description: 'The `next` value of the previous page. Default: start at the oldest message' }),
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });
 

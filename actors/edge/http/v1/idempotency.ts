@@ -38,7 +38,10 @@ export function idempotencyKeyOf(header: string | undefined): string | null {
   if (header === undefined) return null;
   const key = /^"(.*)"$/.exec(header.trim())?.[1] ?? header.trim();
   if (key === '' || key.length > keyCharactersMax || !/^[ -~]+$/.test(key)) {
-    throw badRequest(`Idempotency-Key is 1 to ${keyCharactersMax} characters of ASCII. Cure: use a UUID`);
+    throw badRequest({
+      problem: `Idempotency-Key must be 1 to ${keyCharactersMax} printable ASCII characters.`,
+      fix: 'use a UUID.',
+    });
   }
   return key;
 }
@@ -85,7 +88,7 @@ async function settled<Answer>({ bug }: ApiContext, asked: Promise<Answer>): Pro
   try {
     return await asked;
   } catch (error) {
-    if (!(error instanceof OperationError)) bug('HTTP API, the end of a request under a key', error);
+    if (!(error instanceof OperationError)) bug('HTTP API, recording the outcome of an idempotent request', error);
     return null;
   }
 }

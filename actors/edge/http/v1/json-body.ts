@@ -35,7 +35,10 @@ export function parsedJson<Schema extends z.ZodType>(bytes: Uint8Array, schema: 
   try {
     value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch {
-    throw badRequest('the body is no JSON in UTF-8. Cure: /openapi.json shows what it looks like');
+    throw badRequest({
+      problem: 'The request body is not valid UTF-8 JSON.',
+      fix: 'see /openapi.json for the expected format.',
+    });
   }
   const parsed = schema.safeParse(value);
   if (!parsed.success) throw malformed(parsed.error);

@@ -40,9 +40,9 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...shared,
       path: '/v1/folders',
       operationId: 'listFolders',
-      summary: 'List the folders of the own mailbox',
+      summary: 'List the folders of the mailbox',
       request: { query: readQuery },
-      responses: { 200: { description: 'INBOX first', ...json(folders) }, ...problems(400, ...always) },
+      responses: { 200: { description: 'The folders, INBOX first', ...json(folders) }, ...problems(400, ...always) },
     }),
     async (c) => {
       const reading = new Reading(c.get('caller'), c.req.valid('query'));
@@ -55,9 +55,9 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...shared,
       path: '/v1/folders/{folderId}/messages',
       operationId: 'listMessages',
-      summary: 'List the mails of a folder, oldest first',
+      summary: 'List the messages in a folder, oldest first',
       request: { params: folderPath, query: pageQuery },
-      responses: { 200: { description: 'A page', ...json(pageSchema) }, ...problems(400, 404, ...always) },
+      responses: { 200: { description: 'A page of messages', ...json(pageSchema) }, ...problems(400, 404, ...always) },
     }),
     async (c) => {
       const { folderId } = c.req.valid('param');
@@ -76,9 +76,9 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...shared,
       path: '/v1/folders/{folderId}/messages/{uid}',
       operationId: 'getFolderMessage',
-      summary: 'Show what is known of one mail',
+      summary: 'Get the metadata of a message',
       request: { params: messagePath, query: readQuery },
-      responses: { 200: { description: 'The mail', ...json(messageSchema) }, ...problems(400, 404, ...always) },
+      responses: { 200: { description: 'The message', ...json(messageSchema) }, ...problems(400, 404, ...always) },
     }),
     async (c) => {
       const reading = new Reading(c.get('caller'), c.req.valid('query'));
@@ -91,11 +91,11 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...shared,
       path: '/v1/folders/{folderId}/messages/{uid}/raw',
       operationId: 'getRawMessage',
-      summary: 'Download one mail as it lies in the folder',
+      summary: 'Download a message as stored',
       request: { params: messagePath, query: readQuery },
       responses: {
         200: {
-          description: 'The mail, with Return-Path and Received in front',
+          description: 'The raw message, starting with its Return-Path and Received fields',
           content: { 'message/rfc822': { schema: { type: 'string', format: 'binary' } } },
         },
         ...problems(400, 404, ...always),
@@ -111,9 +111,9 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       ...readingBy(context),
       path: '/v1/search',
       operationId: 'searchMessages',
-      summary: 'Find mails by subject, sender, text, Message-ID, flags and time; all that is given must hold',
+      summary: 'Search messages by subject, sender, text, Message-ID, flags and time; all given criteria must match',
       request: { query: searchQuery },
-      responses: { 200: { description: 'A page', ...json(foundSchema) }, ...problems(400, 404, ...always) },
+      responses: { 200: { description: 'A page of matches', ...json(foundSchema) }, ...problems(400, 404, ...always) },
     }),
     async (c) => {
       const query = c.req.valid('query');

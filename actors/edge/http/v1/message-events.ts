@@ -16,7 +16,9 @@ import { hasScope } from './guard.ts';
 export const messageStory = z
   .object({
     id: z.string(),
-    role: z.enum(['sender', 'recipient']).openapi({ description: 'Whose view this is' }),
+    role: z
+      .enum(['sender', 'recipient'])
+      .openapi({ description: 'Whether the account is the sender or a recipient of the message' }),
     events: z.array(
       z.object({
         at: z.iso.datetime(),

@@ -28,19 +28,19 @@ const headerText = (charactersMax: number) =>
   z
     .string()
     .max(charactersMax)
-    .refine((text) => !unprintable.test(text), 'it holds control characters');
+    .refine((text) => !unprintable.test(text), 'must not contain control characters');
 
 const mailboxText = z
   .string()
   .max(1_500)
-  .openapi({ description: 'An address, with a name or without', example: 'Ann Example <ann@example.org>' });
+  .openapi({ description: 'An address with an optional display name', example: 'Ann Example <ann@example.org>' });
 const mailboxParts = z.strictObject({ address: z.string().max(1_024), name: headerText(500).default('') });
 
 const mailbox = z
   .union([mailboxText, mailboxParts])
   .transform((given, check): NamedAddress => {
     const { name, address } = typeof given === 'string' ? splitMailbox(given) : given;
-    const problem = unprintable.test(name) ? 'its name holds control characters' : addressProblem(address);
+    const problem = unprintable.test(name) ? 'the name must not contain control characters' : addressProblem(address);
     if (problem !== null) check.addIssue({ code: 'custom', message: problem });
     return { name, address: problem === null ? conformantAddress(address) : address };
   })
@@ -60,64 +60,71 @@ const attachment = z
       .max(255)
       .regex(
         /^[\w!#$&^.+-]+\/[\w!#$&^.+-]+(; ?[\w!#$&^.+-]+=("[^"\\\x00-\x1f\x7f]*"|[\w!#$&^.+-]+))*$/,
-        'it is no media type',
+        'must be a valid media type',
       )
       .default('application/octet-stream'),
     contentBase64: z.string().transform((text, check) => {
       const bytes = decodeBase64(text);
-      if (bytes === null) check.addIssue({ code: 'custom', message: 'it is not base64' });
+      if (bytes === null) check.addIssue({ code: 'custom', message: 'must be valid base64' });
       return bytes ?? Buffer.alloc(0);
     }),
     contentId: z
       .string()
-      .regex(/^[\w.+-]{1,200}(@[\w.-]{1,200})?$/, 'letters, digits and . _ + - only')
+      .regex(/^[\w.+-]{1,200}(@[\w.-]{1,200})?$/, 'may contain only letters, digits and . _ + -')
       .optional()
-      .openapi({ description: 'Shows it inside the html, as `cid:<this>`' }),
+      .openapi({ description: 'Makes the attachment inline; refer to it in the HTML as `cid:<contentId>`' }),
   })
   .openapi('Attachment');
 
 const headers = z.record(z.string(), headerText(lineCharactersMax)).superRefine((record, check) => {
   const names = Object.keys(record);
-  if (names.length > headersMax) check.addIssue({ code: 'custom', message: `at most ${headersMax} of them` });
+  if (names.length > headersMax) check.addIssue({ code: 'custom', message: `must have at most ${headersMax} fields` });
   for (const singleton of ['in-reply-to', 'references']) {
     const [, second] = names.filter((name) => name.toLowerCase() === singleton);
-    if (second !== undefined) check.addIssue({ code: 'custom', path: [second], message: 'it may be given only once' });
+    if (second !== undefined) check.addIssue({ code: 'custom', path: [second], message: 'must not be repeated' });
   }
   for (const name of names) {
     // RFC 5322 §3.6.8: printable ASCII but the colon.
     const isName = /^[!-9;-~]{1,76}$/.test(name);
-    const message = isName ? 'this one is set by the server or has a field of its own' : 'it is no name of a header';
+    const message = isName ? 'is set by the server or has its own JSON field' : 'is not a valid header field name';
     if (!isName || reservedHeaders.test(name)) check.addIssue({ code: 'custom', path: [name], message });
   }
 });
 
 /** RFC 5322 §3.1: no NUL. */
-const bodyText = z.string().refine((text) => !text.includes('\0'), 'it holds a NUL');
+const bodyText = z.string().refine((text) => !text.includes('\0'), 'must not contain NUL characters');
 
-const word = z.string().regex(/^[\w.:-]{1,64}$/, 'up to 64 letters, digits and . _ : -');
+const word = z.string().regex(/^[\w.:-]{1,64}$/, 'must be 1 to 64 letters, digits or . _ : -');
 
 export const newMessage = z
   .strictObject({
     from: mailbox,
     to: mailboxList,
     cc: mailboxList,
-    bcc: mailboxList.openapi({ description: 'They get the mail, and nobody sees them in it' }),
+    bcc: mailboxList.openapi({ description: 'Recipients that are not listed in the header' }),
     replyTo: mailboxList,
     subject: headerText(lineCharactersMax).default(''),
     text: bodyText.optional(),
     html: bodyText.optional(),
-    headers: headers.default({}).openapi({ description: 'Further header fields', example: { 'X-Order': '4711' } }),
+    headers: headers.default({}).openapi({ description: 'Additional header fields', example: { 'X-Order': '4711' } }),
     attachments: z.array(attachment).max(attachmentsMax).default([]),
-    tags: z.array(word).max(tagsMax).default([]).openapi({ description: 'Kept with the mail for its history' }),
+    tags: z
+      .array(word)
+      .max(tagsMax)
+      .default([])
+      .openapi({ description: 'Labels stored with the history of the message' }),
     stream: word.nullable().default(null).openapi({ description: 'Traffic class, e.g. transactional' }),
-    saveToSent: z.boolean().optional().openapi({ description: 'Keep a copy in Sent; left out: as the account is set' }),
+    saveToSent: z
+      .boolean()
+      .optional()
+      .openapi({ description: 'Save a copy in the Sent folder. Default: the setting of the account' }),
   })
   .superRefine(({ to, cc, bcc }, check) => {
     const count = to.length + cc.length + bcc.length;
     if (count === 0)
-      check.addIssue({ code: 'custom', path: ['to'], message: 'there is no recipient in to, cc or bcc' });
+      check.addIssue({ code: 'custom', path: ['to'], message: 'at least one recipient is required in to, cc or bcc' });
     if (count > recipientsMax)
-      check.addIssue({ code: 'custom', path: ['to'], message: `at most ${recipientsMax} recipients` });
+      check.addIssue({ code: 'custom', path: ['to'], message: `at most ${recipientsMax} recipients are allowed` });
   })
   .openapi('NewMessage');
 

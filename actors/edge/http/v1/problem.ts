@@ -47,10 +47,11 @@ const statuses: ReadonlyMap<string, ContentfulStatusCode> = new Map<string, Cont
 export const problemSchema = z
   .object({
     type: z.literal('about:blank'),
-    title: z.string().openapi({ description: 'The status in words', example: 'Unprocessable Entity' }),
+    title: z.string().openapi({ description: 'The HTTP status text', example: 'Unprocessable Entity' }),
     status: z.int().openapi({ example: 422 }),
-    detail: z.string().openapi({ description: 'What is wrong, and what cures it' }),
-    code: z.string().openapi({ description: 'Stable: scripts match on it', example: 'requestKeyReused' }),
+    detail: z.string().openapi({ description: 'The problem, followed by the fix if there is one' }),
+    fix: z.string().optional().openapi({ description: 'The remedy alone; absent when there is none' }),
+    code: z.string().openapi({ description: 'Stable error code for scripts to match on', example: 'requestKeyReused' }),
   })
   .openapi('Problem');
 
@@ -72,7 +73,14 @@ export function problemResponse(
 ): Response {
   const data = errorData(error);
   const status = statusOf(data);
-  const body = { type: 'about:blank', title: STATUS_CODES[status], status, detail: data.text, code: data.code };
+  const body = {
+    type: 'about:blank',
+    title: STATUS_CODES[status],
+    status,
+    detail: data.text,
+    fix: data.fix,
+    code: data.code,
+  };
   return c.body(JSON.stringify(body), status, {
     'content-type': 'application/problem+json',
     ...(status === 503 ? { 'retry-after': String(retryAfterS) } : {}),

@@ -25,24 +25,24 @@ const part = (what: string) =>
     .min(1)
     .max(998)
     .optional()
-    .openapi({ description: `Part of ${what}, in any case` });
+    .openapi({ description: `Case-insensitive substring of ${what}` });
 const flag = (what: string) => z.string().min(1).max(100).optional().openapi({ description: what, example: '\\Seen' });
 
 export const searchQuery = readQuery.extend({
-  folderId: wholeNumber.optional().openapi({ description: 'Left out: all folders' }),
+  folderId: wholeNumber.optional().openapi({ description: 'Default: all folders' }),
   subject: part('the subject'),
-  from: part('From, names and addresses'),
-  text: part('what people read of it: the texts of its parts, decoded'),
+  from: part('the From field, including names'),
+  text: part('the decoded text parts'),
   messageId: z.string().min(1).max(998).optional().openapi({ description: 'Message-ID without angle brackets' }),
-  flag: flag('Has this flag'),
-  withoutFlag: flag('Has it not'),
-  since: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received then or later' }),
-  before: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received before' }),
+  flag: flag('Only messages with this flag'),
+  withoutFlag: flag('Only messages without this flag'),
+  since: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received at or after this time' }),
+  before: z.iso.datetime({ offset: true }).optional().openapi({ description: 'Received before this time' }),
   cursor: z
     .string()
-    .regex(/^\d{1,10}\.\d{1,10}$/, 'it is no cursor of a page before')
+    .regex(/^\d{1,10}\.\d{1,10}$/, 'must be the "next" value of a previous page')
     .optional()
-    .openapi({ description: '`next` of the page before' }),
+    .openapi({ description: 'The `next` value of the previous page' }),
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });
 
@@ -52,7 +52,7 @@ export const foundSchema = z
   .object({
     messages: z.array(messageSchema.extend({ folderId: z.int() }).openapi('FoundMessage')),
     next: z.string().nullable().openapi({
-      description: '`cursor` of the following page, also behind one that is empty; null when all was searched',
+      description: 'The `cursor` of the next page, which can follow an empty page; null when the search is complete',
     }),
   })
   .openapi('Found');

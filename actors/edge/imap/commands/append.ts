@@ -39,7 +39,7 @@ const structureBytesMax = 1024 * 1024;
 export const append = command({
   needs: 'login',
   parse() {
-    throw new BadSyntax('APPEND ends with a mail as a literal: {bytes}');
+    throw new BadSyntax('APPEND requires a message literal: {size}');
   },
   run: () => undefined,
 });
@@ -78,7 +78,7 @@ class MessageReceiver {
 
   async receiveAll(first: Upload): Promise<void> {
     const dialogue = this.#dialogue;
-    const pace = watchPace(dialogue.edge.clock, () => dialogue.leave('This mail comes too slowly'));
+    const pace = watchPace(dialogue.edge.clock, () => dialogue.leave('Message data is arriving too slowly'));
     try {
       for (let upload: Upload | null = first; upload !== null; ) upload = await this.#receive(upload, pace);
     } finally {
@@ -95,7 +95,7 @@ class MessageReceiver {
     const options = await this.#refusingOnError(() => this.#admit(upload));
     const collector = this.#newCollector(upload.sizeBytes);
     this.#stream.acceptUpload();
-    if (upload.isWaiting) this.#dialogue.send('+ Ready for the mail\r\n');
+    if (upload.isWaiting) this.#dialogue.send('+ Ready for literal data\r\n');
     // A message that finds no memory is still read to its end, because the session continues after it.
     for (;;) {
       const input = await this.#next();
@@ -132,7 +132,7 @@ class MessageReceiver {
     const options = parseAppendOptions(reader);
     this.#requireSize(sizeBytes);
     // RFC 3502 §6.3.11: this is how a client cancels the command.
-    if (sizeBytes === 0) throw new Refusal(null, 'A mail of no bytes is none');
+    if (sizeBytes === 0) throw new Refusal(null, 'Cannot append an empty message');
     if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > totalBytesMax))
       throw tooLargeBatch();
     if (!dialogue.edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
@@ -150,7 +150,7 @@ class MessageReceiver {
   #requireSize(sizeBytes: number, when = ''): void {
     const { messageBytesMax } = this.#dialogue.edge.limits;
     if (sizeBytes > messageBytesMax)
-      throw new Refusal('TOOBIG', `A mail here has at most ${messageBytesMax} bytes${when}`);
+      throw new Refusal('TOOBIG', `Message exceeds the size limit of ${messageBytesMax} bytes${when}`);
   }
 
   #newCollector(sizeBytes: number): BodyCollector {
@@ -195,18 +195,18 @@ async function requireRoom(
     requireFolder(dialogue, name, 'TRYCREATE'),
   ]);
   if (quotaBytes > 0 && usedBytes + sizeBytes > quotaBytes)
-    throw new Refusal('OVERQUOTA', 'The mailbox is full; delete messages or have its quota raised');
+    throw new Refusal('OVERQUOTA', 'Mailbox is over quota; delete messages or ask for a larger quota');
 }
 
 /** A smaller mail costs less than the question. */
 const roomAskedBytesMin = 256 * 1024;
 
-const tooMany = (): Refusal => new Refusal('INUSE', 'Too many mails are being received at once; try again');
-const noFolder = (): Refusal => new Refusal('TRYCREATE', 'There is no such folder; create it first');
+const tooMany = (): Refusal => new Refusal('INUSE', 'Too many uploads in progress; try again later');
+const noFolder = (): Refusal => new Refusal('TRYCREATE', 'Folder does not exist; create it first');
 const tooLargeBatch = (): Refusal =>
   new Refusal(
     'LIMIT',
-    `One APPEND takes at most ${messagesMax} messages and ${totalBytesMax} bytes, fewer with large headers. ` +
+    `One APPEND is limited to ${messagesMax} messages and ${totalBytesMax} bytes, fewer with large headers. ` +
       'Nothing was stored; send them in smaller batches',
   );
 
@@ -230,7 +230,7 @@ async function commit(dialogue: Dialogue, folder: string, received: readonly Rec
   // RFC 9051 §6.3.12: a client that has the folder open is told of the mail.
   const selected = dialogue.selection?.folder;
   if (selected?.folderId === folderId) await selected.syncIfPossible();
-  return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(added.map(({ uid }) => uid)))}] It is on disk`;
+  return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(added.map(({ uid }) => uid)))}] APPEND completed`;
 }
 
 async function describe(dialogue: Dialogue, received: readonly Received[]): Promise<readonly AppendedMessage[]> {

@@ -11,7 +11,7 @@ const mechanisms: ReadonlyMap<string, Mechanism> = new Map<string, Mechanism>([
     'PLAIN',
     async (dialogue, initial) => {
       const names = parsePlain(await response(dialogue, initial, ''));
-      if (names === null) throw new Refusal('AUTHENTICATIONFAILED', 'Wrong name or password');
+      if (names === null) throw new Refusal('AUTHENTICATIONFAILED', 'Invalid username or password');
       return names;
     },
   ],
@@ -32,7 +32,7 @@ export const authenticate = command({
   },
   async run(dialogue, { mechanism, initial }) {
     const names = mechanisms.get(mechanism);
-    if (names === undefined) throw new Refusal('CANNOT', 'PLAIN and LOGIN are taken here');
+    if (names === undefined) throw new Refusal('CANNOT', 'Unsupported mechanism; use PLAIN or LOGIN');
     requirePrivacy(dialogue);
     return await logIn(dialogue, await names(dialogue, initial));
   },
@@ -41,8 +41,8 @@ export const authenticate = command({
 /** @param initial what came with the command; `=` is an empty one */
 async function response(dialogue: Dialogue, initial: string | null, challenge: string): Promise<string> {
   const line = initial ?? (await dialogue.askLine(Buffer.from(challenge).toString('base64')));
-  if (line === '*') throw new BadSyntax('given up');
+  if (line === '*') throw new BadSyntax('Authentication cancelled');
   const decoded = decodeBase64(line === '=' ? '' : line);
-  if (decoded === null) throw new BadSyntax('the response is no base64');
+  if (decoded === null) throw new BadSyntax('Response is not valid base64');
   return decoded;
 }

@@ -6,9 +6,9 @@ export const compress = command({
   needs: 'login',
   parse: (reader) => reader.atom(),
   run(dialogue, mechanism) {
-    if (mechanism.toUpperCase() !== 'DEFLATE') throw new BadSyntax('COMPRESS knows DEFLATE only');
-    if (dialogue.isCompressed) throw new Refusal('COMPRESSIONACTIVE', 'It is compressed already');
+    if (mechanism.toUpperCase() !== 'DEFLATE') throw new BadSyntax('COMPRESS supports only DEFLATE');
+    if (dialogue.isCompressed) throw new Refusal('COMPRESSIONACTIVE', 'Compression is already active');
     dialogue.startDeflate();
-    return 'From here on';
+    return 'DEFLATE active';
   },
 });

@@ -23,8 +23,7 @@ function transferring(kind: 'copy' | 'move'): Command {
     async run(dialogue, { set, name }, isUid) {
       const selection = requireSelection(dialogue);
       const { folder } = selection;
-      if (kind === 'move' && selection.isReadOnly)
-        throw new Refusal('CANNOT', 'The folder was opened for reading only');
+      if (kind === 'move' && selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
       const target = await requireFolder(dialogue, name, 'TRYCREATE');
       const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
       const pairs: (readonly [Uid, Uid])[] = [];
@@ -61,5 +60,6 @@ async function requireRoom(dialogue: Dialogue, chosen: readonly NumberRange[]): 
   if (quotaBytes === 0 || 2 * usedBytes <= quotaBytes) return;
   let bytes = usedBytes;
   for await (const page of folder.read(chosen)) for (const { sizeBytes } of page) bytes += sizeBytes;
-  if (bytes > quotaBytes) throw new Refusal('OVERQUOTA', 'They do not fit; delete messages or have the quota raised');
+  if (bytes > quotaBytes)
+    throw new Refusal('OVERQUOTA', 'Not enough quota for these messages; delete messages or ask for a larger quota');
 }

@@ -12,7 +12,7 @@ export const expunge = command({
   parse: (reader, isUid) => (isUid ? reader.sequenceSet() : null),
   async run(dialogue, set) {
     const selection = requireSelection(dialogue);
-    if (selection.isReadOnly) throw new Refusal('CANNOT', 'The folder was opened for reading only');
+    if (selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
     if (set === null) await expungeAll(dialogue, selection);
     else {
       const ranges = chosenMessages(selection, set, true);

@@ -28,7 +28,7 @@ export const fetch = command({
     const { folder } = selection;
     // RFC 7162 §3.2.6.
     if (isVanishedWanted && !(isUid && dialogue.enabled.has('QRESYNC')))
-      throw new BadSyntax('VANISHED needs UID FETCH, after ENABLE QRESYNC');
+      throw new BadSyntax('VANISHED requires UID FETCH and ENABLE QRESYNC');
     let chosen = chosenMessages(selection, set, isUid);
     if (asked.some(({ kind }) => kind === 'modSeq')) dialogue.enable('CONDSTORE');
     if (changedSince !== null) {

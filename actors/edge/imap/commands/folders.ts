@@ -26,11 +26,11 @@ function readSpecialUse(reader: ArgumentReader): string | null {
   let uses: readonly string[] = [];
   reader.listOf(() => {
     const option = reader.keyword();
-    if (option !== 'USE') throw new BadSyntax(`CREATE knows USE, not ${shown(option)}`);
+    if (option !== 'USE') throw new BadSyntax(`Unknown CREATE option ${shown(option)}; expected USE`);
     reader.space();
     uses = reader.flagList();
   }, true);
-  if (uses.length > 1) throw new Refusal('USEATTR', 'A folder has one special use at most');
+  if (uses.length > 1) throw new Refusal('USEATTR', 'A folder can have at most one special use');
   return uses[0] ?? null;
 }
 

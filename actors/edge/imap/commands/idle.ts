@@ -13,7 +13,7 @@ export const idle = command({
       news.tell();
       await news.told;
       const line = await dialogue.askLine('idling');
-      if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('IDLE ends with DONE');
+      if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('Expected DONE to end IDLE');
     } finally {
       end?.();
       await news.told;

@@ -102,7 +102,7 @@ function namesAbove(names: Iterable<string>): ReadonlySet<string> {
 function matcher(reference: string, patterns: readonly string[]): (name: string) => boolean {
   const tests = patterns.map((pattern) => {
     const parts = `${reference}${pattern}`.split(/([*%])/).filter((part) => part !== '');
-    if (parts.length > patternPartsMax) throw new BadSyntax('a pattern has fewer * and % than this');
+    if (parts.length > patternPartsMax) throw new BadSyntax('Too many wildcards in the pattern');
     return (name: string): boolean => isLike(name, parts) || (name === 'INBOX' && isLike('inbox', parts.map(lower)));
   });
   return (name) => tests.some((test) => test(name));

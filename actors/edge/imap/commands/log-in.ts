@@ -13,7 +13,7 @@ export interface LoginNames {
 }
 
 export function requirePrivacy({ takesPasswords }: Dialogue): void {
-  if (!takesPasswords) throw new Refusal('PRIVACYREQUIRED', 'A password is taken over TLS only: say STARTTLS first');
+  if (!takesPasswords) throw new Refusal('PRIVACYREQUIRED', 'Login requires TLS; send STARTTLS first');
 }
 
 /** @returns what stands behind OK */
@@ -26,10 +26,10 @@ export async function logIn(dialogue: Dialogue, names: LoginNames): Promise<stri
     return `[CAPABILITY ${capabilitiesOf(dialogue)}] Logged in`;
   }
   if (answer.kind === 'refused') {
-    log.info({ client: clientAddress }, 'a log-in failed');
-    throw new Refusal('AUTHENTICATIONFAILED', 'Wrong name or password');
+    log.info({ client: clientAddress }, 'login failed');
+    throw new Refusal('AUTHENTICATIONFAILED', 'Invalid username or password');
   }
-  dialogue.leaveAfterAnswer('Too many failed log-ins');
+  dialogue.leaveAfterAnswer('Too many failed logins');
   const minutes = Math.ceil(answer.retryAfterMs / 60_000);
-  throw new Refusal('AUTHENTICATIONFAILED', `Too many failed log-ins from here; try again in ${minutes} min`);
+  throw new Refusal('AUTHENTICATIONFAILED', `Too many failed logins from your address; try again in ${minutes} min`);
 }

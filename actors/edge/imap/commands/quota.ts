@@ -8,7 +8,7 @@ export const getQuota = command({
   needs: 'login',
   parse: (reader) => reader.astring(),
   async run(dialogue, root) {
-    if (root !== '') throw new Refusal('NONEXISTENT', 'There is one quota, and its name is ""');
+    if (root !== '') throw new Refusal('NONEXISTENT', 'No such quota root; the only root is ""');
     await tellQuota(dialogue);
   },
 });
@@ -35,7 +35,7 @@ export const setQuota = command({
     }, true);
   },
   run() {
-    throw new Refusal('NOPERM', 'An operator sets quotas: ringpost mailbox quota');
+    throw new Refusal('NOPERM', 'Only an operator can set quotas, with "ringpost mailbox quota"');
   },
 });
 

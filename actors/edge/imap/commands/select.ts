@@ -33,13 +33,14 @@ function opening(isReadOnly: boolean): Command {
     parse: readArguments,
     async run(dialogue, args) {
       const { edge, enabled } = dialogue;
-      if (args.known !== null && !enabled.has('QRESYNC')) throw new BadSyntax('ENABLE QRESYNC comes before its use');
+      if (args.known !== null && !enabled.has('QRESYNC'))
+        throw new BadSyntax('Send ENABLE QRESYNC before using QRESYNC');
       // RFC 9051 §6.3.2: one that fails leaves nothing selected.
       const hadOne = dialogue.selection !== null;
       dialogue.selection = null;
-      if (hadOne) dialogue.untagged('OK [CLOSED] The folder of before');
+      if (hadOne) dialogue.untagged('OK [CLOSED] Previous folder closed');
       const folder = await edge.mirrors.select(requireAccount(dialogue).facts.mailboxId, args.name);
-      if (folder === null) throw new Refusal('NONEXISTENT', 'There is no such folder');
+      if (folder === null) throw new Refusal('NONEXISTENT', 'Folder does not exist');
       if (args.hasCondStore) dialogue.enable('CONDSTORE');
       const flags = new FlagResponses(folder, isReadOnly);
       const selection: Selection = { folder, flags, name: args.name, isReadOnly, saved: [], reportedRecent: 0 };
@@ -55,7 +56,7 @@ function opening(isReadOnly: boolean): Command {
         dialogue.selection = null;
         throw error;
       }
-      return `[READ-${isReadOnly ? 'ONLY' : 'WRITE'}] It is open`;
+      return `[READ-${isReadOnly ? 'ONLY' : 'WRITE'}] Folder selected`;
     },
   });
 }
@@ -68,7 +69,7 @@ function readArguments(reader: ArgumentReader): Arguments {
       const option = reader.keyword();
       if (option === 'CONDSTORE') hasCondStore = true;
       else if (option === 'QRESYNC') known = readKnown(reader);
-      else throw new BadSyntax(`SELECT knows CONDSTORE and QRESYNC, not ${shown(option)}`);
+      else throw new BadSyntax(`Unknown SELECT option ${shown(option)}; expected CONDSTORE or QRESYNC`);
     }, true);
   }
   return { name, hasCondStore: hasCondStore || known !== null, known };
@@ -104,12 +105,12 @@ function tellFolder(dialogue: Dialogue, { folder, flags, name, reportedRecent }:
   if (!enabled.has('IMAP4REV2')) {
     dialogue.untagged(`${reportedRecent} RECENT`);
     const unseen = firstUnseen(folder);
-    if (unseen > 0) dialogue.untagged(`OK [UNSEEN ${unseen}] The first one`);
+    if (unseen > 0) dialogue.untagged(`OK [UNSEEN ${unseen}] First unseen message`);
   }
-  dialogue.untagged(`OK [UIDVALIDITY ${folder.uidValidity}] UIDs are right as long as this is`);
-  dialogue.untagged(`OK [UIDNEXT ${folder.uidNext}] Of the next message`);
-  dialogue.untagged(`OK [HIGHESTMODSEQ ${folder.highestModSeq}] Of the last change`);
-  dialogue.untagged(`OK [MAILBOXID (${mailboxIdOf(folder.folderId)})] Stays when it is renamed`);
+  dialogue.untagged(`OK [UIDVALIDITY ${folder.uidValidity}] UIDs valid`);
+  dialogue.untagged(`OK [UIDNEXT ${folder.uidNext}] Predicted next UID`);
+  dialogue.untagged(`OK [HIGHESTMODSEQ ${folder.highestModSeq}] Highest mod-sequence`);
+  dialogue.untagged(`OK [MAILBOXID (${mailboxIdOf(folder.folderId)})] Folder id`);
   if (enabled.has('IMAP4REV2')) dialogue.untagged(`LIST () "/" ${formatMailboxName(name, hasUtf8)}`);
 }
 

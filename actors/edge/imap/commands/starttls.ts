@@ -4,8 +4,8 @@ import { command, Refusal } from '../dialogue.ts';
 export const startTls = command({
   needs: 'noLogin',
   run(dialogue) {
-    if (dialogue.isEncrypted) throw new Refusal(null, 'This connection is encrypted already');
-    if (!dialogue.canStartTls) throw new Refusal(null, 'There is no TLS to begin here');
+    if (dialogue.isEncrypted) throw new Refusal(null, 'TLS is already active');
+    if (!dialogue.canStartTls) throw new Refusal(null, 'TLS is not available');
     dialogue.startTls();
     return 'Begin';
   },

@@ -18,7 +18,7 @@ export const store = command({
   },
   async run(dialogue, { set, request }, isUid) {
     const selection = requireSelection(dialogue);
-    if (selection.isReadOnly) throw new Refusal('CANNOT', 'The folder was opened for reading only');
+    if (selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
     if (request.unchangedSince !== null) dialogue.enable('CONDSTORE');
     const chosen = chosenMessages(selection, set, isUid);
     // RFC 7162 §3.1.3: a conditional STORE reports each message even with .SILENT.
@@ -31,7 +31,7 @@ export const store = command({
     const { folder } = selection;
     const numbers = isUid ? modified : modified.map((uid) => folder.sequenceOf(uid)).filter((number) => number > 0);
     const named = formatRanges(rangesOf(numbers.sort((a, b) => a - b)));
-    return `[MODIFIED ${named}] These have changed since, and stay as they are`;
+    return `[MODIFIED ${named}] Conditional STORE failed for these messages`;
   },
 });
 

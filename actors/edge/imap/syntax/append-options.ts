@@ -18,7 +18,7 @@ export function parseAppendOptions(reader: ArgumentReader): AppendOptions {
   reader.take(' ');
   const isInParentheses = !reader.isAtEnd;
   if (isInParentheses) {
-    if (reader.keyword() !== 'UTF8') throw new BadSyntax('a mail comes behind the flags and the date');
+    if (reader.keyword() !== 'UTF8') throw new BadSyntax('Expected the message after the flags and date');
     reader.space();
     reader.expect('(');
   }

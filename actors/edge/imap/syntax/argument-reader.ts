@@ -100,7 +100,7 @@ export class ArgumentReader {
 
   string(): string {
     const text = this.#tryString();
-    if (text === null) throw this.#expected('a string in quotes or a literal');
+    if (text === null) throw this.#expected('a quoted string or a literal');
     return text;
   }
 
@@ -118,7 +118,7 @@ export class ArgumentReader {
   /** 0 to 4294967295. */
   number(): number {
     const number = Number(this.#match(digits, 'a number'));
-    if (number > numberMax) throw new BadSyntax(`a number here is at most ${numberMax}`);
+    if (number > numberMax) throw new BadSyntax(`Number exceeds the maximum of ${numberMax}`);
     return number;
   }
 
@@ -148,7 +148,7 @@ export class ArgumentReader {
 
   /** A mailbox name in which `*` and `%` may stand without quotes. */
   mailboxPattern(): string {
-    const pattern = this.#tryString() ?? this.#unquoted('a pattern of mailbox names');
+    const pattern = this.#tryString() ?? this.#unquoted('a mailbox name pattern');
     try {
       return this.#decodeName(pattern);
     } catch (error) {
@@ -164,7 +164,7 @@ export class ArgumentReader {
     if (isEmptyAllowed && this.take(')')) return [];
     const items = [read()];
     while (this.take(' ')) items.push(read());
-    if (!this.take(')')) throw this.#expected('a space or the ) of a list');
+    if (!this.take(')')) throw this.#expected('a space or a closing parenthesis');
     return items;
   }
 
@@ -202,11 +202,11 @@ export class ArgumentReader {
     let text = this.#run(plainText);
     while (this.take('\\')) {
       const escaped = this.#text[this.#at];
-      if (escaped !== '"' && escaped !== '\\') throw this.#expected('" or \\ behind a \\');
+      if (escaped !== '"' && escaped !== '\\') throw this.#expected('" or \\ after a \\');
       this.#at += 1;
       text += escaped + this.#run(plainText);
     }
-    if (!this.take('"')) throw this.#expected('the closing " of a string');
+    if (!this.take('"')) throw this.#expected('a closing quote');
     return this.#decode(text);
   }
 
@@ -217,11 +217,11 @@ export class ArgumentReader {
     if (found === null) return null;
     const from = this.#at + found[0].length;
     const to = from + Number(found[1]);
-    if (to > this.#text.length) throw new BadSyntax('a literal is shorter than its {…} says');
+    if (to > this.#text.length) throw new BadSyntax('Literal is shorter than its declared size');
     this.#at = to;
     const text = this.#text.slice(from, to);
     // RFC 9051 §9 CHAR8.
-    if (text.includes('\0')) throw new BadSyntax('a literal that is no mail holds no NUL');
+    if (text.includes('\0')) throw new BadSyntax('Only a message literal may contain NUL');
     return this.#decode(text);
   }
 
@@ -240,7 +240,7 @@ export class ArgumentReader {
   }
 
   #expected(what: string): BadSyntax {
-    return new BadSyntax(`expected ${what} at ${shown(this.#text.slice(this.#at, this.#at + 20))}`);
+    return new BadSyntax(`Expected ${what} at ${shown(this.#text.slice(this.#at, this.#at + 20))}`);
   }
 }
 
@@ -249,6 +249,6 @@ const beyondAscii = /[\x80-\xff]/;
 function decodeUtf8(text: string): string {
   if (!beyondAscii.test(text)) return text;
   const bytes = Buffer.from(text, 'latin1');
-  if (!isUtf8(bytes)) throw new BadSyntax('text beyond ASCII must be UTF-8');
+  if (!isUtf8(bytes)) throw new BadSyntax('Non-ASCII text must be valid UTF-8');
   return bytes.toString('utf8');
 }

@@ -216,7 +216,7 @@ export class CommandStream {
       this.#endCommand();
       this.#line = tail;
       this.#place = 'skippedLine';
-      return bad(tag, `a command has at most ${this.#limits.lineBytesMax} bytes beside its literals`);
+      return bad(tag, `Command exceeds the limit of ${this.#limits.lineBytesMax} bytes, excluding literals`);
     }
     this.#line += chunk.toString('latin1', this.#at, to);
     this.#at = to;
@@ -252,7 +252,7 @@ export class CommandStream {
     if (!this.#isUploading) {
       this.#head ??= readHead(line);
       if (this.#head === null)
-        return this.#refuse(commandTag.exec(line)?.[1] ?? '*', 'a command is a tag, a space and a name', mark);
+        return this.#refuse(commandTag.exec(line)?.[1] ?? '*', 'Expected a tag, a space and a command name', mark);
     }
     if (mark !== null) return this.#takeMark(line.slice(0, -mark[0].length), mark);
     const text = this.#before + withoutEnd(line);
@@ -280,7 +280,7 @@ export class CommandStream {
     if (this.#literalBytes > this.#limits.literalBytesMax)
       return this.#refuse(
         head.tag,
-        `the literals of a command have at most ${this.#limits.literalBytesMax} bytes`,
+        `Literals exceed the limit of ${this.#limits.literalBytesMax} bytes per command`,
         mark,
       );
     this.#before = `${text}{${sizeBytes}}\r\n`;
@@ -303,7 +303,7 @@ export class CommandStream {
   #die(): Input {
     this.reset();
     this.#isDead = true;
-    return { kind: 'bad', tag: '*', text: 'what was refused does not end', isFatal: true };
+    return { kind: 'bad', tag: '*', text: 'Too much data after a rejected command', isFatal: true };
   }
 }
 

@@ -18,7 +18,7 @@ const daysOf400Years = 146_097;
 export function parseDate(text: string): number {
   const found = datePattern.exec(text);
   const day = found === null ? null : dayNumber(found[1]!, found[2]!, found[3]!);
-  if (day === null) throw new BadSyntax(`a date is written 17-Jul-1996, not ${shown(text)}`);
+  if (day === null) throw new BadSyntax(`Invalid date ${shown(text)}; expected the format 17-Jul-1996`);
   return day;
 }
 
@@ -30,7 +30,7 @@ export function parseDateTime(text: string): number {
   const zoneMinutes = zoneOffsetMinutes(found?.[7] ?? 'UTC');
   const seconds = (hour * 60 + minute) * 60 + second;
   if (day === null || zoneMinutes === null || seconds > 86_400 || minute > 59 || second > 60)
-    throw new BadSyntax(`a date and time is written "17-Jul-1996 02:44:25 -0700", not ${shown(text)}`);
+    throw new BadSyntax(`Invalid date and time ${shown(text)}; expected the format "17-Jul-1996 02:44:25 -0700"`);
   return day * dayMs + (seconds - zoneMinutes * 60) * 1000;
 }
 

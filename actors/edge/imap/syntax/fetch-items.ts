@@ -89,7 +89,7 @@ export function parseFetch(reader: ArgumentReader): FetchRequest {
   const modifiers = reader.take(' ') ? readModifiers(reader, items.has('PREVIEW')) : noModifiers;
   reader.end();
   if (modifiers.changedSince !== null) add(factItem('MODSEQ'));
-  if (items.size > itemsMax) throw new BadSyntax(`FETCH takes at most ${itemsMax} items at once`);
+  if (items.size > itemsMax) throw new BadSyntax(`FETCH is limited to ${itemsMax} items`);
   return { items: [...items.values()], ...modifiers };
 }
 
@@ -106,7 +106,7 @@ function readItems(reader: ArgumentReader): readonly FetchItem[] {
 
 /** RFC 8970 §4.1: LAZY allows NIL for a preview that is slow to make. Here a preview is always made. */
 function checkPreviewModifier(name: string): void {
-  if (name !== 'LAZY') throw new BadSyntax(`PREVIEW takes the modifier LAZY, not ${shown(name)}`);
+  if (name !== 'LAZY') throw new BadSyntax(`Unknown PREVIEW modifier ${shown(name)}; expected LAZY`);
 }
 
 function readItem(reader: ArgumentReader, name: string): FetchItem {
@@ -123,16 +123,16 @@ function readItem(reader: ArgumentReader, name: string): FetchItem {
   if (name === 'RFC822') return old(null, false);
   if (name === 'RFC822.HEADER') return old('HEADER', true);
   if (name === 'RFC822.TEXT') return old('TEXT', false);
-  throw new BadSyntax(`FETCH has no item ${shown(name)}`);
+  throw new BadSyntax(`Unknown FETCH item ${shown(name)}`);
 }
 
 function readBracketed(reader: ArgumentReader, name: string): FetchItem {
   const isPeek = name.endsWith('.PEEK');
   const base = isPeek ? name.slice(0, -5) : name;
   if (base !== 'BODY' && base !== 'BINARY' && name !== 'BINARY.SIZE')
-    throw new BadSyntax(`FETCH has no item ${shown(`${name}[`)}`);
+    throw new BadSyntax(`Unknown FETCH item ${shown(`${name}[`)}`);
   const { section, label: sectionLabel } = readSection(reader);
-  if (base !== 'BODY' && section.text !== null) throw new BadSyntax(`${name} takes the number of a part only`);
+  if (base !== 'BODY' && section.text !== null) throw new BadSyntax(`${name} accepts only a part number`);
   const label = `${base}${sectionLabel}`;
   if (base === 'BINARY.SIZE') return { kind: 'binarySize', part: section.part, label };
   const partial = reader.isNext('<') ? readPartial(reader) : null;
@@ -146,7 +146,7 @@ function readPartial(reader: ArgumentReader): Partial {
   // A missing length means the rest.
   const length = reader.take('.') ? reader.number() : 0xffff_ffff;
   reader.expect('>');
-  if (length === 0) throw new BadSyntax('a partial FETCH has a length of at least 1');
+  if (length === 0) throw new BadSyntax('The length of a partial FETCH must be at least 1');
   return { offset, length };
 }
 
@@ -163,10 +163,10 @@ function readModifiers(reader: ArgumentReader, hasPreview: boolean): Omit<FetchR
       reader.space();
       changedSince = reader.modSeq();
     } else if (!hasPreview || name !== 'LAZY')
-      throw new BadSyntax(`FETCH knows CHANGEDSINCE and VANISHED, not ${shown(name)}`);
+      throw new BadSyntax(`Unknown FETCH modifier ${shown(name)}; expected CHANGEDSINCE or VANISHED`);
   }, true);
   if (hasPreview && changedSince === null && !isVanishedWanted && reader.take(' ')) return readModifiers(reader, false);
   // RFC 7162 §3.2.6.
-  if (isVanishedWanted && changedSince === null) throw new BadSyntax('VANISHED needs CHANGEDSINCE beside it');
+  if (isVanishedWanted && changedSince === null) throw new BadSyntax('VANISHED requires CHANGEDSINCE');
   return { changedSince, isVanishedWanted };
 }

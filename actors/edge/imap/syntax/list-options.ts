@@ -44,7 +44,7 @@ export function parseList(reader: ArgumentReader): ListRequest {
   reader.space();
   const hasPatterns = reader.isNext('(');
   const patterns = hasPatterns ? reader.listOf(() => reader.mailboxPattern()) : [reader.mailboxPattern()];
-  if (patterns.length > patternsMax) throw new BadSyntax(`LIST takes at most ${patternsMax} patterns`);
+  if (patterns.length > patternsMax) throw new BadSyntax(`LIST is limited to ${patternsMax} patterns`);
   const hasReturns = reader.take(' ');
   const returns = readReturns(reader, hasReturns);
   reader.end();
@@ -56,7 +56,7 @@ export function parseStatusItems(reader: ArgumentReader): readonly StatusItem[] 
   const items = reader.listOf(() => {
     const name = reader.keyword();
     const item = statusItems.find((known) => known === name);
-    if (item === undefined) throw new BadSyntax(`STATUS has no item ${shown(name)}`);
+    if (item === undefined) throw new BadSyntax(`Unknown STATUS item ${shown(name)}`);
     return item;
   });
   return [...new Set(items)];
@@ -69,7 +69,8 @@ function readSelection(reader: ArgumentReader, isGiven: boolean): ListRequest['s
   const specialUse = names.has('SPECIAL-USE');
   const recursiveMatch = names.has('RECURSIVEMATCH');
   // RFC 5258 §3.1.
-  if (recursiveMatch && !subscribed && !specialUse) throw new BadSyntax('RECURSIVEMATCH needs SUBSCRIBED beside it');
+  if (recursiveMatch && !subscribed && !specialUse)
+    throw new BadSyntax('RECURSIVEMATCH requires SUBSCRIBED or SPECIAL-USE');
   return { subscribed, specialUse, recursiveMatch };
 }
 
@@ -77,7 +78,7 @@ function readReturns(reader: ArgumentReader, isGiven: boolean): ListRequest['ret
   let status: readonly StatusItem[] | null = null;
   let names: ReadonlySet<string> = new Set();
   if (isGiven) {
-    if (reader.keyword() !== 'RETURN') throw new BadSyntax('behind its patterns LIST takes RETURN (…)');
+    if (reader.keyword() !== 'RETURN') throw new BadSyntax('Expected RETURN after the LIST patterns');
     reader.space();
     names = readNames(reader, ['SUBSCRIBED', 'CHILDREN', 'SPECIAL-USE', 'STATUS'], (name) => {
       if (name !== 'STATUS') return;
@@ -100,7 +101,8 @@ function readNames(
 ): ReadonlySet<string> {
   const names = reader.listOf(() => {
     const name = reader.keyword();
-    if (!known.includes(name)) throw new BadSyntax(`LIST knows ${known.join(', ')} here, not ${shown(name)}`);
+    if (!known.includes(name))
+      throw new BadSyntax(`Unknown LIST option ${shown(name)}; expected one of ${known.join(', ')}`);
     readArguments?.(name);
     return name;
   }, true);

@@ -35,6 +35,6 @@ function encodeRun(text: string): string {
 
 function notUtf7(text: string): BadMailboxName {
   return new BadMailboxName(
-    `${shown(text)} is not valid modified UTF-7 (RFC 3501 section 5.1.3); & alone is written &-`,
+    `${shown(text)} is not valid modified UTF-7 (RFC 3501 section 5.1.3); write a literal & as &-`,
   );
 }

@@ -67,7 +67,7 @@ export function readCharset(reader: ArgumentReader): void {
   reader.space();
   const charset = reader.astring();
   const decode = decoderFor(charset);
-  if (decode === null) throw new BadCharset(`Unknown charset ${shown(charset)}. Fix: search in UTF-8`);
+  if (decode === null) throw new BadCharset(`Unknown charset ${shown(charset)}; search in UTF-8`);
   reader.useCharset((bytes) => decode(Buffer.from(bytes, 'latin1')));
   reader.space();
 }
@@ -100,7 +100,8 @@ const isSet = (reader: ArgumentReader): boolean => reader.isNextOf('0123456789*$
 export function readReturns(reader: ArgumentReader): readonly SearchReturn[] {
   const names = reader.listOf(() => {
     const name = reader.keyword();
-    if (!returnOptions.has(name)) throw new BadSyntax(`RETURN takes MIN, MAX, ALL, COUNT and SAVE, not ${shown(name)}`);
+    if (!returnOptions.has(name))
+      throw new BadSyntax(`Unknown RETURN option ${shown(name)}; expected MIN, MAX, ALL, COUNT or SAVE`);
     return name.toLowerCase() as SearchReturn;
   }, true);
   // RFC 9051 §6.4.4: () is the same as (ALL).
@@ -116,7 +117,7 @@ function readKey(state: ReadState): SearchKey {
 
 function deeper(state: ReadState, read: () => SearchKey): SearchKey {
   state.depth += 1;
-  if (state.depth > depthMax) throw new BadSyntax(`SEARCH takes at most ${depthMax} keys within one another`);
+  if (state.depth > depthMax) throw new BadSyntax(`SEARCH keys are nested more than ${depthMax} levels deep`);
   const key = read();
   state.depth -= 1;
   return key;
@@ -126,7 +127,7 @@ function readNamed(state: ReadState, name: string): SearchKey {
   const simple = simpleKeys.get(name);
   if (simple !== undefined) return simple;
   const read = keysWithArguments.get(name);
-  if (read === undefined) throw new BadSyntax(`SEARCH has no key ${shown(name)}`);
+  if (read === undefined) throw new BadSyntax(`Unknown SEARCH key ${shown(name)}`);
   state.reader.space();
   return read(state);
 }
@@ -179,7 +180,7 @@ const keysWithArguments: ReadonlyMap<string, ReadArguments> = new Map<string, Re
 
 function readInterval(reader: ArgumentReader): number {
   const seconds = reader.number();
-  if (seconds === 0) throw new BadSyntax('OLDER and YOUNGER take a number of seconds from 1 up, not 0');
+  if (seconds === 0) throw new BadSyntax('OLDER and YOUNGER require at least 1 second');
   return seconds;
 }
 

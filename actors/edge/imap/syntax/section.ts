@@ -29,7 +29,7 @@ export function readSection(reader: ArgumentReader): { readonly section: Section
   const [, numbers, rest] = specification.exec(written)!;
   const text = rest === '' && !written.endsWith('.') ? null : rest!;
   if ((text !== null && !texts.has(text)) || (text === 'MIME' && numbers === ''))
-    throw new BadSyntax(`there is no section ${shown(written)}`);
+    throw new BadSyntax(`Invalid section ${shown(written)}`);
   const part = numbers === '' ? [] : numbers!.replace(/\.$/, '').split('.').map(Number);
   const hasFields = text?.startsWith('HEADER.FIELDS') === true;
   if (hasFields) reader.space();
@@ -41,7 +41,7 @@ export function readSection(reader: ArgumentReader): { readonly section: Section
 
 function readField(reader: ArgumentReader): string {
   const name = reader.astring();
-  if (!fieldName.test(name)) throw new BadSyntax(`${shown(name)} is no name of a header field`);
+  if (!fieldName.test(name)) throw new BadSyntax(`${shown(name)} is not a valid header field name`);
   return name;
 }
 

@@ -107,6 +107,6 @@ function parseNumber(text: string): number {
   if (text === '*') return lastOne;
   const number = /^\d{1,10}$/.test(text) ? Number(text) : 0;
   if (number === 0 || number > numberMax)
-    throw new BadSyntax(`a sequence set has numbers from 1 to ${numberMax} and *, not ${shown(text)}`);
+    throw new BadSyntax(`Invalid sequence set ${shown(text)}; expected numbers from 1 to ${numberMax} or *`);
   return number;
 }

@@ -26,7 +26,7 @@ export function parseSort(reader: ArgumentReader): SortRequest {
   let returns: SearchRequest['returns'] = null;
   if (!reader.isNext('(')) {
     const name = reader.keyword();
-    if (name !== 'RETURN') throw new BadSyntax(`SORT takes its criteria in parentheses, not ${shown(name)}`);
+    if (name !== 'RETURN') throw new BadSyntax(`Expected SORT criteria in parentheses at ${shown(name)}`);
     reader.space();
     returns = readReturns(reader);
     reader.space();
@@ -42,7 +42,8 @@ export function parseSort(reader: ArgumentReader): SortRequest {
 export function parseThread(reader: ArgumentReader): ThreadRequest {
   const name = reader.keyword();
   const algorithm = threadAlgorithms.find((each) => each === name);
-  if (algorithm === undefined) throw new BadSyntax(`THREAD takes ${threadAlgorithms.join(', ')}, not ${shown(name)}`);
+  if (algorithm === undefined)
+    throw new BadSyntax(`Unknown THREAD algorithm ${shown(name)}; expected one of ${threadAlgorithms.join(', ')}`);
   readCharset(reader);
   return { ...readSearchKeys(reader), returns: null, algorithm };
 }
@@ -55,6 +56,7 @@ function readCriterion(reader: ArgumentReader): SortCriterion {
     name = reader.keyword();
   }
   const key = sortKeys.find((each) => each.toUpperCase() === name);
-  if (key === undefined) throw new BadSyntax(`SORT takes ${sortKeys.join(', ').toUpperCase()}, not ${shown(name)}`);
+  if (key === undefined)
+    throw new BadSyntax(`Unknown SORT key ${shown(name)}; expected one of ${sortKeys.join(', ').toUpperCase()}`);
   return { key, isReverse };
 }

@@ -20,7 +20,7 @@ export function parseStore(reader: ArgumentReader): StoreRequest {
   const name = reader.keyword();
   const found = item.exec(name);
   if (found === null)
-    throw new BadSyntax(`STORE takes FLAGS, +FLAGS and -FLAGS, with .SILENT or without, not ${shown(name)}`);
+    throw new BadSyntax(`Unknown STORE item ${shown(name)}; expected FLAGS, +FLAGS or -FLAGS, optionally with .SILENT`);
   reader.space();
   const flags = reader.isNext('(') ? reader.flagList() : readBareFlags(reader);
   reader.end();
@@ -30,7 +30,8 @@ export function parseStore(reader: ArgumentReader): StoreRequest {
 function readUnchangedSince(reader: ArgumentReader): number | null {
   const [since] = reader.listOf(() => {
     const name = reader.keyword();
-    if (name !== 'UNCHANGEDSINCE') throw new BadSyntax(`STORE knows (UNCHANGEDSINCE …), not ${shown(name)}`);
+    if (name !== 'UNCHANGEDSINCE')
+      throw new BadSyntax(`Unknown STORE modifier ${shown(name)}; expected UNCHANGEDSINCE`);
     reader.space();
     return reader.modSeq();
   }, true);

@@ -75,7 +75,7 @@ void test('a part that nobody can decode keeps no other mail from being told', a
   await made.ask('SELECT INBOX');
   assert.equal(
     await made.ask('FETCH 1:* BINARY.PEEK[1]'),
-    `* 1 FETCH (BINARY[1] {4}\r\ntext)\r\n* 3 FETCH (BINARY[1] {4}\r\ntext)\r\nt NO [UNKNOWN-CTE] Nobody here knows the encoding of BINARY[1]\r\n`,
+    `* 1 FETCH (BINARY[1] {4}\r\ntext)\r\n* 3 FETCH (BINARY[1] {4}\r\ntext)\r\nt NO [UNKNOWN-CTE] Cannot decode BINARY[1]: unknown transfer encoding\r\n`,
   );
   made.hangUp();
 });

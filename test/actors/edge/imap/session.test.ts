@@ -78,7 +78,7 @@ void suite('imap sessions', () => {
   void test('a command line of 10 MB is refused, and the next command is heard', async () => {
     const made = await client();
     made.write(`1 LIST "" ${'x'.repeat(10_000_000)}\r\n`);
-    assert.match(await made.until(/1 BAD/), /at most 65536 bytes/);
+    assert.match(await made.until(/1 BAD/), /limit of 65536 bytes/);
     assert.match(await made.ask('NOOP'), /^t OK/m);
     made.hangUp();
   });
@@ -148,7 +148,7 @@ void suite('imap sessions', () => {
     await world.core.ask(accounts.ref(accountId), { kind: 'setSavesSent', savesSent: true }, operator);
     assert.match(await made.ask('NOOP'), /^t OK/m);
     await world.core.ask(accounts.ref(accountId), { kind: 'setEnabled', enabled: false }, operator);
-    assert.match(await made.ended(), /^\* BYE This password is no longer taken/m);
+    assert.match(await made.ended(), /^\* BYE Credentials are no longer valid/m);
     assert.match(await other.ask('NOOP'), /^t OK/m);
     other.hangUp();
   });
@@ -185,9 +185,10 @@ void test('who guesses passwords is answered later and later, and then not at al
   const guesser = new ImapClient(world.port);
   const guess = (): Promise<string> => passing(clock, guesser.ask(`LOGIN ${address} guess`));
   const beganMs = clock.monotonicMs();
-  for (let i = 0; i < 20; i++) assert.match(await guess(), /^t NO \[AUTHENTICATIONFAILED\] Wrong name or password/m);
+  for (let i = 0; i < 20; i++)
+    assert.match(await guess(), /^t NO \[AUTHENTICATIONFAILED\] Invalid username or password/m);
   assert.ok(clock.monotonicMs() - beganMs > 60_000);
-  assert.match(await guess(), /^\* BYE Too many failed log-ins\r\nt NO .* try again in \d+ min/m);
+  assert.match(await guess(), /^\* BYE Too many failed logins\r\nt NO .* try again in \d+ min/m);
   await guesser.ended();
   const other = new ImapClient(world.port);
   assert.match(await passing(clock, other.ask(`LOGIN ${address} secret`)), /^\* BYE Too many/m);
@@ -209,7 +210,7 @@ void test('who asks and never reads is cut off', async (t) => {
 void test('who does not log in for too long hears BYE', async (t) => {
   const world = await worldFor(t, { limits: { greetedMsMax: 60 } });
   const silent = new ImapClient(world.port);
-  assert.match(await silent.ended(), /^\* OK.*\r\n\* BYE Nothing was said for too long/);
+  assert.match(await silent.ended(), /^\* OK.*\r\n\* BYE Idle timeout/);
 });
 
 void test('who sends a byte now and then says nothing either', async (t) => {
@@ -221,7 +222,7 @@ void test('who sends a byte now and then says nothing either', async (t) => {
     return world.edge.stats.sessions === 0;
   };
   await untilSo('the session is over', isOver, 5_000, 20);
-  assert.match(await slow.ended(), /^\* BYE Nothing was said for too long/);
+  assert.match(await slow.ended(), /^\* BYE Idle timeout/);
 });
 
 void test('who is there when the server stops hears BYE', async () => {
@@ -232,7 +233,7 @@ void test('who is there when the server stops hears BYE', async () => {
   idle.write('1 IDLE\r\n');
   await idle.until(/\+ idling/);
   await world.stop();
-  for (const each of [idle, waiting]) assert.match(await each.ended(), /^\* BYE This server is going down/m);
+  for (const each of [idle, waiting]) assert.match(await each.ended(), /^\* BYE Server is shutting down/m);
 });
 
 void test('beyond the bound on connections a client hears why', async (t) => {

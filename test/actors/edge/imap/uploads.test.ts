@@ -58,5 +58,5 @@ void test('a mail that comes in drips ends the session, however fast it began', 
     await loopTurns(5);
     clock.advance(1_000);
   }
-  assert.match(await ended, /^\* BYE This mail comes too slowly/m);
+  assert.match(await ended, /^\* BYE Message data is arriving too slowly/m);
 });

@@ -21,31 +21,32 @@ void test('no password is taken before TLS, and what was said in clear is not he
     await client.list('CAPA'),
     /^TOP\r\nUIDL\r\nRESP-CODES\r\nAUTH-RESP-CODE\r\nPIPELINING\r\n(?!.*SASL).*STLS/s,
   );
-  for (const line of [`USER ${ann}`, 'AUTH PLAIN']) assert.equal(await client.ask(line), '-ERR Begin TLS first: STLS');
+  for (const line of [`USER ${ann}`, 'AUTH PLAIN'])
+    assert.equal(await client.ask(line), '-ERR Login requires TLS; send STLS first');
   assert.equal(await client.ask('STAT'), '-ERR Log in first');
   client.say('STLS\r\nNOOP\r\n');
-  assert.equal(await client.line(), '+OK Begin');
+  assert.equal(await client.line(), '+OK Begin TLS negotiation');
   await client.startTls();
   assert.match(await client.list('CAPA'), /USER\r\nSASL PLAIN\r\n(?!STLS)/);
-  assert.equal(await client.ask('STLS'), '-ERR There is no TLS to begin here');
-  assert.equal(await client.ask('USER nobody@example.org'), '+OK Now PASS');
+  assert.equal(await client.ask('STLS'), '-ERR TLS is not available');
+  assert.equal(await client.ask('USER nobody@example.org'), '+OK Send PASS');
   assert.match(await client.ask('PASS wrong'), /^-ERR \[AUTH\] /);
   assert.equal(await client.ask('UTF8'), '+OK');
-  assert.equal(await client.ask(`USER ${ann}`), '+OK Now PASS');
-  assert.equal(await client.ask(`PASS ${world.password}`), '+OK 3 mails');
+  assert.equal(await client.ask(`USER ${ann}`), '+OK Send PASS');
+  assert.equal(await client.ask(`PASS ${world.password}`), '+OK 3 messages');
 });
 
 void test('AUTH PLAIN, with the names at once and after a question', async () => {
   const names = Buffer.from(`\0${ann}\0${world.password}`).toString('base64');
   const first = await world.connectTls();
   assert.equal(await first.list('AUTH'), 'PLAIN\r\n');
-  assert.equal(await first.ask(`AUTH PLAIN ${names}`), '+OK 3 mails');
+  assert.equal(await first.ask(`AUTH PLAIN ${names}`), '+OK 3 messages');
   const second = await world.connectTls();
   assert.equal(await second.ask('AUTH plain'), '+ ');
-  assert.equal(await second.ask('*'), '-ERR Given up, as you wish');
+  assert.equal(await second.ask('*'), '-ERR Authentication cancelled');
   assert.equal(await second.ask('AUTH PLAIN'), '+ ');
-  assert.equal(await second.ask(names), '+OK 3 mails');
-  assert.equal(await second.ask('AUTH PLAIN'), '-ERR You have logged in already');
+  assert.equal(await second.ask(names), '+OK 3 messages');
+  assert.equal(await second.ask('AUTH PLAIN'), '-ERR Already logged in');
 });
 
 void test('mails are listed and given, byte for byte behind the dots', async () => {
@@ -59,9 +60,9 @@ void test('mails are listed and given, byte for byte behind the dots', async () 
   assert.match(await client.list('TOP 2 2'), /Subject: mail 2\r\n\r\nline 1\r\n\.\.line 2\r\n$/);
   assert.match(await client.list('TOP 2 0'), /Subject: mail 2\r\n\r\n$/);
   for (const line of ['RETR 4', 'RETR 0', 'RETR', 'LIST x', 'DELE 4', 'TOP 4 1', 'UIDL 9']) {
-    assert.equal(await client.ask(line), '-ERR There is no such mail', line);
+    assert.equal(await client.ask(line), '-ERR No such message', line);
   }
-  assert.match(await client.ask('TOP 1'), /^-ERR TOP wants/);
+  assert.match(await client.ask('TOP 1'), /^-ERR TOP requires/);
 });
 
 void test('a mail that cannot be read to its end cuts the connection: no answer stands where the rest was to come', async (t) => {
@@ -88,7 +89,7 @@ void test('what is marked goes at QUIT, and at nothing else', async () => {
   const before = await (await world.client()).list('UIDL');
   const lost = await world.client();
   assert.equal(await lost.ask('DELE 1'), '+OK');
-  assert.equal(await lost.ask('RETR 1'), '-ERR There is no such mail');
+  assert.equal(await lost.ask('RETR 1'), '-ERR No such message');
   assert.match(await lost.ask('STAT'), /^\+OK 2 /);
   lost.hangUp();
   const client = await world.client();
@@ -102,7 +103,7 @@ void test('what is marked goes at QUIT, and at nothing else', async () => {
   const [first, , third] = before.split('\r\n').map((line) => line.split(' ')[1]);
   const later = await world.client();
   assert.equal(await later.list('UIDL'), `1 ${first}\r\n2 ${third}\r\n`);
-  assert.equal(await other.ask('RETR 2'), '-ERR There is no such mail', 'its numbers stay');
+  assert.equal(await other.ask('RETR 2'), '-ERR No such message', 'its numbers stay');
   await other.ask('DELE 2');
   assert.equal(await other.ask('QUIT'), '+OK Bye');
   assert.equal(await later.ask('UIDL 2'), `+OK 2 ${third}`);
@@ -121,7 +122,7 @@ void test('commands that come together are answered in order, and a client that 
   client.say(`USER ${ann}\r\nPASS ${world.password}\r\nNOOP\r\nLIST 1\r\nQUIT\r\n`);
   const answers: string[] = [];
   for (let line = await client.line(); line !== ''; line = await client.line()) answers.push(line.slice(0, 5));
-  assert.deepEqual(answers, ['+OK N', '+OK 2', '+OK', '+OK 1', '+OK B']);
+  assert.deepEqual(answers, ['+OK S', '+OK 2', '+OK', '+OK 1', '+OK B']);
 });
 
 void test('whoever speaks nonsense, or without end, is cut off', async () => {
@@ -132,7 +133,7 @@ void test('whoever speaks nonsense, or without end, is cut off', async () => {
   assert.equal(answers, 20);
   const endless = await world.connectTls();
   endless.say('x'.repeat(100_000));
-  assert.equal(await endless.line(), '-ERR A line is too long');
+  assert.equal(await endless.line(), '-ERR Line too long');
   assert.equal(await endless.line(), '');
 });
 
@@ -144,11 +145,11 @@ void test('who sends a byte now and then is cut off like who sends none', async 
   for (let i = 0; i < 7; i++) {
     slow.say('x');
     // An answer to another one is later than what came before.
-    assert.equal(await other.ask('USER x'), '-ERR Begin TLS first: STLS');
+    assert.equal(await other.ask('USER x'), '-ERR Login requires TLS; send STLS first');
     clock.advance(9_000);
   }
   assert.equal(await slow.line(), '');
-  assert.equal(await other.ask('USER x'), '-ERR Begin TLS first: STLS');
+  assert.equal(await other.ask('USER x'), '-ERR Login requires TLS; send STLS first');
 });
 
 void test('a stop ends idle sessions', async () => {

@@ -72,7 +72,10 @@ void test('auth: clear passwords are not taken off loopback, whatever the config
 void test('auth: port 25 knows no accounts', async (t) => {
   const world = await submissionWorld(t, { listener: { role: 'mx', allowsClearAuth: true } });
   const client = await world.client();
-  assert.equal(formatAnswer(await client.ask(plain('secret'))), '502 5.5.1 No authentication on this port');
+  assert.equal(
+    formatAnswer(await client.ask(plain('secret'))),
+    '502 5.5.1 Authentication is not available on this port',
+  );
   assert.match(formatAnswer(await client.ask('MAIL FROM:<ann@example.org> AUTH=ann@example.org')), /^250 /);
   assert.match(formatAnswer(await client.ask('RCPT TO:<friend@remote.example>')), /^550 5\.7\.1 Relaying denied/);
 });
@@ -98,14 +101,14 @@ void test('auth: who guesses on is hung up on, on every connection, and others a
     if (text.startsWith('535')) failures++;
     else if (text.startsWith('421 4.7.0 Too many errors')) client = await world.client();
     else {
-      assert.equal(text, '421 4.7.0 Too many failed log-ins, try again later');
+      assert.equal(text, '421 4.7.0 Too many failed logins, try again later');
       break;
     }
     assert.ok(failures < 50);
   }
   assert.equal(await client.over(), 'connection closed');
   const next = await world.client();
-  assert.match(formatAnswer(await next.ask(plain('secret'))), /^421 4\.7\.0 Too many failed log-ins/);
+  assert.match(formatAnswer(await next.ask(plain('secret'))), /^421 4\.7\.0 Too many failed logins/);
   const other = await world.client({ localAddress: '127.0.0.2' });
   assert.match(formatAnswer(await other.ask(plain('secret'))), /^235 /);
 });
@@ -115,7 +118,7 @@ void test('auth: a core that cannot be asked is no wrong password', async (t) =>
   const client = await world.client();
   world.core.queryFailures.push(tryLater('workerLost', 'gone'));
   const answer = formatAnswer(await client.ask(plain('secret')));
-  assert.equal(answer, '454 4.7.0 Passwords cannot be checked just now, try again later');
+  assert.equal(answer, '454 4.7.0 Temporary authentication failure, try again later');
   assert.match(formatAnswer(await client.ask(plain('secret'))), /^235 /);
   assert.deepEqual(world.complaints, []);
 });

@@ -82,7 +82,7 @@ void test('envelope: an account and a forward reach long and oddly dotted addres
     [
       ['"Taro..y."@remote.example', null],
       [`${long}@remote.example`, null],
-      [`${long}@other.example`, null],
+      [`${long}@other.example`, `rfc822;${`far+${long}`.slice(0, 64)}...@example.org`],
     ],
   );
   assert.equal(world.core.left[0]?.message.envelope.reversePath, 'ann@example.org');

@@ -63,6 +63,6 @@ void test('inspect: a broken inspector lets nothing through', async () => {
 for (const line of ['no colon', 'X: a\r\nY: b', ' X: folded', `X: ${'y'.repeat(1000)}`, 'Ü: x']) {
   void test(`inspect: ${JSON.stringify(line.slice(0, 20))} is no header line`, async () => {
     const bad = saying('bad', { kind: 'accept', headerLines: [line] });
-    await assert.rejects(inspectMail([bad], {} as InspectedMail), /bad adds a malformed header line/);
+    await assert.rejects(inspectMail([bad], {} as InspectedMail), /bad added a malformed header line/);
   });
 }

@@ -29,7 +29,7 @@ story(
     await client.ask('RCPT TO:<ann@example.org>');
     await client.ask('DATA');
     client.write(`${'x'.repeat(98)}\r\n`.repeat(11) + '.\r\nNOOP\r\n');
-    assert.equal(formatAnswer(await client.read()), '552 5.3.4 Message is larger than this server takes');
+    assert.equal(formatAnswer(await client.read()), '552 5.3.4 Message exceeds the size limit');
     assert.equal(formatAnswer(await client.read()), '250 2.0.0 Ok');
     assert.deepEqual(world.bodies, []);
   },
@@ -44,7 +44,7 @@ story('a mail of exactly SIZE bytes is taken', { limits: { messageBytesMax: 1000
 story('a mail that goes on and on is cut off', { limits: { messageBytesMax: 1000 } }, async (world) => {
   const client = await world.inData();
   client.write(`${'x'.repeat(98)}\r\n`.repeat(30));
-  assert.equal(formatAnswer(await client.read()), '552 5.3.4 Message is larger than this server takes');
+  assert.equal(formatAnswer(await client.read()), '552 5.3.4 Message exceeds the size limit');
   await client.over();
 });
 
@@ -57,9 +57,9 @@ story(
     const second = await world.inData();
     await until(() => world.edge.stats().dataBytes === 998);
     second.write(`${'y'.repeat(600)}\r\n.\r\n`);
-    assert.equal(formatAnswer(await second.read()), '452 4.3.1 Too much mail on its way in, try again later');
+    assert.equal(formatAnswer(await second.read()), '452 4.3.1 Too many messages in progress, try again later');
     const early = await second.ask('MAIL FROM:<a@remote.example> SIZE=900');
-    assert.equal(formatAnswer(early), '452 4.3.1 Too much mail on its way in, try again later');
+    assert.equal(formatAnswer(early), '452 4.3.1 Too many messages in progress, try again later');
     first.write('\r\n.\r\n');
     assert.ok(isReply(await first.read(), 250));
     assert.equal(world.edge.stats().dataBytes, 0);
@@ -100,7 +100,7 @@ story(
     await client.ask('MAIL FROM:<a@remote.example>');
     assert.equal(
       formatAnswer(await client.ask('RCPT TO:<wide@example.org>')),
-      '451 4.3.5 This alias leads to too many mailboxes',
+      '451 4.3.5 Alias expands to too many mailboxes',
     );
     assert.equal(formatAnswer(await client.ask('RCPT TO:<less@example.org>')), '250 2.1.5 Ok');
   },
@@ -113,7 +113,7 @@ story('an alias chain has an end', {}, async (world) => {
   await client.ask('MAIL FROM:<a@remote.example>');
   assert.equal(
     formatAnswer(await client.ask('RCPT TO:<step0@example.org>')),
-    '550 5.4.6 This alias leads through too many others',
+    '550 5.4.6 Alias loop or too many levels of aliases',
   );
   assert.equal(formatAnswer(await client.ask('RCPT TO:<step3@example.org>')), '250 2.1.5 Ok');
 });
@@ -142,7 +142,7 @@ story(
       await client.writeAndDrain(chunk);
       peak = Math.max(peak, process.memoryUsage().rss - before);
     }
-    assert.equal(formatAnswer(await client.read()), '421 4.7.0 The command line has no end');
+    assert.equal(formatAnswer(await client.read()), '421 4.7.0 Command line is not terminated');
     assert.ok(peak < 100_000_000, `grew by ${peak} bytes`);
   },
 );

@@ -146,7 +146,8 @@ void test('outcome: the storage guard refuses before anything is taken', async (
 void test('outcome: while the node is drained new sessions are sent elsewhere, and those that run go on', async () => {
   const client = await world.client();
   world.core.publish('closed', true);
-  await assert.rejects(world.client(), /421 4\.3\.2 Not taking sessions now/);
+  await assert.rejects(world.client(), /421 4\.3\.2 Not accepting connections/);
+  assert.deepEqual(world.edge.stats().connectionsRefused, { 'Not taking sessions now, try another server': 1 });
   assert.equal(formatAnswer(await client.ask('MAIL FROM:<a@remote.example>')), '250 2.1.0 Ok');
   world.core.publish('closed', false);
   await world.client();

@@ -127,14 +127,14 @@ void test('submission: a core that cannot say whose an address is puts the mail 
 void test('submission: a header beyond all measure is refused before anybody looks into it', async () => {
   const beganMs = performance.now();
   const mail = `From: ann@example.org\r\n${'a:\r\n'.repeat(1_000_000)}\r\n`;
-  assert.match(await handIn(mail, ['bob@example.org']), /^552 5\.3\.4 Header is larger/);
+  assert.match(await handIn(mail, ['bob@example.org']), /^552 5\.3\.4 Header exceeds/);
   assert.ok(performance.now() - beganMs < 2_000);
   assert.deepEqual(world.core.mails, []);
 });
 
 void test('submission: a second author behind many blanks is seen', async () => {
   const mail = `From: ann@example.org\r\nFrom${' '.repeat(130)}: bob@example.org\r\n\r\n`;
-  assert.match(await handIn(mail, ['bob@example.org']), /^550 5\.7\.1 The mail needs one well-formed From/);
+  assert.match(await handIn(mail, ['bob@example.org']), /^550 5\.7\.1 Message must have one valid From/);
 });
 
 void test('submission: a password that is taken away sends nothing more, over an open session neither', async () => {
@@ -175,7 +175,7 @@ void test('submission: a repaired From is checked like any other, also after a b
 
 void test('submission: a second Subject is refused', async () => {
   const answer = await handIn('From: ann@example.org\r\nSubject: a\r\nSubject: b\r\n\r\n', ['bob@example.org']);
-  assert.match(answer, /^554 5\.6\.0 the header has more than one Subject field/);
+  assert.match(answer, /^554 5\.6\.0 The header has more than one Subject field/);
 });
 
 void test('submission: an account redirects a message from outside with its own Resent-From', async () => {

@@ -125,7 +125,7 @@ story(
   async (world) => {
     const hasty = world.connect();
     hasty.write('EHLO hasty.example\r\n');
-    assert.equal(formatAnswer(await hasty.read()), '421 4.7.0 You talk before the greeting');
+    assert.equal(formatAnswer(await hasty.read()), '421 4.7.0 Protocol error: data sent before the greeting');
     const polite = world.connect();
     await until(() => world.edge.stats().sessionsTotal === 2);
     world.clock.advance(200);
@@ -171,7 +171,7 @@ story(
     world.clock.advance(5000);
     const honest = await world.client({ localAddress: '127.0.0.6' });
     assert.ok(isReply(await honest.ask('MAIL FROM:<sender@remote.example> SIZE=50000'), 250));
-    assert.match(formatAnswer(await stalled.read()), /^421 4\.3\.1 .* yours comes the slowest/);
+    assert.match(formatAnswer(await stalled.read()), /^421 4\.3\.1 .* arriving too slowly/);
     for (const client of [slow, busy]) {
       client.write('\r\n.\r\n');
       assert.ok(isReply(await client.read(), 250));

@@ -31,7 +31,7 @@ void test('tls: STARTTLS is offered once, and what was said in clear is forgotte
     expectReply(await client.startTls(), 220);
     assert.equal(formatAnswer(await client.ask('RCPT TO:<ann@example.org>')), '503 5.5.1 Send MAIL first');
     assert.doesNotMatch(formatAnswer(await client.ask('EHLO client.example')), /STARTTLS/);
-    assert.equal(formatAnswer(await client.ask('STARTTLS')), '503 5.5.1 TLS is active already');
+    assert.equal(formatAnswer(await client.ask('STARTTLS')), '503 5.5.1 TLS is already active');
     await world.inData(client);
     client.write('.\r\n');
     assert.ok(isReply(await client.read(), 250));

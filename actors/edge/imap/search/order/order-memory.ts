@@ -36,7 +36,7 @@ export class OrderMemory {
   ): Promise<Result> {
     if (uids.length > messagesMax) {
       const problem = `Cannot sort or thread ${uids.length} messages: the limit is ${messagesMax}.`;
-      throw new Refusal('LIMIT', `${problem} Fix: narrow the search, or move older messages to another folder`);
+      throw new Refusal('LIMIT', `${problem} Narrow the search, or move older messages to another folder`);
     }
     const run = async (): Promise<Result> =>
       await runSteps(arrange(await this.#factsOf(context, uids)), () => context.rest());

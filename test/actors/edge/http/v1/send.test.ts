@@ -121,15 +121,15 @@ void test('nobody sends as somebody else: From, reverse-path and Sender must be 
 
 void test('what is malformed is 400 and says where', async () => {
   const wrong: readonly (readonly [object, RegExp])[] = [
-    [{ ...hello, to: [] }, /no recipient/],
-    [{ ...hello, to: 'nobody' }, /to\.0: bad address/],
+    [{ ...hello, to: [] }, /at least one recipient/],
+    [{ ...hello, to: 'nobody' }, /to\.0: Invalid address/],
     [{ ...hello, from: 'Eve\r\nBcc: x@example.org <ann@example.org>' }, /from: /],
-    [{ ...hello, subject: 'a\r\nBcc: x@example.org' }, /subject: it holds control characters/],
+    [{ ...hello, subject: 'a\r\nBcc: x@example.org' }, /subject: must not contain control characters/],
     [{ ...hello, headers: { 'X-A': 'a\r\nBcc: x@example.org' } }, /control characters/],
-    [{ ...hello, headers: { 'X-A: x\r\nY': 'a' } }, /no name of a header/],
+    [{ ...hello, headers: { 'X-A: x\r\nY': 'a' } }, /not a valid header field name/],
     [{ ...hello, headers: { From: 'bob@example.org' } }, /set by the server/],
     [{ ...hello, headers: { 'Content-Type': 'text/evil' } }, /set by the server/],
-    [{ ...hello, attachments: [{ filename: 'a', contentBase64: '***' }] }, /not base64/],
+    [{ ...hello, attachments: [{ filename: 'a', contentBase64: '***' }] }, /valid base64/],
     [{ ...hello, attachments: [{ filename: 'a', contentType: 'a/b\r\nX: y', contentBase64: '' }] }, /media type/],
     [{ ...hello, attachments: [{ filename: 'a', path: '/etc/passwd', contentBase64: '' }] }, /path/],
     [{ ...hello, html: { path: '/etc/passwd' } }, /html/],
@@ -142,6 +142,8 @@ void test('what is malformed is 400 and says where', async () => {
     const answer = await send(body);
     assertProblem(answer, 400, 'badRequest');
     assert.match(answer.json.detail, says);
+    assert.match(answer.json.fix, /openapi\.json/);
+    assert.ok(answer.json.detail.endsWith(answer.json.fix));
   }
   const broken = await world.call('POST', '/v1/messages', {
     auth: ann,

@@ -86,7 +86,7 @@ void test('PREVIEW is the beginning of the visible text, and does not set \\Seen
   assert.equal(await ask('FETCH 3 PREVIEW (LAZY)'), '* 3 FETCH (PREVIEW "")');
   assert.equal(await ask('FETCH 4 PREVIEW'), `* 4 FETCH (PREVIEW {800}\r\n${utf8('😀'.repeat(200))})`);
   assert.equal(await ask('SEARCH SEEN'), '* SEARCH');
-  assert.match(await ask('FETCH 1 (PREVIEW (SOON))'), /^t BAD PREVIEW takes/);
+  assert.match(await ask('FETCH 1 (PREVIEW (SOON))'), /^t BAD Unknown PREVIEW modifier/);
 });
 
 const asOperator = { principal: { kind: 'operator', id: 'test' } } as const;

@@ -52,18 +52,18 @@ void describe('a stream of IMAP commands', () => {
     const long = `a SEARCH TEXT ${'x'.repeat(80)} {10+}\r\nb LOGOUT\r\n {10+}\r\nb LOGOUT\r\n\r\nc NOOP\r\n`;
     for (const cut of [1, 7, 500])
       assert.deepEqual(readInputs(long, { limits: small, cuts: [cut] }), [
-        'a BAD a command has at most 60 bytes beside its literals',
+        'a BAD Command exceeds the limit of 60 bytes, excluding literals',
         'c NOOP ""',
       ]);
     assert.deepEqual(readInputs('? {10+}\r\nb LOGOUT\r\n\r\nc NOOP\r\n').at(-1), 'c NOOP ""');
     assert.deepEqual(readInputs('a LOGIN {21+}\r\nb LOGOUT\r\nb LOGOUT\r\nx\r\nc NOOP\r\n', { limits: small }), [
-      'a BAD the literals of a command have at most 20 bytes',
+      'a BAD Literals exceed the limit of 20 bytes per command',
       'c NOOP ""',
     ]);
   });
 
   void test('gives up a client whose refused bytes do not end', () => {
-    const dead = '* BAD what was refused does not end (fatal)';
+    const dead = '* BAD Too much data after a rejected command (fatal)';
     assert.equal(readInputs('x'.repeat(1000), { limits: small, cuts: [50] }).at(-1), dead);
     assert.equal(readInputs('a LOGIN {201+}\r\nx\r\na NOOP\r\n', { limits: small }).at(-1), dead);
     assert.equal(readInputs('a LOGIN {99999999999999999999+}\r\nx\r\na NOOP\r\n').at(-1), dead);
@@ -71,11 +71,11 @@ void describe('a stream of IMAP commands', () => {
 
   void test('answers what is no command with BAD, under its tag where it has one', () => {
     assert.deepEqual(readInputs('\r\n(\r\na\r\nb (\r\nGET / HTTP/1.1\r\n'), [
-      '* BAD a command is a tag, a space and a name',
-      '* BAD a command is a tag, a space and a name',
-      '* BAD a command is a tag, a space and a name',
-      'b BAD a command is a tag, a space and a name',
-      'GET BAD a command is a tag, a space and a name',
+      '* BAD Expected a tag, a space and a command name',
+      '* BAD Expected a tag, a space and a command name',
+      '* BAD Expected a tag, a space and a command name',
+      'b BAD Expected a tag, a space and a command name',
+      'GET BAD Expected a tag, a space and a command name',
     ]);
   });
 

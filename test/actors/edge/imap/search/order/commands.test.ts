@@ -57,10 +57,10 @@ void test('THREAD groups by references, by subject, or by both', async (t) => {
 
 void test('wrong arguments are rejected by name', async (t) => {
   const { ask } = await folderWith(t, []);
-  assert.match(await ask('SORT (COLOUR) UTF-8 ALL'), /^t BAD SORT takes ARRIVAL.* not "COLOUR"/);
+  assert.match(await ask('SORT (COLOUR) UTF-8 ALL'), /^t BAD Unknown SORT key "COLOUR".* ARRIVAL/);
   assert.match(await ask('SORT DATE UTF-8 ALL'), /^t BAD .*parentheses/);
   assert.match(await ask('SORT (DATE) no-such-charset ALL'), /^t NO \[BADCHARSET/);
-  assert.match(await ask('THREAD TREES UTF-8 ALL'), /^t BAD THREAD takes REFERENCES/);
+  assert.match(await ask('THREAD TREES UTF-8 ALL'), /^t BAD Unknown THREAD algorithm "TREES".* REFERENCES/);
   assert.match(await ask('SEARCH OLDER 0'), /^t BAD OLDER and YOUNGER/);
 });
 
