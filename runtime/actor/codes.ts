@@ -1,59 +1,81 @@
-/** Every code that the engine itself answers with. Actors have their own. */
+/** The errors that the engine itself returns. Actors define their own. */
 import { OperationError, refused, tryLater } from '../base/errors.ts';
 
+/** @param what an actor or a shard */
 export const busy = (what: string): OperationError =>
-  tryLater('busy', `${what} has too much waiting; try again in a moment`);
+  tryLater('busy', { problem: `Too many commands are queued for ${what}.`, fix: 'try again shortly.' });
 
 export const deadlinePassed = (): OperationError =>
-  tryLater('deadlinePassed', 'the command waited longer than its deadline and was not begun; try again');
+  tryLater('deadlinePassed', { problem: 'The command timed out before it started.', fix: 'try again.' });
 
 export const commandSettled = (): OperationError =>
-  refused('commandSettled', 'a command with this id was settled long ago; send it under a new id');
+  refused('commandSettled', {
+    problem: 'A command with this ID has already finished, and its result is no longer stored.',
+    fix: 'use a new ID for a new command.',
+  });
+
+const upgrade = 'check whether this node runs an older version than the sender, and upgrade it if so.';
 
 export const unknownKind = (kind: string): OperationError =>
-  refused('unknownActorKind', `no actor is of kind "${kind}"; is this node older than the one that asks?`);
+  refused('unknownActorKind', { problem: `Unknown actor kind "${kind}".`, fix: upgrade });
 
 export const noNotices = (kind: string): OperationError =>
-  refused('noNotices', `actors of kind "${kind}" take no notices; is this node older than the one that tells?`);
+  refused('noNotices', { problem: `Actors of kind "${kind}" do not accept notices.`, fix: upgrade });
 
 export const badKey = (): OperationError =>
-  refused('badActorKey', 'an actor key is 1 to 320 bytes of well-formed text without U+0000 to U+0004');
+  refused('badActorKey', 'An actor key must be 1 to 320 bytes of well-formed text without U+0000 to U+0004.');
 
-export const turnTooLarge = (what: string): OperationError =>
-  refused('turnTooLarge', `one turn may not ${what}; do it in smaller steps`);
+/** @param excess what the request does, e.g. `reads too many rows` */
+export const turnTooLarge = (excess: string): OperationError =>
+  refused('turnTooLarge', { problem: `The request ${excess} in one step.`, fix: 'split it into smaller requests.' });
 
 export const nameTooLong = (): OperationError =>
-  refused('nameTooLong', 'a name in the request is too long to be stored; use a shorter one');
+  refused('nameTooLong', { problem: 'A name in the request is too long to store.', fix: 'use a shorter name.' });
 
 export const noticeDamaged = (place: string): OperationError =>
   refused(
     'noticeDamaged',
-    `notice ${place} rotted on the disk on its way: a mail, or other news, to an actor of this shard`,
+    `Notice ${place} was corrupted on disk before delivery. It carried a message or an update for an actor of this shard.`,
   );
 
 export const rowDamaged = (cause: unknown): OperationError =>
-  tryLater('rowDamaged', 'stored data fails its checksum; the log of the node names it', cause);
+  tryLater(
+    'rowDamaged',
+    {
+      problem: 'Stored data failed its checksum.',
+      fix: "see the node's log for the affected row, and check the disk.",
+    },
+    cause,
+  );
 export const isRowDamaged = (error: unknown): boolean => error instanceof OperationError && error.code === 'rowDamaged';
 
 export const searchUnfinished = (): OperationError =>
-  tryLater(
-    'searchUnfinished',
-    'there are more events than could be read in time; name the mail by the id of its 250 reply',
-  );
+  tryLater('searchUnfinished', {
+    problem: 'There are too many events to search within the time limit.',
+    fix: 'look up the message by the ID in its 250 reply.',
+  });
 
 export const bodyNotHere = (hash: string): OperationError =>
-  tryLater('bodyNotHere', `the body ${hash} was neither sent along nor is it stored; send it again`);
+  tryLater('bodyNotHere', {
+    problem: `Message body ${hash} is neither stored nor attached to the request.`,
+    fix: 'send the message again.',
+  });
 
 export const storageFull = (): OperationError =>
-  tryLater('storageFull', 'the disk of this node is nearly full; free space, then try again');
+  tryLater('storageFull', { problem: "This node's disk is nearly full.", fix: 'free disk space, then try again.' });
 
-export const stopping = (): OperationError => tryLater('stopping', 'this node is stopping; try again');
+export const stopping = (): OperationError =>
+  tryLater('stopping', { problem: 'This node is stopping.', fix: 'try again later, or use another node.' });
 
+/** The outcome is unknown. A retry with the same command ID takes effect at most once. */
 export const notLeader = (): OperationError =>
-  tryLater('notLeader', 'another node leads this shard now, or none for the moment; ask again with the same id');
+  tryLater('notLeader', {
+    problem: 'This node is not the leader of the shard.',
+    fix: 'retry the request with the same ID.',
+  });
 
 export const wrongShard = (kind: string, key: string): OperationError =>
-  refused(
-    'wrongShard',
-    `${kind} ${key} does not belong to the shard it was sent to; do all nodes count the same shards?`,
-  );
+  refused('wrongShard', {
+    problem: `Actor ${kind} ${key} does not belong to the shard it was sent to.`,
+    fix: 'check that all nodes have the same shard count.',
+  });

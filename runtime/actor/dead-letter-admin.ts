@@ -66,7 +66,12 @@ export class DeadLetterAdmin {
       if (isShard && state === undefined) return reject(notLeader());
       const letter = state === undefined ? undefined : findDeadLetter(this.#o.store, shard, index);
       if (state === undefined || letter === undefined || this.#ending.has(name)) {
-        return reject(refused('noSuchDeadLetter', `there is no dead letter ${name}; list them first`));
+        return reject(
+          refused('noSuchDeadLetter', {
+            problem: `Dead letter ${name} does not exist.`,
+            fix: 'run "ringpost dead-letters list" to see the current ones.',
+          }),
+        );
       }
       try {
         const after = act(letter, state);

@@ -134,7 +134,7 @@ export class DedupTable {
       records.next = Math.max(records.next, Math.floor(slot) + 1 + firstSlot);
       let isHandedOver = false;
       const stored = soundValue<StoredDedup>(row.value, (error) => {
-        isHandedOver = this.#damaged(`an answer to ${caller}`, error) === 'handedOver';
+        isHandedOver = this.#damaged(`a dedup record for caller ${caller}`, error) === 'handedOver';
       });
       if (isHandedOver) return null;
       if (stored === undefined) {

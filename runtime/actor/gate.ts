@@ -38,7 +38,7 @@ export class OutputGate {
   }
 
   committed(index: LogIndex): void {
-    invariant(index >= this.#committed, 'the commit index never goes back');
+    invariant(index >= this.#committed, 'the commit index never decreases');
     this.#committed = index;
     let ready = 0;
     while (ready < this.#waiting.length && this.#waiting[ready]!.index <= index) ready++;
@@ -62,7 +62,7 @@ export class OutputGate {
       return;
     }
     const last = this.#waiting.at(-1);
-    invariant(last === undefined || index >= last.index, 'outputs wait in the order of their entries');
+    invariant(last === undefined || index >= last.index, 'outputs are queued in log order');
     this.#waiting.push({ index, effect, isTold });
   }
 }

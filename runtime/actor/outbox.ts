@@ -52,7 +52,7 @@ export function outboxRows(
   // All of them before the first sequence is drawn: one that cannot be stored must leave no gap.
   const values = tells.map((tell) => encodeRow(runtimeRowVersion, { ...tell, trace } satisfies StoredNotice));
   if (values.reduce((bytes, value) => bytes + value.byteLength, 0) > bytesMax)
-    throw turnTooLarge('tell others so much');
+    throw turnTooLarge('sends too much data to other actors');
   const targets = tells.map((tell) => shardOf(tell.kind, tell.key, shardCount));
   for (const target of targets) state.outboxLast(target);
   const rows: StoreOp[] = [];
@@ -123,7 +123,7 @@ export function* keptChannels(
     const [, , target, first] = keyParts(row.key) as [string, number, number, number];
     const ofChannel = below(rowKey([keyspace.outbox, source, target]));
     const [end] = store.range({ ...ofChannel, limit: 1, reverse: true });
-    invariant(end !== undefined, 'a channel that has a first row has a last');
+    invariant(end !== undefined, 'a non-empty channel has a last row');
     yield { target: shardId(target), first, last: keyParts(end.key).at(-1) as number };
     from = ofChannel.end;
   }

@@ -21,8 +21,8 @@ export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array):
     throw error;
   }
   if (row.version === kind.rowVersion) return row.value;
-  invariant(row.version < kind.rowVersion, `a row of ${kind.kind} is not newer than this program`);
-  invariant(kind.upgradeRow, `${kind.kind} can read the rows of its older versions`);
+  invariant(row.version < kind.rowVersion, `a row of ${kind.kind} has a version that this release supports`);
+  invariant(kind.upgradeRow, `${kind.kind} can upgrade rows of older versions`);
   return kind.upgradeRow(row.value, row.version, ownParts(key));
 }
 
@@ -98,6 +98,6 @@ export class CommittedView implements View {
 
   #spend(rows: number): void {
     this.#rowsLeft -= rows;
-    if (this.#rowsLeft < 0) throw turnTooLarge('read so many rows');
+    if (this.#rowsLeft < 0) throw turnTooLarge('reads too many rows');
   }
 }

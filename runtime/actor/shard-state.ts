@@ -131,7 +131,7 @@ export class ShardState {
     if (bytes === undefined) return 0;
     let damage: Damage = 'gone';
     const count = soundValue<number>(bytes, (error) => {
-      damage = this.damaged(`the count of notices to or from shard ${other}`, error);
+      damage = this.damaged(`the notice counter to or from shard ${other}`, error);
     });
     return count ?? damage;
   }

@@ -117,7 +117,7 @@ export class TurnRunner {
       bytes += key.length + (row?.byteLength ?? 0);
       rows.push({ key, value: row });
     }
-    if (bytes > limits.turnWriteBytesMax) throw turnTooLarge('write so much');
+    if (bytes > limits.turnWriteBytesMax) throw turnTooLarge('writes too much data');
     for (const [key, dueMs] of turn.timerRows) {
       rows.push({ key, value: dueMs === undefined ? null : encodeRow(runtimeRowVersion, dueMs) });
     }

@@ -219,7 +219,7 @@ export class ActorTurn implements Turn {
 
   #spend(rows: number): void {
     this.#rowsLeft -= rows;
-    if (this.#rowsLeft < 0) throw turnTooLarge('read so many rows');
+    if (this.#rowsLeft < 0) throw turnTooLarge('reads too many rows');
   }
 }
 

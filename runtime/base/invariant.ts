@@ -1,6 +1,8 @@
 /**
- * A promise that the code makes to itself. A broken one is never caught: the node stops (plan, P6),
- * since going on would spread bad state.
+ * Assertions that stay on in production. A broken invariant is never caught: the node stops, because continuing would replicate
+ * bad state.
+ *
+ * A failure that an operator or a client can cause is an `OperationError` instead (`errors.ts`).
  */
 
 /** A bug in Ringpost or damaged hardware; never an operating error. Only `main.ts` sees it, and exits. */
@@ -9,9 +11,9 @@ export class InvariantError extends Error {
 }
 
 /**
- * @param promise what must hold, in words that an operator can report
+ * @param statement what must hold, in words that an operator can report
  * @throws {InvariantError} when `condition` is false
  */
-export function invariant(condition: unknown, promise: string): asserts condition {
-  if (!condition) throw new InvariantError(`broken invariant: ${promise}`);
+export function invariant(condition: unknown, statement: string): asserts condition {
+  if (!condition) throw new InvariantError(`broken invariant: ${statement}`);
 }

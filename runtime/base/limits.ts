@@ -124,24 +124,27 @@ export const limits: Limits = {
  */
 export function assertLimits(of: Limits = limits): void {
   for (const [name, value] of Object.entries(of)) {
-    invariant(Number.isSafeInteger(value) && value > 0, `limit ${name} is a whole number above 0`);
+    invariant(Number.isSafeInteger(value) && value > 0, `limit ${name} is a positive integer`);
   }
-  invariant(of.backlogCommandsMax <= of.shardBacklogCommandsMax, 'an actor may not queue more than its shard');
+  invariant(
+    of.backlogCommandsMax <= of.shardBacklogCommandsMax,
+    'the backlog limit of an actor does not exceed that of a shard',
+  );
   invariant(of.turnWriteBytesMax <= of.groupCommitBytesMax, 'the largest turn fits into one transaction');
-  invariant(of.turnWriteBytesMax <= of.turnEntryBytesMax, 'an entry holds all that its turn may write');
-  invariant(of.groupCommitBytesMax <= of.pendingBytesMax, 'a full transaction may be pending');
+  invariant(of.turnWriteBytesMax <= of.turnEntryBytesMax, 'the writes of the largest turn fit into one entry');
+  invariant(of.groupCommitBytesMax <= of.pendingBytesMax, 'a full transaction fits into the pending limit');
   invariant(
     of.bodyInlineBytesMax <= of.groupCommitBytesMax,
     'the largest body inside an entry fits into one transaction',
   );
   invariant(of.bodyChunkBytes <= of.bodyInlineBytesMax, 'a chunk of a body fits into an entry');
-  invariant(of.turnRowsReadMax <= of.rangeRowsMax, 'a turn may spend its budget in one read');
+  invariant(of.turnRowsReadMax <= of.rangeRowsMax, 'the read budget of a turn fits into one range read');
   invariant(
     of.turnEntryBytesMax + of.bodyInlineBytesMax < of.frameBytesMax,
     'the largest entry with its body fits into one frame',
   );
-  invariant(of.backlogCommandsMax <= of.callsInFlightMax, 'a worker may fill one backlog');
-  invariant(of.valueDepthMax + 8 <= of.frameDepthMax, 'what may cross a thread may cross the mesh');
-  invariant(of.workerRestartMsMin <= of.workerRestartMsMax, 'back-off grows');
-  invariant(of.workerRestartMsMax <= of.workerHealthyMs, 'a worker that crashes steadily keeps its long wait');
+  invariant(of.backlogCommandsMax <= of.callsInFlightMax, 'the call limit of a worker can fill one backlog');
+  invariant(of.valueDepthMax + 8 <= of.frameDepthMax, 'the mesh accepts the deepest value that threads accept');
+  invariant(of.workerRestartMsMin <= of.workerRestartMsMax, 'the minimum restart delay does not exceed the maximum');
+  invariant(of.workerRestartMsMax <= of.workerHealthyMs, 'a crash loop does not reset the restart delay');
 }

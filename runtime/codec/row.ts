@@ -45,7 +45,7 @@ export function decodeRow(row: Uint8Array): Row {
   try {
     return { version: row[4] as number, value: unpack(payload) };
   } catch (cause) {
-    throw new CorruptRowError('a row with a good checksum does not unpack', { cause });
+    throw new CorruptRowError('a row with a valid checksum cannot be decoded', { cause });
   }
 }
 

@@ -150,7 +150,7 @@ export class BodyTracker {
   /** Such an entry is compacted by the batch being gathered. */
   entryReleases(hash: string): StoreOp[] {
     const count = this.#entries.get(hash);
-    invariant(count !== undefined, 'an entry lets go of a body that it holds');
+    invariant(count !== undefined, 'an entry releases only a body that it holds');
     if (count > 1) {
       this.#entries.set(hash, count - 1);
       return [];

@@ -177,7 +177,7 @@ function readChunk(
   const bytes = store.get(bodyKey(number, chunk));
   if (bytes === undefined) throw new CorruptRowError(`row ${chunk} of body ${hash} is missing`);
   if (bytes.byteLength !== Math.min(chunkBytesMax, sizeBytes - chunk * chunkBytesMax)) {
-    throw new CorruptRowError(`row ${chunk} of body ${hash} has a wrong length`);
+    throw new CorruptRowError(`row ${chunk} of body ${hash} has the wrong length`);
   }
   if (crc32(bytes) !== sums[chunk]) throw new CorruptRowError(`row ${chunk} of body ${hash} fails its checksum`);
   return bytes;

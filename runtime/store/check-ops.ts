@@ -9,7 +9,7 @@ export const keyBytesMax = 1978;
 export function requireSoundOps(ops: readonly StoreOp[]): void {
   for (const { key, value } of ops) {
     invariant(key.length >= 1 && key.length <= keyBytesMax, `a key has 1 to ${keyBytesMax} bytes`);
-    invariant(value === null || value instanceof Uint8Array, 'a value is bytes');
+    invariant(value === null || value instanceof Uint8Array, 'a value is a byte array');
   }
 }
 

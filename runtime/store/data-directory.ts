@@ -122,7 +122,7 @@ function readOrCreate(path: string, { clock, create, expect = {} }: DataDirector
   const storePath = join(path, storeName);
   const hasStore = existsSync(storePath);
   if (!existsSync(headerPath)) {
-    if (hasStore) throw dataMissing(path, `there is ${storeName}, but ${headerName} is missing`);
+    if (hasStore) throw dataMissing(path, `${storeName} exists, but ${headerName} is missing`);
     if (create === undefined) throw dataDirectoryEmpty(path);
     const header = { ...create(), formatVersion: dataFormatVersion, createdMs: clock.nowMs(), hasStore: false };
     requireExpected(path, header, expect);
@@ -132,7 +132,7 @@ function readOrCreate(path: string, { clock, create, expect = {} }: DataDirector
   const header = readHeader(headerPath);
   requireExpected(path, header, expect);
   if (hasStore) checkDataFile(storePath, !header.hasStore);
-  else if (header.hasStore) throw dataMissing(path, `there is ${headerName}, but ${storeName} is missing`);
+  else if (header.hasStore) throw dataMissing(path, `${headerName} exists, but ${storeName} is missing`);
   if (header.formatVersion === dataFormatVersion) return header;
   const upgraded = { ...header, formatVersion: dataFormatVersion };
   writeHeader(path, upgraded);
@@ -151,7 +151,7 @@ export function readDataHeader(path: string): DataHeader {
 function requireExpected(path: string, header: DataHeader, expect: Partial<DataIdentity>): void {
   for (const [name, value] of Object.entries(expect)) {
     const found = header[name as keyof DataIdentity];
-    if (found !== value) throw dataForeign(path, `its ${name} is ${found}, and ${value} was expected`);
+    if (found !== value) throw dataForeign(path, `its ${name} is ${found}, but ${value} was expected`);
   }
 }
 
@@ -161,23 +161,24 @@ function readHeader(path: string): DataHeader {
   try {
     value = JSON.parse(readFileSync(path, 'utf8'));
   } catch {
-    throw dataFileDamaged(path, 'it is not JSON');
+    throw dataFileDamaged(path, 'it is not valid JSON');
   }
   const fields = (typeof value === 'object' && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
   const { formatVersion, clusterId, nodeId: node, shardCount, createdMs, hasStore } = fields;
-  if (fields['magic'] !== magic) throw dataForeign(path, `it has not the mark ${magic}`);
+  if (fields['magic'] !== magic) throw dataForeign(path, `its "magic" field is not "${magic}"`);
   if (typeof formatVersion !== 'number') throw dataFileDamaged(path, 'it has no format version');
   if (formatVersion > dataFormatVersion) {
-    throw dataTooNew(path, `data format ${formatVersion}; this version knows ${dataFormatVersion}`);
+    throw dataTooNew(path, `it has data format ${formatVersion}, and this version supports ${dataFormatVersion}`);
   }
-  if (formatVersion < dataFormatVersionMin) throw dataForeign(path, `data format ${formatVersion} was never written`);
-  const isWhole =
+  if (formatVersion < dataFormatVersionMin)
+    throw dataForeign(path, `it has data format ${formatVersion}, which Ringpost never wrote`);
+  const isComplete =
     typeof clusterId === 'string' &&
     typeof node === 'string' &&
     typeof shardCount === 'number' &&
     typeof createdMs === 'number' &&
     typeof hasStore === 'boolean';
-  if (!isWhole) throw dataFileDamaged(path, 'a field is missing');
+  if (!isComplete) throw dataFileDamaged(path, 'a field is missing');
   return { formatVersion, clusterId, nodeId: nodeId(node), shardCount, createdMs, hasStore };
 }
 
@@ -204,7 +205,7 @@ export function makeDirectory(path: string): void {
       syncDirectory(dirname(each));
     }
   } catch (cause) {
-    throw dataDirectoryUnusable(path, 'it cannot be made', cause);
+    throw dataDirectoryUnusable(path, 'it cannot be created', cause);
   }
 }
 

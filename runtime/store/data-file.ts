@@ -52,7 +52,7 @@ export function checkDataFile(path: string, mayBeEmpty: boolean): void {
     if (pages > meta.lastPage) return;
     const missing = new TreeWalk(file, meta.pageBytes, pages).firstMissing([meta.freeRoot, meta.mainRoot]);
     if (missing === undefined) return;
-    throw dataFileDamaged(path, `it is cut off: page ${missing} of ${meta.lastPage + 1n} is behind its end`);
+    throw dataFileDamaged(path, `it is truncated (page ${missing} of ${meta.lastPage + 1n} is missing)`);
   } finally {
     closeSync(file);
   }
@@ -60,19 +60,19 @@ export function checkDataFile(path: string, mayBeEmpty: boolean): void {
 
 function readMeta(file: number, path: string, offset: number): Meta {
   const page = Buffer.alloc(metaBytes);
-  if (readSync(file, page, 0, metaBytes, offset) !== metaBytes) throw dataFileDamaged(path, 'it is cut off');
+  if (readSync(file, page, 0, metaBytes, offset) !== metaBytes) throw dataFileDamaged(path, 'it is truncated');
   const magic = page.readUInt32LE(24);
   const version = page.readUInt32LE(28) & 0xffff;
   if ((page.readUInt16LE(18) & pageFlag.meta) === 0 || magic !== lmdbMagic) {
-    throw dataFileDamaged(path, 'it does not begin like an LMDB file');
+    throw dataFileDamaged(path, 'it has no valid LMDB header');
   }
   if (version > lmdbDataVersion)
-    throw dataTooNew(path, `LMDB format ${version}; this version knows ${lmdbDataVersion}`);
+    throw dataTooNew(path, `it has LMDB format ${version}, and this version supports ${lmdbDataVersion}`);
   if (version < lmdbDataVersion) throw dataForeign(path, `it has LMDB format ${version}, which Ringpost never wrote`);
   const pageBytes = page.readUInt32LE(48);
   const isPowerOfTwo = (pageBytes & (pageBytes - 1)) === 0;
   if (!isPowerOfTwo || pageBytes < 512 || pageBytes > 65_536) {
-    throw dataFileDamaged(path, `it names a page size of ${pageBytes} bytes`);
+    throw dataFileDamaged(path, `its page size of ${pageBytes} bytes is invalid`);
   }
   return {
     pageBytes,

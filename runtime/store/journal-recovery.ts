@@ -61,6 +61,6 @@ export class JournalHoleError extends Error {
   override readonly name = 'JournalHoleError';
 
   constructor(missing: number) {
-    super(`record ${missing} of the journal was acknowledged and is not whole`);
+    super(`journal record ${missing} was acknowledged but is missing or corrupt`);
   }
 }

@@ -86,7 +86,7 @@ export async function openJournaledStore(options: JournaledStoreOptions): Promis
   const { tree, path, random } = options;
   let mark = readMark(tree);
   const [hasFirst, hasSecond] = journalExists(path);
-  if (mark?.hasFiles === true && !(hasFirst && hasSecond)) throw dataMissing(path, 'a file of the journal is missing');
+  if (mark?.hasFiles === true && !(hasFirst && hasSecond)) throw dataMissing(path, 'a journal file is missing');
   if (mark?.hasFiles !== true) {
     mark ??= { id: random.bytes(idBytes), applied: 0, hasFiles: false };
     await tree.write([markRow(mark)]);

@@ -77,12 +77,12 @@ export class SpaceGuard {
     return this.#freeBytes < this.#freeBytesMin * floorPart || 1 - this.#fill < (1 - this.#fillMax) * floorPart;
   }
 
-  /** One line for operators, e.g. `room is low: 120 MiB free of at least 256 MiB, map 3 % full of at most 90 %`. */
+  /** One line for operators, e.g. `disk space is low: 120 MiB free (minimum 256 MiB), store map 3 % full (maximum 90 %)`. */
   describe(): string {
-    const verdict = this.isLow() ? 'room is low' : 'room is enough';
-    if (this.#sample === undefined) return `${verdict}: the file system does not say how much is free`;
-    const free = `${toMiB(this.#roomBytes)} MiB free of at least ${toMiB(this.#freeBytesMin)} MiB`;
-    return `${verdict}: ${free}, map ${toPercent(this.#fill)} % full of at most ${toPercent(this.#fillMax)} %`;
+    const verdict = this.isLow() ? 'disk space is low' : 'disk space is sufficient';
+    if (this.#sample === undefined) return `${verdict}: the file system does not report free space`;
+    const free = `${toMiB(this.#roomBytes)} MiB free (minimum ${toMiB(this.#freeBytesMin)} MiB)`;
+    return `${verdict}: ${free}, store map ${toPercent(this.#fill)} % full (maximum ${toPercent(this.#fillMax)} %)`;
   }
 
   #lookIfDue(): void {

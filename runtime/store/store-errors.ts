@@ -1,72 +1,88 @@
 /**
- * Every operating error of this folder. Each text says what is wrong and what cures it.
+ * The operating errors of the store and the data directory.
  *
- * Leaves to others: rotten rows (`codec/row.ts`), since only the reader of a row knows how far the damage reaches.
+ * Corrupt rows are reported by `codec/row.ts`, because only the reader of a row knows what the corruption affects.
  */
-import { OperationError, refused, tryLater } from '../base/errors.ts';
+import { type OperationError, refused, tryLater } from '../base/errors.ts';
 
-/** A commit failed; nothing is taken any more, and the node has to stop. The cause is for the log. */
+const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+
+/** A commit failed. The store accepts no more writes, and the node must stop. The cause goes to the log. */
 export function storeFailed(cause: unknown): OperationError {
-  const text = 'the store could not make a write durable; the node stops. Check the disk, then start it again';
-  return tryLater('storeFailed', text, cause);
+  const problem = 'A write to disk failed, so the node is stopping.';
+  return tryLater('storeFailed', { problem, fix: 'check the disk, then start the node again.' }, cause);
 }
 
 export function storeClosed(): OperationError {
-  return tryLater('storeClosed', 'the store is closed: the node is stopping');
+  return tryLater('storeClosed', 'The store is closed because the node is stopping.');
 }
 
-/** The native library refused to open a file that looked whole. */
+/** LMDB refused to open a file that passed our own checks. */
 export function storeNotOpened(path: string, cause: unknown): OperationError {
-  const text = `cannot open the store ${path}: ${said(cause)}. Cure: look at the disk, or restore a backup`;
-  return new OperationError({ code: 'storeNotOpened', transient: false, text }, cause);
+  const problem = `Cannot open the store ${path}: ${reasonOf(cause)}.`;
+  return refused(
+    'storeNotOpened',
+    {
+      problem,
+      fix: 'check the disk and the permissions of the file. Restore a backup only on a single-node installation.',
+    },
+    cause,
+  );
 }
 
-/** @param holder what the holder wrote of itself, e.g. `process 4711` */
+/** @param holder the holder's description of itself, e.g. `process 4711 on mx1` */
 export function dataDirectoryInUse(path: string, holder: string): OperationError {
-  const text =
-    `the data directory ${path} is in use by ${holder}. ` +
-    'Stop that node first, or give this one a data directory of its own';
-  return refused('dataDirectoryInUse', text);
+  return refused('dataDirectoryInUse', {
+    problem: `The data directory ${path} is in use by ${holder}.`,
+    fix: 'stop that node first, or give this node its own data directory.',
+  });
 }
 
 export function dataDirectoryUnusable(path: string, what: string, cause?: unknown): OperationError {
-  const why = cause === undefined ? what : `${what}: ${said(cause)}`;
-  const cure = 'Cure: let this user write there, or choose another directory with --data DIR';
-  const text = `the data directory ${path} cannot be used: ${why}. ${cure}`;
-  return new OperationError({ code: 'dataDirectoryUnusable', transient: false, text }, cause);
+  const reason = cause === undefined ? what : `${what}: ${reasonOf(cause)}`;
+  const problem = `The data directory ${path} cannot be used: ${reason}.`;
+  const fix = 'give this user write access to it, or choose another directory with --data DIR.';
+  return refused('dataDirectoryUnusable', { problem, fix }, cause);
 }
 
-const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
-
-/** There is nothing to start from, and nobody asked for a new node. */
+/** The directory holds no node, and the caller did not ask to create one. */
 export function dataDirectoryEmpty(path: string): OperationError {
-  const text = `${path} holds no node yet. Make one with \`ringpost init\` or \`ringpost join\`, or correct the path`;
-  return refused('dataDirectoryEmpty', text);
+  return refused('dataDirectoryEmpty', {
+    problem: `${path} does not contain a node.`,
+    fix: 'correct the path, or create a node with "ringpost init" or "ringpost join".',
+  });
 }
 
-/** Other nodes refuse a disk that has forgotten what it told them, and a start on an empty directory makes a new cluster. */
+/** Peers reject a node that has lost writes it acknowledged, so a cluster member cannot be restored from a backup. */
 const rebuild =
-  'If other nodes hold copies, move the directory away and join anew under another name (ringpost join); a backup is for a lone node';
+  'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +
+  'Restore a backup only on a single-node installation.';
 
-/** Part of the node's memory is gone. */
+/** Part of the node's data is missing. */
 export function dataMissing(path: string, what: string): OperationError {
-  return refused('dataMissing', `${what} in ${path}; this node must not start with an empty memory. ${rebuild}`);
+  const problem = `The node cannot start because its data in ${path} is incomplete: ${what}.`;
+  return refused('dataMissing', { problem, fix: rebuild });
 }
 
 export function dataFileDamaged(path: string, what: string): OperationError {
-  return refused('dataFileDamaged', `${path} is damaged: ${what}. ${rebuild}`);
+  return refused('dataFileDamaged', { problem: `${path} is damaged: ${what}.`, fix: rebuild });
 }
 
-/** The data are whole, but not this node's. */
+/** The data is intact, but belongs to another node or program. */
 export function dataForeign(path: string, what: string): OperationError {
-  return refused('dataForeign', `${path} is not this node's: ${what}. Correct the path or the node's name`);
+  return refused('dataForeign', {
+    problem: `${path} does not belong to this node: ${what}.`,
+    fix: 'correct the path or the node name.',
+  });
 }
+
+const runNewer = 'run that version or a later one.';
 
 export function dataTooNew(path: string, what: string): OperationError {
-  return refused('dataTooNew', `${path} was written by a newer version: ${what}. Start that version or a later one`);
+  return refused('dataTooNew', { problem: `${path} was written by a newer version: ${what}.`, fix: runNewer });
 }
 
-/** A body in a form that this version does not know. */
+/** The body is stored in a format that this version does not support. */
 export function bodyUnreadable(hash: string): OperationError {
-  return refused('bodyUnreadable', `body ${hash} was stored by a newer version. Start that version or a later one`);
+  return refused('bodyUnreadable', { problem: `Message body ${hash} was stored by a newer version.`, fix: runNewer });
 }

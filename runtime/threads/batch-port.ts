@@ -16,7 +16,7 @@ import type { Copies, Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError } from '../base/errors.ts';
 import { limits } from '../base/limits.ts';
-import { workerLost } from './codes.ts';
+import { notSendable, workerLost } from './codes.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { transferable } from './sendable.ts';
 
@@ -152,7 +152,7 @@ export class BatchPort {
         transfer.filter((buffer) => !buffer.detached && names(item, buffer)),
       );
     } catch (error) {
-      const refusal: ErrorData = { code: 'notSendable', transient: false, text: `not sendable: ${String(error)}` };
+      const refusal = notSendable(`a value (${String(error)})`).data;
       if (item[0] > 0) this.#pending.settle(item[0], { ok: false, error: refusal });
       else if (item[0] < 0) this.#send(failure(-item[0], refusal));
       else throw error;

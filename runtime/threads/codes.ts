@@ -1,24 +1,29 @@
-/** Every code that the way between two threads itself answers with. `busy` and `deadlinePassed` mean what the engine's mean. */
-import { type ErrorData, type OperationError, refused, tryLater } from '../base/errors.ts';
+/** The errors of calls between threads. `busy` and `deadlinePassed` share their codes with the engine's errors. */
+import { type ErrorData, OperationError, refused, tryLater } from '../base/errors.ts';
 
 export const callsBusy = (): OperationError =>
-  tryLater('busy', 'too many calls wait for the core; try again in a moment');
+  tryLater('busy', { problem: 'Too many requests are in progress on this node.', fix: 'try again shortly.' });
 
 export const deadlinePassed = (): OperationError =>
-  tryLater('deadlinePassed', 'no answer came in time; whether it happened is unknown; try again');
+  tryLater('deadlinePassed', {
+    problem: 'The request timed out. It may or may not have taken effect.',
+    fix: 'try again.',
+  });
 
-/** The thread at the other end ended before it answered: nobody knows whether the call had its effect. */
+/** The other thread ended before it replied, so the outcome of the call is unknown. */
 export const workerLost = (name: string): OperationError =>
-  tryLater('workerLost', `${name} ended before it answered; it is restarted by itself; try again`);
+  tryLater('workerLost', {
+    problem: `The ${name} thread ended before it replied.`,
+    fix: 'try again after it has restarted.',
+  });
 
 /** The thread ended before it served, usually because one of its modules failed to load. */
 export const workerEndedAtStart = (cause: string): OperationError => tryLater('workerLost', cause);
 
-/** A caller's bug: something in the value is no plain data (a function, a promise), or it is nested too deep. */
+/** A bug in the caller: the value is not plain data (a function, a promise), or it is nested too deeply. */
 export const notSendable = (what: string): OperationError =>
-  refused('notSendable', `${what} cannot cross to another thread`);
+  refused('notSendable', `Cannot send ${what} to another thread.`);
 
+/** Keeps the code and the fix of the cause. */
 export const workerStartFailed = (name: string, cause: ErrorData): OperationError =>
-  cause.transient
-    ? tryLater(cause.code, `${name} did not start: ${cause.text}`)
-    : refused(cause.code, `${name} did not start: ${cause.text}`);
+  new OperationError({ ...cause, text: `${name} did not start: ${cause.text}` });

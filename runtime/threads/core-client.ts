@@ -57,7 +57,7 @@ export class CoreClient implements CoreApi {
     this.#port = new BatchPort({
       port: options.port,
       clock: options.clock,
-      peer: 'the core',
+      peer: 'core',
       ...(options.callsInFlightMax === undefined ? {} : { callsInFlightMax: options.callsInFlightMax }),
       serve: (_item, settle) => settle({ ok: false, error: notServed }),
       receive: (item) => this.#receive(item),
@@ -156,4 +156,4 @@ export class CoreClient implements CoreApi {
   }
 }
 
-const notServed: ErrorData = { code: 'notServed', transient: false, text: 'this worker serves no calls' };
+const notServed: ErrorData = { code: 'notServed', transient: false, text: 'This worker does not accept calls.' };

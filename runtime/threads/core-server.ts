@@ -76,7 +76,7 @@ export class CoreServer {
         this.#settleLater(this.#target.inspect(item[2] as string, item[3]), settle, (value) => value);
         break;
       default:
-        invariant(false, `a worker calls known ops only, not ${String(item[1])}`);
+        invariant(false, `a worker calls only known operations, not ${String(item[1])}`);
     }
   }
 
@@ -109,12 +109,12 @@ export class CoreServer {
         this.#target.count(item[2] as string, item[3] as Record<string, string>, item[4] as number);
         break;
       default:
-        invariant(false, `a worker tells known ops only, not ${String(item[1])}`);
+        invariant(false, `a worker sends only known notifications, not ${String(item[1])}`);
     }
   }
 
   #subscribe(topic: string): void {
-    invariant(this.#subscriptions.size < limits.subscriptionsMax, 'a worker bounds its subscriptions');
+    invariant(this.#subscriptions.size < limits.subscriptionsMax, 'a worker stays within the subscription limit');
     try {
       const end = this.#target.subscribe(topic, (value) => {
         this.#port.tell([0, op.published, topic, sendable(value)]);

@@ -89,13 +89,13 @@ export class EdgeWorker {
       target,
       clock,
       peer: name,
-      onBug: (error) => log.error({ thread: name, err: error }, 'the core failed to answer a worker'),
+      onBug: (error) => log.error({ thread: name, err: error }, 'failed to handle a request from a worker'),
     });
     try {
       await this.control.start({ shardCount: target.shardCount, config });
     } catch (error) {
       if (this.#cause === undefined) throw error;
-      log.error({ thread: name, reason: this.#reason }, 'worker ended while it started');
+      log.error({ thread: name, reason: this.#reason }, 'worker exited during startup');
       throw workerEndedAtStart(this.#cause);
     }
   }

@@ -87,7 +87,7 @@ export class LocalCore implements CoreApi {
 
   /** Fails what is pending, and stops the deadlines' timer. */
   close(): void {
-    this.#pending.failAll(workerLost('the core').data);
+    this.#pending.failAll(workerLost('core').data);
   }
 
   #expect(timeoutMs: number, settle: Settle): Settle {

@@ -19,7 +19,7 @@ export async function askThread(entry: URL, order: unknown): Promise<unknown> {
     const worker = new Worker(entry, { ...typeStrippingOptions, workerData: order });
     worker.once('message', resolve);
     worker.once('error', reject);
-    worker.once('exit', () => reject(new Error('a thread ended without an answer')));
+    worker.once('exit', () => reject(new Error('The job thread exited without a result.')));
   });
   if ('refused' in answer) throw new OperationError(answer.refused);
   return answer.done;

@@ -24,7 +24,7 @@ export function sendable(value: unknown, depth = 0): unknown {
       return value;
   }
   if (value === null) return value;
-  if (depth > limits.valueDepthMax) throw notSendable(`a value nested more than ${limits.valueDepthMax} deep`);
+  if (depth > limits.valueDepthMax) throw notSendable(`a value nested more than ${limits.valueDepthMax} levels deep`);
   if (Array.isArray(value)) return sendableArray(value, depth);
   // Not `slice`: that of a Buffer is a window too.
   if (value instanceof Uint8Array) return ownsItsBuffer(value) ? value : new Uint8Array(value);

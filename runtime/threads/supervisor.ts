@@ -87,7 +87,7 @@ export class Supervisor implements EdgeControl {
     try {
       if (isStarted) await worker?.control.stop(graceMs);
     } catch (error) {
-      this.#o.log.warn({ thread: this.name, err: error }, 'worker did not stop by itself; it is ended');
+      this.#o.log.warn({ thread: this.name, err: error }, 'worker did not stop cleanly; terminating it');
     }
     await worker?.kill();
     this.#status = 'stopped';
@@ -114,7 +114,7 @@ export class Supervisor implements EdgeControl {
   }
 
   async #launch(): Promise<void> {
-    invariant(this.#core, 'a worker is launched when there is a core');
+    invariant(this.#core, 'the core exists before a worker is launched');
     this.#status = 'starting';
     this.#newerCertificate = undefined;
     const worker = (this.#worker ??= this.#newWorker());
@@ -135,7 +135,10 @@ export class Supervisor implements EdgeControl {
     try {
       await worker.control.reloadCertificate(pem);
     } catch (err) {
-      this.#o.log.error({ thread: this.name, err }, 'worker did not take the certificate that came while it started');
+      this.#o.log.error(
+        { thread: this.name, err },
+        'worker failed to load a certificate that changed during its startup',
+      );
     }
   }
 
@@ -156,14 +159,14 @@ export class Supervisor implements EdgeControl {
     const delayMs = this.#restartMs;
     this.#status = 'waiting';
     this.#restartMs = Math.min(delayMs * 2, limits.workerRestartMsMax);
-    this.#o.log.error({ thread: this.name, reason, restartMs: delayMs }, 'worker ended; it is started again');
+    this.#o.log.error({ thread: this.name, reason, restartMs: delayMs }, 'worker exited; restarting it');
     this.#cancelRestart = this.#clock.after(delayMs, () => void this.#restart());
   }
 
   async #restart(): Promise<void> {
     try {
       await this.#launch();
-      this.#o.log.info({ thread: this.name, crashes: this.#crashCount }, 'worker serves again');
+      this.#o.log.info({ thread: this.name, crashes: this.#crashCount }, 'worker restarted');
     } catch (error) {
       if (this.#status === 'starting') this.#restartLater(errorData(error).text);
     }

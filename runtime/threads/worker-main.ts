@@ -38,7 +38,7 @@ export function runEdgeWorker<Config>(
   let core: CoreClient | undefined;
   let edge: EdgeControl | undefined;
   const serving = (): EdgeControl => {
-    invariant(edge, 'the core calls a worker only after it started it');
+    invariant(edge, 'the core calls a worker only after starting it');
     return edge;
   };
   serveControl(controlPort, {

@@ -122,7 +122,7 @@ void test('space guard: a file system that does not answer has no room', () => {
   const { disk, pass, guard } = guardedDisk();
   disk.answers = false;
   assert.equal(guard.isLow(), true);
-  assert.equal(guard.describe(), 'room is low: the file system does not say how much is free');
+  assert.equal(guard.describe(), 'disk space is low: the file system does not report free space');
   disk.answers = true;
   pass(1000);
   assert.equal(guard.isLow(), false);
@@ -131,5 +131,8 @@ void test('space guard: a file system that does not answer has no room', () => {
 void test('space guard: it describes itself in one line', () => {
   const { disk, guard } = guardedDisk();
   disk.freeBytes = 120.5 * MiB;
-  assert.equal(guard.describe(), 'room is low: 120 MiB free of at least 256 MiB, map 1 % full of at most 90 %');
+  assert.equal(
+    guard.describe(),
+    'disk space is low: 120 MiB free (minimum 256 MiB), store map 1 % full (maximum 90 %)',
+  );
 });

@@ -20,7 +20,7 @@ function supervised(config: Partial<FrailConfig> = {}, entry = new URL('./frail-
     log: {
       info: (fields, text) => {
         log(fields, text);
-        if (text === 'worker serves again') for (const wake of backUp.splice(0)) wake();
+        if (text === 'worker restarted') for (const wake of backUp.splice(0)) wake();
       },
       warn: log,
       error: log,
@@ -82,7 +82,7 @@ for (const fault of ['throw', 'exit', 'memory']) {
     await again;
     assert.deepEqual(await edge.stats(), { generation: 2, callsInFlight: 0 }, 'with the configuration as it is now');
     assert.equal(edge.crashCount, 1);
-    assert.ok(lines.includes('worker ended; it is started again'));
+    assert.ok(lines.includes('worker exited; restarting it'));
     await edge.stop(100);
   });
 }
@@ -94,7 +94,7 @@ void test('a certificate that is renewed while a worker starts reaches it once i
   await edge.reloadCertificate({ certificate: 'new', key: 'new' });
   await begun;
   // The worker of this test takes none.
-  assert.deepEqual(lines, ['worker did not take the certificate that came while it started']);
+  assert.deepEqual(lines, ['worker failed to load a certificate that changed during its startup']);
   await edge.stop(100);
 });
 
