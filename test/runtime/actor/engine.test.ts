@@ -173,7 +173,7 @@ void test('a notice to an impossible key becomes a dead letter, and the node goe
     const [letter] = listDeadLetters(world.store, 1);
     const retried = world.engine.retryDeadLetter(letter!.shard, letter!.index);
     await Promise.all([retried, world.settle()]);
-  }, /an actor key is/);
+  }, { code: 'badActorKey' });
   assert.deepEqual(world.fatals, []);
 });
 

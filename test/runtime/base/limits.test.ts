@@ -8,5 +8,5 @@ void test('the limits agree with each other, and a contradiction stops the start
     () => assertLimits({ ...limits, turnWriteBytesMax: limits.groupCommitBytesMax + 1 }),
     /largest turn fits/,
   );
-  assert.throws(() => assertLimits({ ...limits, pendingBytesMax: 0 }), /pendingBytesMax is a whole number above 0/);
+  assert.throws(() => assertLimits({ ...limits, pendingBytesMax: 0 }), /pendingBytesMax is a positive integer/);
 });

@@ -16,7 +16,7 @@ void test('what a worker has counted stays when it goes down, and when it serves
   }));
   const ignore = (): void => undefined;
   const info = (_fields: unknown, text: string): void => {
-    if (text === 'worker serves again') back.resolve();
+    if (text === 'worker restarted') back.resolve();
   };
   const edges = new Edges(specs, { clock: systemClock, log: { info, warn: ignore, error: ignore } }, metrics);
   t.after(() => edges.stop(0));

@@ -180,5 +180,5 @@ void test('bodies: more candidates than fit into memory all go', async () => {
 void test('bodies: holding what is not there is a bug', () => {
   const { bodies } = new Writer();
   assert.throws(() => bodies.hold(hash, ann), /every referenced body is present/);
-  assert.throws(() => bodies.entryReleases(hash), /lets go of a body that it holds/);
+  assert.throws(() => bodies.entryReleases(hash), /releases only a body that it holds/);
 });

@@ -81,7 +81,7 @@ void test('data directory: a second process is told who is in it', async (contex
     () => open(path),
     (error: OperationError) => {
       assert.equal(error.code, 'dataDirectoryInUse');
-      assert.match(error.message, new RegExp(`in use by process ${holder.process.pid} on .*Stop that node first`));
+      assert.match(error.message, new RegExp(`in use by process ${holder.process.pid} on .*stop that node first`));
       return true;
     },
   );
