@@ -1,5 +1,5 @@
 /**
- * How a mail that a client sends again, because the reply was lost, is known as the same (plan §9).
+ * Fingerprints identify a message that a client resends because it did not receive the reply.
  *
  * Promises: equal only for the same sender, recipient, Message-ID and bytes. A mail without Message-ID has no
  * fingerprint: two equal ones may well be meant (a watchdog's `still down`), so each is delivered.

@@ -2,7 +2,7 @@
  * The shapes of a mail on its way from an edge into mailboxes.
  *
  * A stored message is `prefix` (bytes of one recipient: Return-Path, Received) followed by the shared body, which is
- * exactly what the client sent, so that one copy on disk serves all recipients (plan §11).
+ * exactly what the client sent, so that one copy on disk serves all recipients.
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { DsnWishes } from './dsn-wishes.ts';
@@ -56,6 +56,6 @@ export interface Recipient {
   readonly createsFolder?: boolean;
   /** What its sender asked to hear of it; left out: nothing in particular. */
   readonly wishes?: DsnWishes;
-  /** Digest by which a client's resend is known (plan §9); null when the mail has no Message-ID. */
+  /** Digest that identifies a client's resend. Null if the message has no Message-ID. */
   readonly fingerprint: string | null;
 }

@@ -1,5 +1,5 @@
 /**
- * How work on many messages is cut into turns (plan §5): a turn that runs for long holds up the heartbeats.
+ * Splits work on many messages into several turns, because a long turn would delay heartbeats.
  *
  * Promises: a turn of bulk work does at least one item and stays inside the budget of reads and writes.
  */

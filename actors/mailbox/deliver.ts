@@ -1,8 +1,7 @@
 /**
- * A message comes in: by SMTP (`deliver`), or by IMAP APPEND and import (`append`).
+ * Adds a message to a mailbox, from SMTP (`deliver`) or from IMAP APPEND and import (`append`).
  *
- * Promises: one copy of a mail, also when it is sent again within a day; and a delivery costs the same few rows
- * whatever is in the mailbox already.
+ * A message that is resent within a day is stored once. A delivery writes the same few rows regardless of the mailbox's size.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
@@ -20,7 +19,7 @@ import { inboxId, messageKey, type MessageRow } from './rows.ts';
 import { isOwnCopy, tellSender } from './tell-sender.ts';
 import { findThread } from './threads.ts';
 
-/** From an edge, for a mail with one recipient: this is where it is accepted. @throws `noSuchMailbox` */
+/** Accepts a message with a single recipient, directly from an edge. @throws `noSuchMailbox` */
 export function deliver(
   turn: Turn,
   { message, recipient }: MailboxCommand & { readonly kind: 'deliver' },
@@ -29,8 +28,8 @@ export function deliver(
 }
 
 /**
- * From the spool, where the mail was accepted: it is never refused (plan §9). Only a sender's own copy is left out where there is no
- * room for it: he could fill the disk with them.
+ * Delivers a message from the spool. It has already been accepted, so the quota does not apply. The exception is the sender's
+ * own copy in Sent, which is skipped when over quota, because a sender could otherwise fill the disk.
  */
 export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice): void {
   const box = findMailbox(turn);
@@ -79,7 +78,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
   const box = openMailbox(turn);
   const known = knownDelivery(box, command.fingerprint);
   const there = known === null ? null : box.folderOrRemains(known[0]);
-  // Who deleted the folder and imports once more wants the mails, not to hear that they were there.
+  // If the folder was deleted, a repeated import must store the messages again instead of reporting duplicates.
   if (known !== null && there !== null && !there.row.isGone) {
     const [folderId, uid] = known;
     const isGone = turn.get(messageKey(folderId, uid)) === undefined;
@@ -100,7 +99,7 @@ export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'a
 }
 
 function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow, 'modSeq'> {
-  // RFC 8474 §5: bytes that differ need ids that differ, and the prefix of each delivery is its own.
+  // RFC 8474 §5: different content needs different ids, and each delivery has its own prefix.
   const emailId = box.turn.newId();
   return {
     emailId,
@@ -118,7 +117,7 @@ function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow,
   };
 }
 
-/** A mail that was accepted must go somewhere: INBOX, when the folder that was chosen is not there and cannot be made. */
+/** Returns the requested folder, or INBOX if it is missing and cannot be created: accepted mail must be stored. */
 function targetFolder(box: OpenMailbox, { folder: name, createsFolder }: Recipient): OpenFolder {
   if (name === 'INBOX') return box.folder(inboxId);
   try {
@@ -139,7 +138,7 @@ function appendFolder(box: OpenMailbox, command: MailboxCommand & { readonly kin
 
 function recordAccepted(turn: Turn, { mailId, body, envelope, header }: IncomingMessage): void {
   const { reversePath: from, submitter } = envelope;
-  // With the Message-ID, so that a trace can begin with what the sender knows of his mail.
+  // Record the Message-ID, so that a trace can start from the id that the sender knows.
   const detail = { from, sizeBytes: body.sizeBytes, recipients: 1, submitter, messageId: header.messageId };
   turn.record({ subject: mailId, kind: 'accepted', detail });
 }

@@ -1,8 +1,8 @@
 /**
- * By what a message is known that was given to this mailbox before: a client that lost the reply, a repeated import; and a
- * turn of a COPY or MOVE that is asked for again because the mailbox has a new leader.
+ * Detects repeated requests to a mailbox: a resend by a client that lost the reply, a repeated import, or a step of COPY or
+ * MOVE that is retried after a failover.
  *
- * Promises: kept for a day at least and two at most; expiry costs a bounded number of rows a turn.
+ * A fingerprint is recognised for at least one day and at most two. Expiry deletes a bounded number of rows per turn.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { isKeyText } from '../../runtime/store/keys.ts';
@@ -13,7 +13,7 @@ import { type FingerprintRow, fingerprintKey, type TransferRow } from './rows.ts
 const dayMs = 24 * 3_600_000;
 const forgottenPerTurnMax = 1000;
 const fingerprintCharactersMax = 128;
-/** Expiry is spread over the hours behind midnight, or all mailboxes would wake at once. */
+/** Expiry is spread over the hours after midnight UTC, so that mailboxes do not all activate at once. */
 const spreadMs = 6 * 3_600_000;
 
 export const fingerprintTimer = 'fingerprints';
@@ -32,7 +32,7 @@ export function rememberDelivery(box: OpenMailbox, fingerprint: string | null, d
   if (fingerprint !== null) remember(box, fingerprint, delivery);
 }
 
-/** What this command did from item `at` on, when it was asked before; null when it did nothing there yet. */
+/** Returns the result of an earlier run of this command from item `at`, or null if there was none. */
 export const knownTransfer = (box: OpenMailbox, at: number): TransferRow | null =>
   known<TransferRow>(box, transferPrint(box.turn, at));
 
@@ -59,7 +59,7 @@ function remember(box: OpenMailbox, fingerprint: string, row: FingerprintRow | T
   turn.setTimer(fingerprintTimer, forgetAtMs(turn, dayOf(turn.nowMs)));
 }
 
-/** On the timer. */
+/** Deletes expired fingerprints. Runs on `fingerprintTimer`. */
 export function forgetFingerprints(turn: Turn): void {
   const box = findMailbox(turn);
   if (box === null) return;
@@ -80,7 +80,7 @@ export function forgetFingerprints(turn: Turn): void {
   box.save();
 }
 
-/** When the fingerprints of a day are not looked up any more, and a while. */
+/** Returns when to delete the fingerprints of `day`: after their last use, plus an offset derived from the mailbox id. */
 function forgetAtMs(turn: Turn, day: number): number {
   let hash = 0;
   for (let i = 0; i < turn.key.length; i++) hash = (Math.imul(hash, 31) + turn.key.charCodeAt(i)) >>> 0;

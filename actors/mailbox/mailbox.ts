@@ -1,8 +1,8 @@
 /**
- * The mailbox actor: all mail of one user or shared place.
+ * The mailbox actor, which holds all folders and messages of one user or shared mailbox.
  *
- * Promises: what `protocol.ts` says, in turns of bounded size; no operation looks through all messages.
- * Leaves to others: where an address leads (`address/`), IMAP's session view of it (`edge/imap/`), the bytes of bodies.
+ * It implements `protocol.ts` in turns of bounded size. No operation scans all messages. Address resolution is in `address/`,
+ * the view of an IMAP session is in `edge/imap/`, and the store keeps the bodies.
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';

@@ -1,9 +1,9 @@
 /**
- * The one place where a message is added, changed or removed.
+ * The only place where a message is added, changed or removed.
  *
- * Promises: message row, feed, tombstones, \Deleted index, thread index, counters and the hold on its body change together, so that
- * counters equal a recount, the feed has exactly one row a live message, and no body outlives or precedes its message.
- * UIDs strictly grow and are never given twice (RFC 9051 §2.3.1.1).
+ * The message row, change feed, tombstones, \Deleted index, thread index, counters and body reference change together. As a
+ * result, the counters always match a recount, the feed has exactly one row per message, and a body is held exactly as long as
+ * its message exists. UIDs strictly increase and are never reused (RFC 9051 §2.3.1.1).
  */
 import { rememberTombstone } from './feed.ts';
 import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
@@ -24,12 +24,13 @@ import {
 } from './rows.ts';
 import { indexThread, unindexThread } from './threads.ts';
 
-/** RFC 9051 §9: a UID is a non-zero 32-bit number; the last one stays unused, so that UIDNEXT can be told. */
+/** RFC 9051 §9: a UID is a non-zero 32-bit number. The highest value stays unused, so that UIDNEXT always fits. */
 const uidMax = 4_294_967_294;
 
 /**
- * A promoted node may lack the newest mails, whose UIDs and MODSEQs programs know: what came under them again would never be
- * fetched. Gaps are legal; a new UIDVALIDITY would have every program fetch all anew. An outage brings no mailbox so many mails.
+ * The gap added to UIDs and MODSEQs after quorum recovery. The surviving replica may lack the newest messages, whose numbers
+ * clients have already seen, and clients would never fetch a message that reused one. Gaps are legal, whereas a new
+ * UIDVALIDITY would make every client download everything again. No mailbox receives this many messages during an outage.
  */
 const leap = 1_000_000;
 
@@ -38,7 +39,7 @@ export const leaps = {
   f: (folder: FolderRow): FolderRow => ({ ...folder, uidNext: folder.uidNext + leap }),
 };
 
-/** Gives it the next UID and MODSEQ of where it goes. */
+/** Adds a message with the folder's next UID and the mailbox's next MODSEQ. */
 export function addMessage(box: OpenMailbox, folder: OpenFolder, content: Omit<MessageRow, 'modSeq'>): Uid {
   const { turn, head } = box;
   const uid = folder.row.uidNext;
@@ -56,7 +57,7 @@ export function addMessage(box: OpenMailbox, folder: OpenFolder, content: Omit<M
   return uid;
 }
 
-/** @param flags normalised, and other than those it has */
+/** @param flags normalised, and different from the current flags */
 export function changeFlags(
   box: OpenMailbox,
   folder: OpenFolder,
@@ -76,7 +77,7 @@ export function changeFlags(
   box.changed(folder);
 }
 
-/** What is left of it is a tombstone in the feed. */
+/** Removes a message and leaves a tombstone in the change feed. */
 export function removeMessage(box: OpenMailbox, folder: OpenFolder, uid: Uid, message: MessageRow): void {
   const { turn } = box;
   turn.delete(messageKey(folder.id, uid));

@@ -1,8 +1,8 @@
 /**
  * The quota, and who is told of it.
  *
- * A delivery is never refused for it (but a sender's own copy is left out): the mail was accepted at RCPT. It is RCPT that must know, so a mailbox tells the
- * addresses that lead to it whenever it becomes full, and whenever it is no longer so (plan §9, §10).
+ * The quota never blocks a delivery, because the message was already accepted. Only the sender's own copy is skipped.
+ * The quota is enforced at RCPT instead, so a mailbox notifies its addresses when it becomes full or has space again.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { addresses } from '../address/protocol.ts';

@@ -1,8 +1,8 @@
 /**
- * What each destination of a mail gets: one copy a mailbox, one share a remote domain.
+ * Builds what each destination receives: one copy per mailbox and one share per remote domain.
  *
- * Promises: each mailbox and each address elsewhere, as it goes out, is named once; of two recipients that lead to it, the
- * first one given stands for both. A copy's own header lines name its own recipient only (RFC 5321 §7.6).
+ * Each mailbox and each remote address appears once. If two recipients lead to the same one, the first is used. The trace
+ * header of a copy names only its own recipient, so Bcc recipients stay hidden (RFC 5321 §7.6).
  */
 import type { DsnRequest, DsnWishes, NotifyOn } from '../mail/dsn-wishes.ts';
 import { fingerprintOf } from '../mail/fingerprint.ts';
@@ -12,7 +12,7 @@ import { returnPathLine } from '../mail/received.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { Destinations } from './recipient-router.ts';
 
-/** A recipient that was given, and where it leads. */
+/** A recipient as the client gave it, with its destinations. */
 export interface RoutedRecipient extends Destinations {
   /** As given in RCPT TO. */
   readonly given: string;
@@ -31,13 +31,13 @@ export interface CopiedMail {
 
 const encoder = new TextEncoder();
 
-/** Not from Buffer's pool: a view of the pool would drag all of it to the core's thread. */
+/** Encodes header lines. A pooled Buffer is avoided, because sending it to the core thread would copy the entire pool. */
 export function headerLines(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
 /**
- * @param linesOf whole header lines of the copy for one recipient, CRLF included, to go behind Return-Path
+ * @param linesOf returns the header lines that follow Return-Path in one recipient's copy, each ending in CRLF
  * @param folder name of the target folder
  */
 export function localCopies(
@@ -69,7 +69,7 @@ function wishesOf({ dsn }: CopiedMail, { notify, orcpt }: RoutedRecipient): DsnW
   return isAsked ? { notify, orcpt, dsn } : null;
 }
 
-/** One copy of an alias's says that it has arrived: a report for each would tell how many there are. */
+/** Only one copy per alias requests a success DSN. One report per copy would reveal how many members the alias has. */
 function withoutSuccess(wishes: DsnWishes): DsnWishes {
   const notify = wishes.notify?.filter((on) => on !== 'success') ?? null;
   return { ...wishes, notify: notify?.length === 0 ? ['never'] : notify };
@@ -89,7 +89,7 @@ export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[
   return [...byDomain].map(([domain, share]) => ({ domain, recipients: [...share.values()] }));
 }
 
-/** The sender's own copy: what was sent, with nothing in front of it. */
+/** Builds the sender's copy: the message as sent, without trace header lines. */
 export function sentCopyOf(
   mail: CopiedMail,
   { mailboxId, folder }: { readonly mailboxId: string; readonly folder: string },
@@ -101,7 +101,7 @@ export function sentCopyOf(
     folder,
     flags: ['\\Seen'],
     createsFolder: true,
-    // No address looks like this, so the same mail may also come to the sender's INBOX.
+    // This key cannot collide with an address, so the same message can also reach the sender's INBOX.
     fingerprint: fingerprintFor(mail, `sent ${mailboxId}`),
   };
 }
@@ -112,14 +112,14 @@ function fingerprintFor({ message, contentHash }: CopiedMail, recipient: string)
   return fingerprintOf({ reversePath: envelope.reversePath, recipient, messageId, contentHash });
 }
 
-/** RFC 3461 §5.2.1: what is added says to whom the mail was sent before it was sent on. RFC 6533 §3 for UTF-8. */
+/** Builds the ORCPT of a forwarded message from its original recipient (RFC 3461 §5.2.1; RFC 6533 §3 for UTF-8). */
 function originalOf(given: string): string {
   const type = /[^\0-\x7f]/.test(given) ? 'utf-8' : 'rfc822';
   const original = `${type};${given}`;
   // RFC 3461 §4.2 allows 500 characters of xtext, in which some bytes take three.
   const escapedBytes = Buffer.byteLength(original.replace(/[!-*,-<>-~]/g, ''));
   if (Buffer.byteLength(original) + 2 * escapedBytes <= 500) return original;
-  // Shortened and not left out: without it, a report would tell an outside sender where the address leads.
+  // Shorten it instead of omitting it. Without ORCPT, a DSN would reveal the forward target to an outside sender.
   const at = given.lastIndexOf('@');
   const start = new TextDecoder().decode(Buffer.from(given.slice(0, at)).subarray(0, 64), { stream: true });
   return `${type};${start}...${given.slice(at)}`;

@@ -1,11 +1,10 @@
 /**
- * The one commit that takes a mail, wherever it goes (plan §10):
+ * Accepts a message in a single commit, so that either all recipients get it or none does. The destinations determine which
+ * actor receives the command:
  *
- *     one mailbox and nothing else          mailbox          deliver
- *     one remote domain and nothing else    delivery domain  enqueue
- *     anything else                         spool            accept, which tells each by notice
- *
- * Promises: exactly one command is asked: all recipients have the mail, or none has.
+ *     one mailbox only          mailbox          deliver
+ *     one remote domain only    delivery domain  enqueue
+ *     anything else             spool            accept, which sends a notice to each destination
  */
 import type { ActorRef, AskOptions } from '../../runtime/actor/actor.ts';
 import type { Copies } from '../../runtime/actor/request.ts';
@@ -19,25 +18,25 @@ import type { OutgoingMessage } from '../mail/outgoing.ts';
 import { type RemoteShare, type SpoolProtocol, spools } from '../spool/protocol.ts';
 import type { CopiedMail } from './copies.ts';
 
-/** What only mail that leaves has. */
+/** The fields that only outbound messages have. */
 export type Outgoing = Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
 
-/** A mail with all its destinations, each once. */
+/** A message with all its destinations, without duplicates. */
 export interface Parcel extends CopiedMail {
   readonly local: readonly Recipient[];
   readonly remote: readonly RemoteShare[];
-  /** Needed where `remote` is not empty. */
+  /** Required if `remote` is not empty. */
   readonly outgoing: Outgoing | null;
 }
 
 export interface Taken {
-  /** Of the first acceptance, when this is a resend of it. */
+  /** For a resend, the id under which the message was first accepted. */
   readonly mailId: string;
   readonly resend: boolean;
   readonly copies: Copies;
 }
 
-/** @throws {OperationError} what refused the commit, or kept it from being known */
+/** @throws {OperationError} if the commit was refused or its outcome is unknown */
 export async function dispatch(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Taken> {
   let copies: Copies = [1, 1];
   const onCopies = (known: Copies): void => {
@@ -67,13 +66,13 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
   return core.ask(spoolFor(parcel), { kind: 'accept', message, recipients: local, remote, outgoing }, options);
 }
 
-/** Made here, in the thread of the edge, and only for mailboxes: nobody looks at a mail that leaves. */
+/** Adds the MIME structure for IMAP. It is computed in the edge thread to spare the core, and only for local delivery. */
 function withStructure({ message, local }: Parcel, { bodies }: AskOptions): IncomingMessage {
   const body = local.length === 0 ? undefined : bodies?.find((each) => each.hash === message.body.hash);
   return body === undefined ? message : { ...message, structure: packedStructureOf(body.bytes) };
 }
 
-/** The mail's fingerprint as the key, so that a resend meets its own record (plan §9). */
+/** Keys the spool actor by the message's fingerprint, so that a resend reaches the actor that recorded the original. */
 function spoolFor({ message, contentHash, local, remote }: Parcel): ActorRef<SpoolProtocol> {
   const fingerprint = spoolFingerprintOf({
     reversePath: message.envelope.reversePath,

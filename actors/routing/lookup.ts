@@ -1,8 +1,9 @@
 /**
- * What the address and local-domain actors say of one address: exact name, detail, postmaster, catch-all.
+ * Looks up one address in the address and local-domain actors. The order is: exact match, the address without its detail
+ * (`+lists`), postmaster, catch-all.
  *
- * Promises: at most one query for a plain address that exists, one round trip for one with a detail.
- * Leaves to others: following aliases and forwards (`recipient-router.ts`), what an address is (`mail/address.ts`).
+ * An existing plain address costs at most one query, and one with a detail costs one round trip. `recipient-router.ts` follows
+ * aliases and forwards. `mail/address.ts` defines the syntax.
  */
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
@@ -16,18 +17,20 @@ export type Found =
   | { readonly kind: 'unknown' }
   | { readonly kind: 'notLocal' };
 
-/** Addresses that led straight to a mailbox a moment ago, and domains that are not ours. Whoever has one keeps it true. */
+/**
+ * A short-lived cache of addresses that point directly to a mailbox, and of domains not hosted here. Its owner invalidates it.
+ */
 export interface AddressMemory {
   mailboxOf(address: string): string | null;
-  /** Grows with each change of any address or domain. */
+  /** A counter that increases whenever an address or a domain changes. */
   readonly changes: number;
-  /** @param changes what `changes` was when the core was asked */
+  /** @param changes the value of `changes` when the query was sent, so that a stale answer is not cached */
   keep(address: string, mailboxId: string, changes: number): void;
   isForeign(domain: string): boolean;
   keepForeign(domain: string, changes: number): void;
 }
 
-/** Separator that is tried at once; a domain with another one costs a round trip more. */
+/** The separator that is tried speculatively. A domain with a different one costs an extra round trip. */
 const usualSeparator = '+';
 
 export class AddressLookup {
@@ -53,14 +56,14 @@ export class AddressLookup {
     return this.#fallBack(address, plain, base, policy);
   }
 
-  /** Asks for the memory's sake alone. Where no answer comes, the next mail asks, and hears why. */
+  /** Refreshes the cache in the background. A failure is ignored: the next message repeats the query and reports it. */
   renew(normalised: string): void {
     this.#resolve(normalised).catch((error: unknown) => {
       if (!(error instanceof OperationError)) throw error;
     });
   }
 
-  /** `ann+lists@`: an address of exactly that name wins over `ann@`, and all is asked in one round trip. */
+  /** Looks up `ann+lists@`, `ann@` and the domain in one round trip. An exact match takes precedence. */
   async #findWithDetail(address: Address): Promise<Found> {
     const guess = splitDetail(address.local, usualSeparator).base;
     const [exact, guessed, { exists, policy }] = await Promise.all([
@@ -76,10 +79,10 @@ export class AddressLookup {
     return this.#fallBack(address, plain, base, policy);
   }
 
-  /** What is left when no address has exactly this name: the base address, postmaster, catch-all. */
+  /** Handles an address without an exact match: tries the base address, then postmaster, then the catch-all. */
   #fallBack(address: Address, plain: Resolution | null, base: string, policy: DomainPolicy): Found {
     if (plain?.known) return { kind: 'target', target: plain.target, full: plain.full };
-    // RFC 5321 §4.5.1: every domain that takes mail takes it for postmaster.
+    // RFC 5321 §4.5.1: every domain that accepts mail must accept it for postmaster.
     const instead = base === 'postmaster' ? (policy.postmaster ?? policy.catchAll) : policy.catchAll;
     if (instead === null || instead === address.normalised) return { kind: 'unknown' };
     return { kind: 'target', target: { type: 'alias', targets: [instead] }, full: false };

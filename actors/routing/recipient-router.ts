@@ -1,11 +1,13 @@
 /**
- * Where an address leads: mailboxes here, addresses elsewhere, both, or nowhere. Answered by the address actors before a
- * mail is taken, so that a bad recipient costs no body (plan §10).
+ * Resolves a recipient to local mailboxes, remote addresses, or a refusal. It queries the address actors before the message is
+ * transferred, so an invalid recipient costs no body.
  *
- * Promises: alias and forward chains end (each address is looked at once, `aliasDepthMax` levels, `aliasMailboxesMax`
- * mailboxes and addresses elsewhere); an address that is not of a domain here is never followed; one full mailbox does not
- * keep a mail from the others that an address leads to.
- * Leaves to others: whether mail may go elsewhere for whoever asks (edges), and what a refusal is called.
+ * Guarantees:
+ * - Alias expansion ends: each address is visited once, within `aliasDepthMax` levels and `aliasMailboxesMax` destinations.
+ * - Addresses outside the hosted domains are not expanded.
+ * - One full mailbox does not block delivery to the other targets of an alias.
+ *
+ * The edges decide whether a client may relay, and translate refusals into their protocol.
  */
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
@@ -16,7 +18,7 @@ import { AddressLookup, type AddressMemory, type Found } from './lookup.ts';
 
 /** An address at another server. */
 export interface RemoteAddress {
-  /** As it goes into RCPT TO: the local part as given, the domain in A-labels. */
+  /** The form sent in RCPT TO: the local part as given, and the domain in A-labels. */
   readonly address: string;
   readonly normalised: string;
   /** Key of its delivery domain. */
@@ -32,12 +34,12 @@ export type RouteRefusal = 'unknownUser' | 'full' | 'aliasLoops' | 'aliasTooWide
 
 export type Route =
   | ({ readonly kind: 'taken' } & Destinations)
-  /** Its domain is not one of this cluster. */
+  /** The domain is not hosted by this cluster. */
   | { readonly kind: 'elsewhere' }
   | { readonly kind: 'refused'; readonly why: RouteRefusal };
 
 export interface RouteLimits {
-  /** Mailboxes and addresses elsewhere that one recipient may expand to, together. */
+  /** The most mailboxes and remote addresses, in total, that one recipient may expand to. */
   readonly aliasMailboxesMax: number;
   readonly aliasDepthMax: number;
 }
@@ -49,18 +51,18 @@ const elsewhere: Route = { kind: 'elsewhere' };
 const refuse = (why: RouteRefusal): Route => ({ kind: 'refused', why });
 
 interface Gathered {
-  /** As they would go out: at another server, two that differ by letter case may be two (RFC 5321 §2.4). */
+  /** Visited addresses in their outgoing form, because a remote local part may be case-sensitive (RFC 5321 §2.4). */
   readonly seen: Set<string>;
   readonly mailboxIds: Set<string>;
-  /** By the address as it goes out. */
+  /** Keyed by the outgoing form of the address. */
   readonly remote: Map<string, RemoteAddress>;
-  /** One of the mailboxes at least is not over quota. */
+  /** True if at least one of the mailboxes is within its quota. */
   hasRoom: boolean;
 }
 
 type Target = Extract<Found, { kind: 'target' }>;
 
-/** An address as a target of an alias names it. */
+/** One target of an alias or forward, parsed and as written. */
 interface Member {
   readonly address: Address;
   readonly text: string;
@@ -72,7 +74,7 @@ export class RecipientRouter {
   readonly #options: AskOptions;
   readonly #memory: AddressMemory | null;
   readonly #lookup: AddressLookup;
-  /** Once seen it stays: what is asked for with each relay probe would cost the core. */
+  /** Cached once true, so that relay probes do not each cost a query to the core. */
   #hasDomains = false;
 
   constructor(core: CoreApi, limits: RouteLimits, options: AskOptions, memory: AddressMemory | null) {
@@ -83,7 +85,7 @@ export class RecipientRouter {
     this.#lookup = new AddressLookup(core, options, memory);
   }
 
-  /** Null: the core must be asked. */
+  /** Returns the route from the cache, or null if the core must be queried. */
   knownRoute(address: Address): Route | null {
     if (this.#memory?.isForeign(address.domain)) return elsewhere;
     const mailboxId = this.#memory?.mailboxOf(address.normalised) ?? null;
@@ -96,8 +98,8 @@ export class RecipientRouter {
   }
 
   /**
-   * @param evenFull takes mailboxes over quota too: for asking whose an address is
-   * @throws {OperationError} what the core answers when it cannot say
+   * @param evenFull also returns mailboxes that are over quota, for checking who owns an address
+   * @throws {OperationError} if the core cannot answer
    */
   async route(address: Address, evenFull = false): Promise<Route> {
     const found = await this.#lookup.find(address);
@@ -110,9 +112,9 @@ export class RecipientRouter {
   }
 
   /**
-   * For whoever may only reach addresses here. A cluster without any domain is about to be set up, or was made by a start on the
-   * wrong directory while its real data lie in another: for good it refuses nothing.
-   * @throws {OperationError} what the core answers when it cannot say
+   * Routes a recipient for a client that may not relay. Returns `noDomains` if the cluster hosts no domain, so that the edge
+   * fails temporarily: the cluster is either not set up yet, or was started on the wrong data directory.
+   * @throws {OperationError} if the core cannot answer
    */
   async routeOfStranger(address: Address): Promise<Route | { readonly kind: 'noDomains' }> {
     const route = this.knownRoute(address) ?? (await this.route(address));
@@ -121,7 +123,7 @@ export class RecipientRouter {
     return this.#hasDomains ? route : { kind: 'noDomains' };
   }
 
-  /** RFC 5321 §4.1.1.3: `postmaster` without a domain is taken; the first local domain's postmaster has it. */
+  /** RFC 5321 §4.1.1.3: `postmaster` is valid without a domain. It goes to the first hosted domain that has one. */
   async routePostmaster(): Promise<Route> {
     for (const domain of await this.localDomains()) {
       const route = await this.route(parseAddress(`postmaster@${domain}`));
@@ -143,9 +145,9 @@ export class RecipientRouter {
   }
 
   /**
-   * Level by level, all addresses of a level in one round trip. A target that no longer exists is left out as long as
-   * another is there: one stale name must not cut off everybody else. Neither must a full mailbox, which gets the mail like the
-   * others: what is taken is delivered whatever the quota says, and only where all are full the sender is told to wait.
+   * Expands aliases and forwards breadth-first, with one round trip per level. A target that no longer exists is skipped if
+   * another remains, so one stale name does not block the rest. A full mailbox receives the message too, because accepted mail
+   * is delivered regardless of quota. The recipient is refused only if all targets are full.
    */
   async #expand(first: Address, start: Target, evenFull: boolean): Promise<Route> {
     const { aliasDepthMax, aliasMailboxesMax } = this.#limits;
@@ -180,7 +182,7 @@ export function remoteAddress(text: string, address: Address): RemoteAddress {
   return { address: conformantAddress(text, address), normalised: address.normalised, domain: address.domain };
 }
 
-/** Adds a mailbox, and gives the addresses behind an alias or forward that were not seen yet. */
+/** Records the target's mailbox, if any, and returns its alias or forward targets that have not been visited. */
 function members({ target, full }: Target, gathered: Gathered): Member[] {
   const { seen, mailboxIds } = gathered;
   if (!full && mailboxBehind(target) !== null) gathered.hasRoom = true;

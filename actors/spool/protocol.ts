@@ -1,6 +1,7 @@
 /**
- * The spool actor: takes a mail for several recipients in one commit, then hands each mailbox its copy by notice.
- * Key: the mail's fingerprint where it has one, so that a resend meets its own record; else the mail's id.
+ * The protocol of the spool actor, which accepts a message for several recipients in one commit.
+ *
+ * The key is the message's fingerprint, so that a resend reaches the same actor. Without a fingerprint it is the message id.
  */
 import { defineActor } from '../../runtime/actor/actor.ts';
 import type { IncomingMessage, Recipient } from '../mail/message.ts';
@@ -16,16 +17,16 @@ export interface RemoteShare {
 export type SpoolCommand = {
   readonly kind: 'accept';
   readonly message: IncomingMessage;
-  /** Each folder of a mailbox at most once: a sender's own copy goes to Sent, also when he wrote to himself. */
+  /** At most one per folder of a mailbox. A sender who is also a recipient appears twice, once for Sent. */
   readonly recipients: readonly Recipient[];
-  /** What leaves for other servers, each domain at most once. With `recipients` together at least one. */
+  /** At most one per domain. `recipients` and `remote` must not both be empty. */
   readonly remote?: readonly RemoteShare[];
-  /** Needed with `remote`: what only mail that leaves has. */
+  /** Required with `remote`. */
   readonly outgoing?: Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
 };
 
 export interface SpoolAnswers {
-  /** `mailId` of the first acceptance when this is a resend of it. */
+  /** For a resend, `mailId` is the id under which the message was first accepted. */
   accept: { readonly mailId: string; readonly resend: boolean };
 }
 

@@ -1,9 +1,9 @@
 /**
- * The spool actor: takes one mail for several mailboxes and remote domains in one commit, and tells each of them.
+ * The spool actor accepts a message for several mailboxes and remote domains in one commit, then notifies each of them.
  *
- * Promises: all recipients or none; a client's resend gets the first answer for a day, and no mailbox is told again. Queues are:
- * they know who has the mail or waits for it, and take it for those who were given up since.
- * Leaves to others: keeping the body (the notices do, while they are on their way).
+ * Either all recipients get the message or none does. For 24 hours, a resend gets the original answer and no mailbox is
+ * notified again. Delivery domains are notified again: they skip recipients that are delivered or queued, and retry those that
+ * have failed since. The notices hold the body until they are delivered.
  */
 import type { ActorKind, Turn } from '../../runtime/actor/actor.ts';
 import { limits } from '../../runtime/base/limits.ts';
@@ -21,9 +21,9 @@ interface AcceptedRow {
 
 const acceptedKey = ['r'];
 const forgetTimer = 'forget';
-/** Plan §9: how long a resend is known. */
+/** How long a resend is recognised. */
 const keptMs = 24 * 3_600_000;
-/** Of all copies of one mail's structure, which go into one entry. */
+/** Limit on the total size of the MIME structures in one log entry, where each notice carries its own copy. */
 const structureCharactersMax = 1024 * 1024;
 
 const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
@@ -32,7 +32,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap(inParts);
     checkRecipients(recipients, remote, parts.length);
-    // A mail without Message-ID has no fingerprint: the key is its own id, which comes once.
+    // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     if (known === undefined && message.header.messageId !== null) {
       turn.put(acceptedKey, { mailId: message.mailId } satisfies AcceptedRow);
       turn.setTimer(forgetTimer, turn.nowMs + keptMs);
@@ -44,7 +44,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
     if (remote.length > 0) {
       if (outgoing === undefined)
         throw refused('noOutgoing', 'A message with remote recipients requires its outgoing header lines.');
-      // What IMAP tells of a mail is for mailboxes.
+      // Only mailboxes need the MIME structure.
       const { structure: _shown, ...mail } = message;
       const leaving: OutgoingMessage = { ...mail, ...outgoing };
       for (const { domain, recipients: there } of parts) {
@@ -72,13 +72,13 @@ export const spool: ActorKind<SpoolProtocol> = {
   timer: (turn) => turn.delete(acceptedKey),
 };
 
-/** Each notice repeats the mail's facts. A long structure is left out where there are many: it is made when somebody asks for it. */
+/** Omits a MIME structure that would be too large when repeated in every notice. IMAP then computes it on demand. */
 function withoutRepeats(message: IncomingMessage, times: number): IncomingMessage {
   const characters = (message.structure?.length ?? 0) * times;
   return characters <= structureCharactersMax ? message : { ...message, structure: null };
 }
 
-/** As much as one turn of the domain may take. */
+/** Splits a share into parts that each fit into one turn of the delivery domain. */
 function inParts({ domain, recipients }: RemoteShare): RemoteShare[] {
   const parts: RemoteShare[] = [];
   for (let from = 0; from < recipients.length; from += enqueueRecipientsMax) {
@@ -92,14 +92,14 @@ function checkRecipients(recipients: readonly Recipient[], remote: readonly Remo
   if (notices === 0 || remote.some((share) => share.recipients.length === 0)) {
     throw refused('noRecipients', 'The message has no recipients.');
   }
-  // One commit takes all of them or none, and one turn sends so many notices at most.
+  // All recipients are accepted in one turn, and a turn can send only a limited number of notices.
   if (notices > limits.turnNoticesMax) {
     throw refused('tooManyRecipients', {
       problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
       fix: 'split the recipients across several messages.',
     });
   }
-  // A sender's own copy in Sent is another one than what he sent himself.
+  // The folder is part of the key: a sender who is also a recipient gets one copy in Sent and one in INBOX.
   if (new Set(recipients.map(({ mailboxId, folder }) => `${mailboxId} ${folder}`)).size < recipients.length) {
     throw refused('sameMailboxTwice', 'The recipients list the same folder of a mailbox twice.');
   }

@@ -1,29 +1,31 @@
 /**
- * Gathers the bytes of one mail and accounts for them in the edge's common memory.
+ * Collects and hashes the bytes of one message, and charges them to the memory budget of the edge.
  *
- * Promises: a body that came in one chunk is copied once, into a buffer of its own, and any other twice; memory stays within
- * twice the body's size however small the client's packets are; nothing is kept of a mail that will be refused.
+ * Guarantees:
+ * - A body that arrives in one chunk is copied once. Any other body is copied twice.
+ * - Memory use stays within twice the body size, however small the client's packets are.
+ * - The bytes are freed as soon as the message is certain to be rejected.
  */
 import { createHash, hash, type Hash } from 'node:crypto';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { DataSink } from './data-scan.ts';
 
 export interface CollectedBody {
-  /** Over an ArrayBuffer of its own, so that it can be handed to the core's thread without a copy. */
+  /** Backed by its own ArrayBuffer, so that it can be transferred to the core thread without a copy. */
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** SHA-256 in base64url. */
   readonly hash: string;
 }
 
-/** A smaller piece is copied behind the one before it, since a Buffer of its own costs more than its bytes. */
+/** Smaller pieces are packed into shared blocks, because the overhead of a Buffer would exceed their size. */
 const keptPieceBytesMin = 4096;
 const blockBytes = 16 * 1024;
-/** Above it the hash is computed as the bytes come in, so that a large mail does not stall the loop at its end. */
+/** Larger bodies are hashed incrementally, so that the end of a large message does not stall the event loop. */
 const hashedAtOnceBytesMax = 256 * 1024;
 
 export class BodyCollector implements DataSink {
   sizeBytes = 0;
-  /** Why the bytes are no longer kept; null while they are. */
+  /** The reason why the bytes were discarded, or null while they are kept. */
   dropped: 'tooBig' | 'memoryFull' | 'unwanted' | null = null;
   readonly #bytesMax: number;
   readonly #memory: MailMemory;
@@ -35,7 +37,7 @@ export class BodyCollector implements DataSink {
   #heldBytes = 0;
   #hash: Hash | null = null;
 
-  /** @param client whose share of the memory it takes (`clientOf`) */
+  /** @param client the client whose share of the memory budget is charged (`clientOf`) */
   constructor(bytesMax: number, memory: MailMemory, client: string) {
     this.#bytesMax = bytesMax;
     this.#memory = memory;
@@ -49,7 +51,7 @@ export class BodyCollector implements DataSink {
     if (this.sizeBytes > this.#bytesMax) return this.drop('tooBig');
     if (!this.#memory.take(this.#client, count)) return this.drop('memoryFull');
     this.#heldBytes += count;
-    // Looking for room may have cut off this very session.
+    // Freeing memory disconnects the slowest sessions, which may include this one.
     if (this.dropped !== null) return this.release();
     if (count >= keptPieceBytesMin || this.#pieces.length === 0) {
       this.#closeBlock();
@@ -62,12 +64,12 @@ export class BodyCollector implements DataSink {
     if (this.sizeBytes > hashedAtOnceBytesMax) this.#hashOn(bytes, from, to);
   }
 
-  /** What it has of the memory. */
+  /** Bytes currently charged to the memory budget. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /** Forgets the bytes and takes no more; they are still counted, to know when enough is enough. */
+  /** Discards the bytes and stores no more. Later input is still counted, so that the session can stop a flood. */
   drop(why: 'tooBig' | 'memoryFull' | 'unwanted'): void {
     this.dropped ??= why;
     this.#pieces = [];
@@ -75,7 +77,7 @@ export class BodyCollector implements DataSink {
     this.release();
   }
 
-  /** Gives the memory back: once the mail is committed or refused. */
+  /** Returns the memory to the budget. Called once the message is committed or rejected. */
   release(): void {
     this.#memory.giveBack(this.#client, this.#heldBytes);
     this.#heldBytes = 0;
@@ -90,7 +92,7 @@ export class BodyCollector implements DataSink {
   }
 
   #whole(): Buffer<ArrayBuffer> {
-    // The first piece is never one of a block.
+    // The first piece always has its own buffer and is never part of a block.
     if (this.#pieces.length === 1) return this.#pieces[0]!;
     const bytes = Buffer.allocUnsafeSlow(this.sizeBytes);
     let at = 0;

@@ -1,9 +1,9 @@
 /**
- * From a whole mail of another server to one commit: facts, hop limit, inspectors, a copy for each destination.
+ * Commits a complete message from another server: reads its header, checks for loops, runs the inspectors, and builds a copy
+ * for each destination.
  *
- * Promises: exactly one command is asked; what `250` names is what was committed. A mail that an address here sends on
- * keeps its reverse-path and its bytes, so that signatures in it stay whole.
- * Leaves to others: which command it is (`routing/dispatch.ts`).
+ * Exactly one command goes to the core, and the 250 reply reports the id that was committed. A forwarded message keeps its
+ * reverse-path and its bytes, so that its signatures stay valid. `routing/dispatch.ts` chooses the command.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
@@ -21,12 +21,12 @@ import { needsSmtpUtf8 } from './mail.ts';
 import { acceptedReply, refusalReply, type Reply, replies } from './replies.ts';
 import { traceLine } from './trace-line.ts';
 
-/** Nobody has logged in at this port. */
+/** The principal of unauthenticated SMTP clients. */
 export const stranger: Principal = { kind: 'anonymous', id: 'smtp' };
 
 const allAccepted: Inspection = { kind: 'accept', headerLines: [], folder: null };
 
-/** @throws {OperationError} what refused the commit, or kept it from being known */
+/** @throws {OperationError} if the commit was refused or its outcome is unknown */
 export async function commitMail(dialogue: Dialogue, given: Transaction, collector: BodyCollector): Promise<Reply> {
   const { edge } = dialogue;
   const body = collector.finish();
@@ -56,7 +56,7 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
     bodies: [body],
   });
   edge.stats.accepted++;
-  // Not from `body.bytes`: the core has them now.
+  // `body.bytes` has been transferred to the core thread, so its length is no longer available.
   edge.stats.acceptedBytes += message.body.sizeBytes;
   edge.stats.deliverySeconds.observe((edge.clock.nowMs() - nowMs) / 1_000);
   return acceptedReply(mailId, copies);
@@ -83,7 +83,7 @@ function parcelOf(
   return { ...mail, local, remote, outgoing: { prefix, dsn, smtpUtf8 } };
 }
 
-/** With success: a refusal would make the server that sent it back report a failure to the author of a mail that arrived. */
+/** Accepts and drops a message that looped back. A rejection would send the author a bounce for a delivered message. */
 function deliveredBefore({ edge, trace }: Dialogue, messageId: string | null): Reply {
   edge.stats.returned++;
   edge.log.info({ trace, messageId }, 'dropped a forwarded message that looped back to recipients who already have it');

@@ -1,11 +1,11 @@
 /**
- * The state machine of DATA: takes dots out, finds the end, and notices line ends that are not CRLF.
+ * The state machine of DATA. It removes dot-stuffing, finds the end of the message and detects bare CR and LF.
  *
- * RFC 5321 §4.5.2: a line that begins with a dot loses it, and CRLF.CRLF ends the mail. Only CRLF ends a line, so none of
- * LF.LF, CR.CR, LF.CRLF, CRLF.LF … can end a mail here while it does elsewhere, or the other way round (§2.3.8).
+ * A leading dot is removed from each line, and CRLF.CRLF ends the message (RFC 5321 §4.5.2). Only CRLF ends a line (§2.3.8).
+ * Sequences such as LF.LF, CR.CR, LF.CRLF and CRLF.LF never end a message, which prevents SMTP smuggling. Line ends are
+ * normalised afterwards (`line-end-normaliser.ts`), so normalising cannot move the end.
  *
- * Normalising happens after this decision (`line-end-normaliser.ts`), so it cannot move the end.
- * Chunks may break anywhere. Lines in which there is nothing to notice are stepped over, many at a time (`mail/line-ends.ts`).
+ * Chunks may be split at any byte. Runs of ordinary lines are skipped in bulk (`mail/line-ends.ts`).
  */
 import { plainLinesOf, type SkipPlainLines } from '../../mail/line-ends.ts';
 import { LineEndNormaliser } from './line-end-normaliser.ts';
@@ -16,7 +16,7 @@ const dot = 46;
 
 type State = 'lineStart' | 'text' | 'afterCr' | 'afterDot' | 'afterDotCr';
 
-/** Where the bytes of the mail go: `bytes` from `from` to `to`. They are lent: the sink copies what it keeps. */
+/** Receives message bytes as the range `from` to `to` of a borrowed buffer. The sink must copy what it keeps. */
 export interface DataSink {
   take(bytes: Buffer, from: number, to: number): void;
 }
@@ -24,14 +24,14 @@ export interface DataSink {
 const oneCr = Buffer.from('\r');
 
 export class DataScan {
-  /** A CR or LF that stood alone was seen. */
+  /** True once a bare CR or LF has been seen. */
   hasBareLineEnd = false;
   /** Bytes since the last LF. */
   openLineBytes = 0;
   readonly #sink: DataSink;
   readonly #normaliser: LineEndNormaliser | null;
   #state: State = 'lineStart';
-  // Of the chunk in hand: where we are, and where the bytes begin that the sink has not got.
+  // Offsets in the current chunk: the read position, and the first byte not yet passed to the sink.
   #at = 0;
   #start = 0;
 
@@ -46,8 +46,8 @@ export class DataScan {
   }
 
   /**
-   * Reads `chunk` from `from` on.
-   * @returns the position behind the final CRLF.CRLF, or -1 when the mail goes on in the next chunk
+   * Scans `chunk`, starting at `from`.
+   * @returns the offset after the final CRLF.CRLF, or -1 if the message continues in the next chunk
    */
   push(chunk: Buffer, from: number): number {
     const length = chunk.length;
@@ -64,7 +64,7 @@ export class DataScan {
     return -1;
   }
 
-  /** Whole lines, until one begins with a dot or the chunk ends. */
+  /** Scans lines until one starts with a dot or the chunk ends. */
   #readText(chunk: Buffer, skipPlainLines: SkipPlainLines): void {
     const length = chunk.length;
     let at = this.#at;
@@ -81,7 +81,7 @@ export class DataScan {
         break;
       }
       if (nextCr >= length - 1 && nextLf >= length) {
-        // A CR that ends the chunk: what comes next decides.
+        // The chunk ends with a CR. The next chunk shows whether an LF follows.
         if (nextCr === length - 1) this.#state = 'afterCr';
         at = length;
         break;
@@ -92,7 +92,7 @@ export class DataScan {
     this.#at = at;
   }
 
-  /** One byte in a place where it matters: at the start of a line, or where a chunk broke. True at the mail's end. */
+  /** Handles one byte at the start of a line or after a chunk boundary. Returns true at the end of the message. */
   #readBorder(chunk: Buffer): boolean {
     const code = chunk[this.#at]!;
     switch (this.#state) {
@@ -106,7 +106,7 @@ export class DataScan {
         this.#state = 'afterDot';
         return false;
       case 'afterDot':
-        // The dot is gone whatever follows, a second dot being the stuffed one.
+        // The first dot is dropped whatever follows it. A second dot is content.
         this.#state = code === cr ? 'afterDotCr' : 'text';
         if (code === cr) this.#start = ++this.#at;
         return false;
@@ -115,7 +115,7 @@ export class DataScan {
           this.#at++;
           return true;
         }
-        // The CR belongs to the mail, and stands alone.
+        // The CR is a bare CR in the content.
         this.hasBareLineEnd = true;
         this.#emit(oneCr, 0, 1);
         this.#state = 'text';
@@ -145,10 +145,10 @@ export class DataScan {
   }
 }
 
-/** A call of `indexOf` costs as much as looking at so many bytes, and a hostile mail is all line ends. */
+/** Scanning this many bytes costs as much as one `indexOf` call. It matters for a message made only of line ends. */
 const nearBytes = 32;
 
-/** The length of the chunk, when it is not there. */
+/** Returns the offset of the next `byte`, or the length of the chunk if there is none. */
 function find(chunk: Buffer, byte: number, from: number): number {
   const near = Math.min(chunk.length, from + nearBytes);
   for (let at = from; at < near; at++) if (chunk[at] === byte) return at;

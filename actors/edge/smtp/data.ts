@@ -1,4 +1,8 @@
-/** DATA: takes the mail, has it committed, and only then says 250 (RFC 5321 §4.1.1.4, plan P1). */
+/**
+ * DATA receives a message and commits it (RFC 5321 §4.1.1.4).
+ *
+ * The 250 reply is sent only after the commit is durable, because the client may then delete its own copy.
+ */
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { clientOf } from '../../../runtime/base/client-network.ts';

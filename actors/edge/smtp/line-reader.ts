@@ -1,9 +1,12 @@
 /**
- * Cuts what a client sends into command lines and mails. Takes the place of smtp-server's parser.
+ * Splits client input into command lines and message data. It replaces the parser of smtp-server.
  *
- * Promises: bounded memory (a line that is too long is skipped, not kept); at most two chunks in hand, the socket being
- * held back while a command is not settled; a loop turn is given up after `linesPerTurnMax` commands.
- * Leaves to others: what a line means (`session.ts`), the inside of DATA (`data-scan.ts`).
+ * Guarantees:
+ * - Memory is bounded. An over-long line is skipped, and at most two chunks are held.
+ * - The socket is paused while a command is pending.
+ * - The reader yields to the event loop after `linesPerTurnMax` commands.
+ *
+ * `session.ts` interprets the lines. `data-scan.ts` parses the content of DATA.
  */
 import type { Socket } from 'node:net';
 import type { DataScan } from './data-scan.ts';
@@ -11,19 +14,19 @@ import { SMTPStream } from './library.ts';
 import { lendReads } from './socket-shortcuts.ts';
 
 export interface LineHost {
-  /** A command line without its line end, in Latin-1. Returns false to have no more until `resume()`. */
+  /** Receives a command line in Latin-1, without its line end. Returns false to pause input until `resume()`. */
   takeLine(line: string): boolean;
-  /** A line was longer than allowed; it is skipped. False as above. */
+  /** Reports that an over-long line was skipped. Returns false to pause input. */
   takeLongLine(): boolean;
-  /** An over-long line does not end. */
+  /** Reports an over-long line that exceeded the skip limit without ending. */
   takeEndlessLine(): void;
-  /** Bytes of DATA went to the scan. */
+  /** Reports that message data was passed to the scanner. */
   takeDataProgress(): void;
-  /** CRLF.CRLF was read. False as above. */
+  /** Reports the final CRLF.CRLF. Returns false to pause input. */
   takeDataEnd(): boolean;
-  /** All input that has arrived was taken: replies that wait should leave. */
+  /** Reports that all available input is processed, so buffered replies should be flushed. */
   inputTaken(): void;
-  /** The client sends no more. */
+  /** Reports that the client has closed its side of the connection. */
   inputEnded(): void;
   /** Runs `wake` after other sessions had a turn. */
   soon(wake: () => void): void;
@@ -38,9 +41,9 @@ export class LineReader extends SMTPStream {
   readonly #skipBytesMax: number;
   #chunk: Buffer | null = null;
   #at = 0;
-  /** Tells the stream that the chunk is used up. */
+  /** The stream's callback, called when the chunk is consumed. */
   #next: (() => void) | null = null;
-  /** The beginning of a line whose end has not come. */
+  /** The start of a line whose end has not arrived yet. */
   #carry: Buffer | null = null;
   #skippedBytes = 0;
   #isSkipping = false;
@@ -60,12 +63,12 @@ export class LineReader extends SMTPStream {
     return this.#scan !== null;
   }
 
-  /** What follows is a mail. */
+  /** Passes the following input to `scan`, until the end of the message. */
   startData(scan: DataScan): void {
     this.#scan = scan;
   }
 
-  /** Goes on after a `take…` said false. */
+  /** Continues after a `take…` method of the host returned false. */
   resume(): void {
     this.#isHeld = false;
     this.#run();
@@ -76,19 +79,19 @@ export class LineReader extends SMTPStream {
     this.#begin(chunk, next);
   }
 
-  /** The library would run an unended last line as a command; RFC 5321 §2.3.8 knows no such line. */
+  /** Discards an unterminated last line, which the library would run as a command (RFC 5321 §2.3.8). */
   override _flushData(): void {
     if (!this.isClosed) this.#host.inputEnded();
   }
 
-  /** False: something of before is still in hand, or waits in the stream. */
+  /** Processes a borrowed read buffer. Returns false if earlier input is still pending. */
   #takeLent(lent: Buffer): boolean {
     if (this.isClosed || this.#isHeld || this.writableLength > 0) return false;
     this.#begin(lent, null);
     const held = this.#chunk;
     if (held === null) return true;
     const at = this.#at;
-    // So that `resume` still ends a chunk. What is left of this one waits in the stream, which then holds the socket back.
+    // An empty chunk lets `resume` finish normally. The remainder is queued in the stream, which applies back-pressure.
     this.#chunk = nothing;
     if (at < held.length) this.write(Buffer.from(held.subarray(at)));
     return true;
@@ -103,7 +106,7 @@ export class LineReader extends SMTPStream {
   }
 
   #run(): void {
-    // A handler that settles at once calls `resume` from inside the loop, which then simply goes on.
+    // A handler that completes synchronously calls `resume` from inside the loop, which then continues.
     if (this.#isRunning || this.#isHeld || this.#chunk === null) return;
     this.#isRunning = true;
     let lines = 0;
@@ -152,7 +155,7 @@ export class LineReader extends SMTPStream {
       if (this.#host.takeLongLine()) this.#isHeld = false;
       return;
     }
-    // People type at this port with tools that send a bare LF, so a command (never a line of DATA) may end with one.
+    // Interactive tools such as netcat send a bare LF, so a command may end with one. A line of DATA may not.
     const hasCr = end > at && chunk[end - 1] === 0x0d;
     if (this.#host.takeLine(chunk.toString('latin1', at, hasCr ? end - 1 : end))) this.#isHeld = false;
   }
@@ -161,7 +164,7 @@ export class LineReader extends SMTPStream {
     this.#at = chunk.length;
     const rest = chunk.length - at;
     if (!this.#isSkipping && rest <= this.#lineBytesMax) {
-      // A copy, since the chunk may be lent, or large.
+      // Copy it, because the chunk may be borrowed or large.
       this.#carry = Buffer.from(chunk.subarray(at));
       return;
     }

@@ -1,7 +1,8 @@
 /**
- * One listening address: smtp-server with our sessions, and the door that refuses before a session is made.
+ * One SMTP listening address. It extends smtp-server to use our sessions, and rejects a connection that exceeds a limit before
+ * a session is created.
  *
- * Leaves to others: who may enter (`admission.ts`), when it opens and closes (`server.ts`).
+ * `../listener/admission.ts` decides which connections are admitted. `server.ts` opens and closes the listener.
  */
 import type { AddressInfo, Socket } from 'node:net';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
@@ -15,16 +16,16 @@ import { SmtpSession } from './session.ts';
 import { countIn } from './stats.ts';
 
 export interface SmtpListener {
-  /** IP address, `::` for all of both families. */
+  /** IP address. `::` listens on all IPv4 and IPv6 addresses. */
   readonly host: string;
   readonly port: number;
-  /** `implicit`: TLS from the first byte (RFC 8314), as on port 465; port 25 has no such thing. */
+  /** `implicit` starts TLS with the first byte (RFC 8314), as on port 465. Port 25 cannot use it. */
   readonly tls: 'none' | 'starttls' | 'implicit';
-  /** `mx` when left out. */
+  /** Defaults to `mx`. */
   readonly role?: ListenerRole;
-  /** Passwords are taken in clear, if `host` is a loopback address. */
+  /** Allows AUTH without TLS. Takes effect only if `host` is a loopback address. */
   readonly allowsClearAuth?: boolean;
-  /** Addresses of proxies that send a PROXY v1 line in front of each session; empty for none. */
+  /** Addresses of proxies that start each connection with a PROXY v1 header. */
   readonly proxiesTrusted?: readonly string[];
   /** Several workers share the port. */
   readonly reusePort?: boolean;
@@ -45,7 +46,7 @@ export class SmtpListenerServer extends SMTPServer {
   readonly sessions = new Set<SmtpSession>();
   readonly #listener: SmtpListener;
   readonly #admission: Admission;
-  /** Whose place each session has: an address, as `Admission` was told it. */
+  /** The client address under which `Admission` counts each session. */
   readonly #places = new WeakMap<SmtpSession, string>();
 
   constructor(listener: SmtpListener, edge: Edge, admission: Admission, certificate: CertificatePem | null) {
@@ -68,11 +69,11 @@ export class SmtpListenerServer extends SMTPServer {
     this.allowsClearAuth = listener.allowsClearAuth === true && isLoopback(listener.host);
     this.#listener = listener;
     this.#admission = admission;
-    // A session's broken connection is its own affair; without a listener it would end the process.
+    // A broken connection affects only its session. Without a handler, the error event would end the process.
     this.on('error', (error) => edge.log.debug({ err: error }, 'SMTP connection failed'));
   }
 
-  /** @throws what the system says, e.g. EADDRINUSE */
+  /** @throws the system error, such as EADDRINUSE */
   open(): Promise<AddressInfo> {
     const { host, port, reusePort = false } = this.#listener;
     return new Promise((resolve, reject) => {
@@ -84,19 +85,19 @@ export class SmtpListenerServer extends SMTPServer {
     });
   }
 
-  /** The door where TLS comes first: a refusal is silence, and costs no handshake. All others are asked in `connect`. */
+  /** Checks admission for implicit TLS, so that a rejected client costs no handshake. Others are checked in `connect`. */
   override _acceptSocket(socket: Socket, handshake: boolean): (() => void) | false {
     if (handshake && !this._expectsProxyHeader(socket)) {
       const address = socket.remoteAddress ?? '';
       if (!this.#enter(socket, address, false)) return false;
-      // Perhaps no session comes of it. The library leaves the listeners of this socket alone, since STARTTLS is over.
+      // The handshake may fail before a session exists. This handler survives, because the socket never does STARTTLS.
       socket.once('close', () => this.#admission.leave(address));
     }
     return super._acceptSocket(socket, handshake);
   }
 
   override _handleProxy(socket: Socket, callback: Parameters<SMTPServer['_handleProxy']>[1]): void {
-    // Without a proxy the library only makes an id, by way of big numbers and a loop turn.
+    // Without a proxy, the library would only generate an id, at the cost of BigInt arithmetic and an event loop turn.
     if (this._expectsProxyHeader(socket)) super._handleProxy(socket, callback);
     else callback(null, { id: `${this.edge.sessionPrefix}${this.edge.stats.sessionsTotal}` });
   }
@@ -116,8 +117,8 @@ export class SmtpListenerServer extends SMTPServer {
   }
 
   /**
-   * Called by the session when its socket is gone. Its place goes here, and not on the `close` of the socket that came in:
-   * STARTTLS removes all listeners from that one.
+   * Called by a session when its socket has closed. The admission slot is released here and not in a `close` handler, because
+   * STARTTLS removes all handlers from the original socket.
    */
   forget(session: SmtpSession): void {
     if (!this.sessions.delete(session)) return;
@@ -141,6 +142,6 @@ function refuseSocket(socket: Socket, reply: Reply | null): void {
     socket.destroy();
     return;
   }
-  // Read on, since a close with unread bytes would be a reset that takes the reply with it.
+  // End gracefully: closing with unread input would send a reset, and the client would lose the reply.
   socket.end(replyText(reply), () => socket.destroySoon());
 }

@@ -1,6 +1,7 @@
 /**
- * MAIL: begins a transaction (RFC 5321 §4.1.1.2; SIZE RFC 1870, BODY RFC 6152, SMTPUTF8 RFC 6531). For submission: only
- * after AUTH, only from an address of the account, and with RET and ENVID (RFC 3461).
+ * MAIL starts a transaction (RFC 5321 §4.1.1.2), with SIZE (RFC 1870), BODY (RFC 6152) and SMTPUTF8 (RFC 6531).
+ *
+ * On a submission port it requires AUTH and a sender address of the account, and accepts RET and ENVID (RFC 3461).
  */
 import { clientOf } from '../../../runtime/base/client-network.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
@@ -50,7 +51,7 @@ function begin(dialogue: Dialogue, { path, parameters }: PathArgument): Reply {
   return replies.senderOk;
 }
 
-/** Nothing else runs until it is known whether the account may say that it is from there. */
+/** Checks that the account may use this sender. Later commands wait for the result. */
 function beginFor(dialogue: Dialogue, account: Account, parsed: PathArgument): void {
   const { edge } = dialogue;
   const reply = dialogue.replyLater();
@@ -75,7 +76,7 @@ function parameterProblem({ parameters }: PathArgument, { edge, clientAddress }:
   for (const [name, value] of parameters) {
     switch (name) {
       case 'SIZE': {
-        // RFC 1870 §3: 1*20DIGIT. The client's word decides nothing but this early refusal: DATA counts for itself.
+        // RFC 1870 §3: 1*20DIGIT. The declared size only allows an early rejection. DATA counts the actual bytes.
         if (value === null || !/^\d{1,20}$/.test(value)) return replies.badParameter;
         if (Number(value) > limits.messageBytesMax) return replies.tooBig;
         if (!memory.findRoom(clientOf(clientAddress), Number(value))) return replies.memoryFull;
@@ -102,8 +103,8 @@ function parameterProblem({ parameters }: PathArgument, { edge, clientAddress }:
 }
 
 /**
- * Whether the next server must offer SMTPUTF8. Some clients say it whenever it is offered, and others omit it although an
- * address needs it. So the header or a local part has to be beyond ASCII (RFC 6531 §3.6).
+ * Returns whether the next server must support SMTPUTF8. The client's parameter is not enough: some clients always send it,
+ * and others omit it when it is needed. The header or a local part must contain non-ASCII text (RFC 6531 §3.6).
  */
 export function needsSmtpUtf8({ smtpUtf8, reversePath, recipients }: Transaction, header: ScannedHeader): boolean {
   const addresses = [reversePath, ...recipients.map(({ given }) => given)];

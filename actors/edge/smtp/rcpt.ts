@@ -1,7 +1,7 @@
 /**
- * RCPT: names a recipient (RFC 5321 §4.1.1.3). Refusals are final here, so that no mail is taken that cannot be delivered.
+ * RCPT adds a recipient (RFC 5321 §4.1.1.3). Undeliverable recipients are rejected here, so that they cause no bounce later.
  *
- * Promises: a stranger reaches addresses of this cluster, and what those lead to; only an account reaches others.
+ * An unauthenticated client can reach only local addresses and their alias or forward targets. Relaying requires an account.
  */
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -20,7 +20,7 @@ const nothingAsked: DsnOfRecipient = { notify: null, orcpt: null };
 
 export const rcptVerb: Verb = {
   needs: 'transaction',
-  // Pipelined RCPT commands ask the core together: their queries leave as one batch.
+  // Pipelined RCPT commands run concurrently, so their queries reach the core in one batch.
   runsAhead: true,
   run(dialogue: Dialogue, argument: string): void {
     const transaction = dialogue.transaction as Transaction;
@@ -83,7 +83,7 @@ function recipientOf(dialogue: Dialogue, path: string): EnvelopeAddress | Reply 
 
 function addressProblem({ role }: Dialogue, error: OperationError): Reply {
   if (error.code === 'addressRoute') return replies.sourceRoute;
-  // We are reached by name only, so a literal is a domain that is not ours.
+  // Hosted domains are always names, so an address literal is never local.
   if (error.code === 'addressLiteral') return role === 'mx' ? replies.relayingDenied : replies.noLiterals;
   return replies.badRecipient;
 }
@@ -112,7 +112,7 @@ function settle(
   );
 }
 
-/** Makes it a recipient of the transaction, where that is possible. */
+/** Adds the recipient to the transaction if its route and the limits allow it. Returns the reply. */
 function take(
   { edge, role }: Dialogue,
   transaction: Transaction,
@@ -127,7 +127,7 @@ function take(
   const mailboxIds = isElsewhere ? [] : route.mailboxIds;
   const remote = isElsewhere ? [remoteAddress(asked.given, address as Address)] : route.remote;
   const count = mailboxIds.length + remote.length;
-  // A sender's own copy needs a place too.
+  // Reserve one destination for the sender's copy in Sent.
   const countMax = edge.limits.mailboxesMax - (role === 'submission' ? 1 : 0);
   if (transaction.destinations + count > countMax) return replies.tooManyRecipients;
   transaction.destinations += count;

@@ -1,7 +1,7 @@
 /**
- * What the edge says, in one table: code, enhanced code (RFC 3463, registry of RFC 5248), text.
+ * The table of SMTP replies: code, enhanced status code (RFC 3463, RFC 5248) and text.
  *
- * Leaves to others: when it is said.
+ * The verbs and the session decide when each is sent.
  */
 import type { Copies } from '../../../runtime/actor/request.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
@@ -97,8 +97,8 @@ export const replies = {
 } as const satisfies Record<string, Reply>;
 
 /**
- * The answer to the final dot (plan, P1). `copies` is the log's word on how many disks hold the mail; on one node it is
- * always 1/1.
+ * The reply to the final dot, sent after the commit. `copies` is the number of replicas that have the message on disk,
+ * out of all replicas. It is always 1/1 on a single node.
  */
 export function acceptedReply(mailId: string, [have, of]: Copies): Reply {
   return reply(250, '2.0.0', `Ok id=${mailId} copies=${have}/${of}`);

@@ -1,7 +1,7 @@
 /**
- * The SMTP-in edge: opens its listeners, keeps what all sessions share, stops in good order.
+ * The inbound SMTP edge. It opens the listeners, holds the state that sessions share, and shuts down gracefully.
  *
- * Runs in a worker thread and knows the core as `CoreApi` only. Several workers may share a port (`reusePort`).
+ * It runs in a worker thread and reaches the core only through `CoreApi`. Several workers may share a port (`reusePort`).
  */
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -29,14 +29,14 @@ import { type EdgeStats, newStats } from './stats.ts';
 export interface SmtpEdgeOptions {
   readonly core: CoreApi;
   readonly listeners: readonly SmtpListener[];
-  /** Name of this node: greeting, EHLO, Received, and by which a loop is known. */
+  /** Host name of this node, used in the greeting, EHLO, Received and loop detection. */
   readonly hostname: string;
   readonly limits?: Partial<SmtpLimits>;
   /** Null: STARTTLS is not offered. */
   readonly tls: CertificatePem | null;
   readonly settings?: Partial<SmtpSettings>;
   readonly inspectors?: readonly Inspector[];
-  /** Other than DKIM's in tests. */
+  /** Replaces DKIM signing in tests. */
   readonly sign?: Edge['sign'];
   readonly clock: Clock;
   readonly random: Random;
@@ -44,29 +44,32 @@ export interface SmtpEdgeOptions {
 }
 
 export interface SmtpEdge {
-  /** Where it listens, in the order of the listeners; tells the port where 0 was asked for. */
+  /** The bound addresses, in the order of the listeners. Shows the assigned port when port 0 was configured. */
   readonly addresses: readonly { readonly host: string; readonly port: number }[];
-  /** Takes no more sessions, lets go the idle ones, finishes the mail that is being received; cuts off after `graceMs`. */
+  /** Refuses new sessions, closes idle ones and lets messages in progress finish. Closes the rest after `graceMs`. */
   stop(graceMs: number): Promise<void>;
-  /** For new handshakes; running sessions keep theirs. @throws {OperationError} `badCertificate`, the old one then stays */
+  /**
+   * Replaces the certificate for new handshakes. Open sessions are not affected.
+   * @throws {OperationError} `badCertificate`; the old certificate then stays in use
+   */
   reloadCertificate(certificate: CertificatePem): void;
-  /** Cluster settings as they are now; holds from the next command on. */
+  /** Applies changed cluster settings, starting with the next command. */
   applySettings(settings: Partial<SmtpSettings>): void;
-  /** A copy; `flatStats` makes plain numbers by name of it. */
+  /** Returns a copy of the counters. `flatStats` converts it to metrics. */
   stats(): EdgeStats;
 }
 
-/** Topic that the core publishes: true while the guard on free space refuses writes. */
+/** Topic published by the core: true while writes are refused because free disk space is low. */
 export const storageLowTopic = 'storageLow';
-/** Topic that the core publishes: true while new sessions are to go to other nodes. */
+/** Topic published by the core: true while this node refuses new sessions. */
 export const closedTopic = 'closed';
 
-/** @throws {OperationError} `badCertificate`; or what the system says of a listener, and then none is open */
+/** @throws {OperationError} `badCertificate`, or the system error of a listener. No listener stays open after an error. */
 export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge> {
   const known: KnownAddresses = new KnownAddresses(options.clock, (address) => edge.router.renew(address));
   const edge = makeEdge(options, known);
   if (options.tls !== null) checkCertificate(options.tls);
-  // smtp-server would otherwise show a certificate whose key everybody has.
+  // Without a certificate, smtp-server would use its built-in one, whose private key is public.
   else if (options.listeners.some(({ tls }) => tls === 'implicit')) throw noCertificate();
   const admission = new Admission(edge.limits);
   const servers = options.listeners.map((listener) => new SmtpListenerServer(listener, edge, admission, options.tls));

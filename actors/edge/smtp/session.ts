@@ -1,10 +1,13 @@
 /**
- * One client connection: reads lines, runs verbs one after another, sends replies in order and as few writes as possible.
+ * One SMTP connection. It runs commands in sequence and sends the replies in as few writes as possible.
  *
- * Promises: a reply leaves in the order of its command; nothing runs while an earlier command is not settled (RCPT
- * after RCPT apart); replies to pipelined commands leave together (RFC 2920 §3.2); a client that does not read its
- * replies is not read from.
- * Leaves to others: what a verb does (`verbs.ts`), when a slow client is cut off (`timeouts.ts`).
+ * Guarantees:
+ * - Replies are sent in the order of their commands.
+ * - No command runs while an earlier one is pending, except RCPT after RCPT.
+ * - Replies to pipelined commands are sent together (RFC 2920 §3.2).
+ * - Input is paused while the client does not read its replies.
+ *
+ * `verbs.ts` implements the commands. `timeouts.ts` disconnects slow clients.
  */
 import type { Socket } from 'node:net';
 import type { BodyCollector } from './body-collector.ts';
@@ -27,9 +30,9 @@ interface Receiving {
   readonly whenReceived: (problem: DataProblem | null) => void;
 }
 
-/** Bytes behind the size limit that are read and thrown away, so that a client hears 552 in place of a reset. */
+/** Input is read and discarded up to this multiple of the size limit, so that the client gets 552 instead of a reset. */
 const oversizeFactorMax = 2;
-/** Time for a client that keeps sending to read the last reply, before its connection is reset. */
+/** How long a client that keeps sending has to read the last reply before the connection is reset. */
 const lingerMs = 1_000;
 
 export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, ReplyListener {
@@ -39,11 +42,11 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   tls: TlsFacts | null = null;
   account: Account | null = null;
   readonly role: ListenerRole;
-  /** When the client last did something useful; and since when its rate in DATA is measured. */
+  /** The time of the client's last progress. The next two fields mark the start of the current DATA rate measurement. */
   progressMs: number;
   dataMeasuredMs = 0;
   dataMeasuredBytes = 0;
-  /** What had come of the mail when `timeouts.ts` looked last, and how much of it since the look before. */
+  /** The message size at the last check by `timeouts.ts`, and the growth since the check before it. */
   lookedBytes = 0;
   recentBytes = 0;
   readonly #offersTls: boolean;
@@ -51,9 +54,9 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   #isExtended = false;
   #out = '';
   readonly #replies = new ReplyQueue(this);
-  /** A command that waits until all replies are known. */
+  /** A command that waits until all pending replies are resolved. */
   #heldLine: string | null = null;
-  /** Takes the next line in place of a verb. */
+  /** Receives the next line instead of the command parser, during an AUTH exchange. */
   #awaitsLine: ((line: string) => void) | null = null;
   #receiving: Receiving | null = null;
   #isEnding = false;
@@ -72,7 +75,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.progressMs = server.edge.clock.monotonicMs();
   }
 
-  // ---- what verbs see --------------------------------------------------------------------------------------------
+  // ---- Dialogue: the interface for verbs --------------------------------------------------------------------------
 
   get trace(): string {
     return this.id;
@@ -135,7 +138,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.say(replies.startTls);
     this.#flush();
     const retired = this.#reader;
-    // RFC 3207 §4.2: what was said in clear is forgotten; `_resetSession` is called once the handshake is done.
+    // RFC 3207 §4.2: state from before TLS is discarded. The library calls `_resetSession` after the handshake.
     this.upgrade(() => retired?.resume());
   }
 
@@ -144,7 +147,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     super.close();
   }
 
-  // ---- what the lines bring (LineHost) ---------------------------------------------------------------------------
+  // ---- LineHost: input from the line reader -----------------------------------------------------------------------
 
   takeLine(line: string): boolean {
     this.progressMs = this.edge.clock.monotonicMs();
@@ -197,7 +200,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
   }
 
   inputEnded(): void {
-    // A client that closes its side after QUIT, or after a pipelined mail, still gets its replies.
+    // A client that half-closes after QUIT or after a pipelined message still gets its replies.
     this.#isEnding = true;
     if (!this.#replies.isWaiting) this.close();
   }
@@ -207,9 +210,9 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.edge.clock.soon(wake);
   }
 
-  // ---- what the queue of replies brings (ReplyListener) ----------------------------------------------------------
+  // ---- ReplyListener: output from the reply queue -----------------------------------------------------------------
 
-  /** All replies are known: goes on with what was held back. */
+  /** Resumes the held command and further input once all pending replies are resolved. */
   repliesSettled(): void {
     this.progressMs = this.edge.clock.monotonicMs();
     if (this._closing || this._closed) return;
@@ -233,9 +236,9 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     if (reply.code >= 500 && ++this.#refusals > this.edge.limits.refusalsMax) this.#end(replies.tooManyRefusals);
   }
 
-  // ---- for the edge ----------------------------------------------------------------------------------------------
+  // ---- Used by the edge -------------------------------------------------------------------------------------------
 
-  /** The core is asked, or has the mail. */
+  /** True while a query or a commit is pending in the core. */
   get isWaiting(): boolean {
     return this.#replies.isWaiting;
   }
@@ -244,17 +247,17 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     return this.#receiving !== null;
   }
 
-  /** Bytes of the mail that is being received. */
+  /** Bytes received of the current message. */
   get receivedBytes(): number {
     return this.#receiving?.collector.sizeBytes ?? 0;
   }
 
-  /** Of them, those that take memory. */
+  /** Bytes of the current message that are held in memory. */
   get heldBytes(): number {
     return this.#receiving?.collector.heldBytes ?? 0;
   }
 
-  /** Leaves now when idle, and otherwise once the reply that is awaited was sent. */
+  /** Closes an idle session at shutdown. A busy session closes itself after its pending reply. */
   leave(): void {
     if (this.#receiving === null && !this.#replies.isWaiting) this.end(replies.shuttingDown);
   }
@@ -269,7 +272,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this._socket.destroySoon();
   }
 
-  // ---- what the library calls ------------------------------------------------------------------------------------
+  // ---- Called by smtp-server --------------------------------------------------------------------------------------
 
   override init(): void {
     this._setListeners(() => {
@@ -303,9 +306,12 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.#noteTls();
   }
 
-  /** `timeouts.ts` keeps time for all sessions with one timer. But only here the library shows the socket of a handshake. */
+  /**
+   * Sets no timer, because `timeouts.ts` checks all sessions with one. This is the only hook that exposes a handshake's
+   * socket.
+   */
   override _armTimeout(handshake?: Socket): void {
-    // Sockets are half-open: who leaves in the middle of it would keep his place until his silence is too long.
+    // Sockets allow half-open, so a client that disconnects mid-handshake would otherwise keep its slot until it times out.
     handshake?.once('end', () => {
       if (this._upgrading) handshake.destroy();
     });
@@ -319,7 +325,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     (this._server as SmtpListenerServer).forget(this);
   }
 
-  /** What the library itself has to say goes the same way as ours. */
+  /** Sends the library's own replies through the same buffer as ours, to keep them in order. */
   override send(code: number, data?: string | string[] | null): void {
     const text = typeof data === 'string' ? data : (data?.join(' ') ?? '');
     this.say({ code, enhanced: `${Math.floor(code / 100)}.0.0`, lines: [text] });
@@ -327,7 +333,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     if (code === 421) this.close();
   }
 
-  // ---- within ----------------------------------------------------------------------------------------------------
+  // ---- Private ----------------------------------------------------------------------------------------------------
 
   get #reader(): LineReader | null {
     return this._parser === false ? null : (this._parser as LineReader);
@@ -372,7 +378,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.#receiving = null;
     countIn(this.edge.stats.refused, `${reply.code} ${reply.enhanced}`);
     this.#out += replyText(reply);
-    // Who does not read will not read this either, and would hold what waits for it.
+    // A client that is not reading will not read this reply either, and would pin the buffered output.
     const isDeaf = this._socket.writableNeedDrain;
     this.close();
     if (isDeaf) this._socket.destroy();
@@ -386,7 +392,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     this.edge.clock.after(lingerMs, () => this._socket.destroy());
   }
 
-  /** Never while a TLS handshake runs: the bytes would go in clear into the middle of it. */
+  /** Writes the buffered replies. During a TLS handshake they are dropped, because plain text would corrupt it. */
   #flush(): void {
     if (this.#out === '') return;
     const out = this.#out;
@@ -396,7 +402,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
 
   #noteTls(): void {
     if (!this.secure || !('getCipher' in this._socket)) return;
-    // The `version` of a cipher is the oldest protocol that has it, not the one that was negotiated.
+    // The cipher's `version` is the oldest protocol that supports it, not the negotiated one.
     this.tls = { protocol: this._socket.getProtocol() ?? 'TLS', cipher: this._socket.getCipher().standardName };
   }
 }

@@ -1,4 +1,4 @@
-/** The dialogue as a table: to add a verb, add a row and a file. The short ones live here. */
+/** The table of SMTP commands. To add one, add a row and a file. Short commands are implemented here. */
 import { authVerb } from './auth.ts';
 import { dataVerb } from './data.ts';
 import type { Verb } from './dialogue.ts';
@@ -7,7 +7,7 @@ import { mailVerb } from './mail.ts';
 import { rcptVerb } from './rcpt.ts';
 import { type Reply, replies } from './replies.ts';
 
-/** RFC 5321 §4.1.1.9: a NOOP may have an argument, which means nothing. */
+/** RFC 5321 §4.1.1.9: the argument of NOOP is ignored. */
 const noopVerb: Verb = { needs: 'nothing', run: (dialogue) => dialogue.reply(replies.ok) };
 
 /** RFC 5321 §4.1.1.5 */
@@ -30,7 +30,7 @@ const quitVerb: Verb = {
   },
 };
 
-/** RFC 5321 §3.5.3, §7.3: who exists is told to nobody; RCPT says it to those who bring mail. */
+/** RFC 5321 §3.5.3, §7.3: VRFY does not reveal whether an address exists. Senders learn that from RCPT. */
 const vrfyVerb: Verb = {
   needs: 'nothing',
   run: (dialogue, argument) => dialogue.reply(argument === '' ? replies.vrfySyntax : replies.cannotVerify),
@@ -64,7 +64,7 @@ export const verbs: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['VRFY', vrfyVerb],
   ['HELP', helpVerb],
   ['QUIT', quitVerb],
-  // Known, and not done here: 502 tells a client more than 500 (RFC 5321 §4.2.4).
+  // Recognised but not implemented, so the reply is 502 and not 500 (RFC 5321 §4.2.4).
   ['EXPN', refusing(replies.notImplemented)],
   ['BDAT', refusing(replies.notImplemented)],
   ['ETRN', refusing(replies.notImplemented)],
