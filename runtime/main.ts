@@ -17,7 +17,7 @@ import { localDomains } from '../actors/local-domain/protocol.ts';
 import { parseAddress } from '../actors/mail/address.ts';
 import { clusterSettings, type SettingsAnswers } from '../actors/settings/protocol.ts';
 import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../actors/settings/seeds.ts';
-import { defaultSettings } from '../actors/settings/table.ts';
+import { defaultSettings } from '../actors/settings/lookup.ts';
 import { leadersFound, watchCutOff } from '../cluster/node/leaders-found.ts';
 import { featuresOfProgram } from '../cluster/membership/metadata/features.ts';
 import type { NodeCluster } from '../cluster/node/node-cluster.ts';

@@ -1,10 +1,10 @@
 /**
- * The settings actor: what holds for the whole cluster (plan §11), and the list of local domains.
- * One actor, key `cluster`. The table of settings with their schemas is `settings/table.ts`.
+ * The settings actor: the cluster-wide settings and the list of local domains.
+ * There is one, with the key `cluster`. The settings are listed in `../settings-table.ts`.
  */
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
 
-export { formatSetting, settingWarning } from './typed.ts';
+export { formatSetting, settingWarning } from './lookup.ts';
 
 /** Of a secret, `before` and `after` say only `set`. */
 export interface SettingChange {
@@ -17,7 +17,7 @@ export interface SettingChange {
 
 export type SettingsCommand =
   /**
-   * `value` null: back to the default. Refused with `unknownSetting` or `badSetting`, which name the cure.
+   * `value` null: back to the default. Refused with `unknownSetting` or `badSetting`.
    * The answer has the canonical spellings (sizes in bytes, domains in A-labels), null for the default.
    */
   | { readonly kind: 'set'; readonly key: string; readonly value: string | null }

@@ -1,20 +1,18 @@
 /**
- * Settings of the cluster that a node is started with: `ringpost quickstart --set relay=127.0.0.1:2526`.
+ * Initial values of cluster-wide settings, given at start: `ringpost quickstart --set relay=127.0.0.1:2526`.
  *
- * Promises: such a value holds until somebody sets another one, and never comes back over it; a wrong one is refused
- * before the node makes anything.
- * Leaves to others: the keys of the node itself, which `--set` has too (`runtime/config/load.ts`).
+ * Such a value never replaces one that was set before. An invalid value is rejected before the node creates anything.
+ * Leaves to others: the configuration keys, which `--set` also accepts (`runtime/config/load.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
-import { OperationError, refused } from '../../runtime/base/errors.ts';
+import { explained, OperationError, problemOf, refused } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { settingPatterns } from './patterns.ts';
+import { settingPatterns, settingsTable } from '../settings-table.ts';
 import { clusterSettings, type SeededSetting } from './protocol.ts';
-import { isSettingKey, parseSetting, settingOf, settingsTable } from './table.ts';
-import { formatSetting, settingWarning } from './typed.ts';
+import { formatSetting, isSettingKey, parseSetting, settingOf, settingWarning } from './lookup.ts';
 
 export interface SplitSets {
-  /** `key=value`, as they were given: for `loadConfig`, which refuses what nobody knows. */
+  /** `key=value`, as they were given: for the configuration, which rejects unknown keys. */
   readonly node: readonly string[];
   readonly cluster: readonly SeededSetting[];
   /** About values of settings that were probably meant differently. */
@@ -48,23 +46,21 @@ export function splitSets(sets: readonly string[]): SplitSets {
 }
 
 /**
- * As `splitSets`, for a process that lives on: everybody on its machine can read its command line. A node that is there starts all the
- * same, since it was once allowed, and its cluster has the secret by now.
- * @param isThere there is a node already
- * @param tell in words for the operator
+ * Like `splitSets`, for a long-running process, whose command line every local user can read. A secret is rejected for a new node.
+ * An existing node starts without it, because earlier versions accepted it and the cluster already has the value.
+ * @param tell prints a message for the operator
  * @throws {OperationError} `badSetting`, `secretInCommandLine`
  */
-export function splitSetsOfNode(sets: readonly string[], isThere: boolean, tell: (text: string) => void): SplitSets {
+export function splitSetsOfNode(sets: readonly string[], hasNode: boolean, tell: (text: string) => void): SplitSets {
   const split = splitSets(sets);
   for (const warning of split.warnings) tell(`warning: ${warning}`);
   const isSecret = ({ key }: SeededSetting): boolean => settingOf(key).is.isSecret === true;
   const secret = split.cluster.find(isSecret);
   if (secret === undefined) return split;
-  const why =
-    `--set ${secret.key}: whoever lists the processes of this machine would read it as long as the node runs. ` +
-    `Cure: start without it, then: ringpost set ${secret.key} --stdin`;
-  if (!isThere) throw refused('secretInCommandLine', why);
-  tell(`${why}. It is left out`);
+  const problem = `--set ${secret.key} would show the secret in the process list for as long as the node runs.`;
+  const fix = `start without it, then run "ringpost set ${secret.key} --stdin".`;
+  if (!hasNode) throw refused('secretInCommandLine', { problem, fix });
+  tell(explained({ problem: `${problem} It is ignored.`, fix }).text);
   return { ...split, cluster: split.cluster.filter((each) => !isSecret(each)) };
 }
 
@@ -77,13 +73,13 @@ export interface Seeding {
 }
 
 /** A cluster that is there takes them at once; a node may also be the first of several that start. */
-const patienceMs = 5_000;
+const waitMsMax = 5_000;
 /** So long the others may take. */
 const givenMsMax = 24 * 3_600_000;
 
 /**
  * Settles when the settings are given, or when others have to start first: they are given when these do, as long as `core` is open.
- * @throws {OperationError} what the cluster refuses for good
+ * @throws {OperationError} when the cluster rejects them permanently
  */
 export async function seedSettings(
   core: Pick<CoreApi, 'ask'>,
@@ -94,12 +90,13 @@ export async function seedSettings(
   const names = settings.map(({ key }) => key).join(', ');
   const asked = giveAll(core, settings, tell).then(given, (error: unknown) => {
     if (!(error instanceof OperationError) || !error.transient) throw error;
-    tell(`${names}: not set yet (${error.message}). To set it: ringpost set KEY VALUE, or start this node again`);
+    const problem = `Could not set ${names} yet: ${problemOf(error.data)}`;
+    tell(explained({ problem, fix: 'run "ringpost set KEY VALUE", or restart this node.' }).text);
   });
   const late = Promise.withResolvers<void>();
-  const cancel = clock.after(patienceMs, () => {
-    tell(`${names}: set when enough other nodes run`);
-    asked.catch((error: unknown) => tell(`${names}: not set. ${String(error)}`));
+  const cancel = clock.after(waitMsMax, () => {
+    tell(`${names} will be set when enough other nodes are running.`);
+    asked.catch((error: unknown) => tell(`Could not set ${names}: ${String(error)}`));
     late.resolve();
   });
   await Promise.race([asked, late.promise]).finally(cancel);
@@ -113,9 +110,8 @@ async function giveAll(
   const principal = { kind: 'operator', id: '--set' } as const;
   const { kept } = await core.ask(clusterSettings, { kind: 'seed', settings }, { principal, timeoutMs: givenMsMax });
   for (const { key, value } of kept) {
-    const now = value === null ? 'at its default' : value === '' ? 'at none' : `at "${formatSetting(key, value)}"`;
-    tell(
-      `${key} stays ${now}: it was set before, and --set gives a first value only. To change it: ringpost set ${key}`,
-    );
+    const current = value === null ? 'its default' : value === '' ? 'none' : `"${formatSetting(key, value)}"`;
+    const problem = `${key} stays at ${current}: it was set before, and --set gives only an initial value.`;
+    tell(explained({ problem, fix: `change it with "ringpost set ${key} VALUE".` }).text);
   }
 }

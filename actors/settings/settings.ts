@@ -1,15 +1,16 @@
 /**
- * The settings actor: what holds for the whole cluster, who changed it, and the list of local domains.
+ * The settings actor: stores the cluster-wide settings, their history and the list of local domains.
  *
- * Leaves to others: what the settings are (`table.ts`), telling the edges of a change (the core publishes it).
+ * A secret (`relay.password`) is returned only to a `node` principal that asks `withSecrets`. Other readers and the history see `set`.
+ * Leaves to others: declaring the settings (`../settings-table.ts`) and publishing changes to the workers (`../topics.ts`).
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import { parseDomain } from '../mail/address.ts';
-import { settingPatterns } from './patterns.ts';
+import { settingPatterns, settingsTable } from '../settings-table.ts';
 import type { SettingChange, SettingsAnswers, SettingsCommand, SettingsProtocol, SettingsQuery } from './protocol.ts';
-import { isSettingKey, type KnownSetting, parseSetting, settingOf, settingsTable } from './table.ts';
+import { isSettingKey, type KnownSetting, parseSetting, settingOf } from './lookup.ts';
 
 const settingKey = (key: string): readonly string[] => ['s', key];
 const domainKey = (domain: string): readonly string[] => ['d', domain];
@@ -58,7 +59,7 @@ const commands: CommandTable<Turn, SettingsCommand, SettingsAnswers> = {
     const others = turn.range({ prefix: ['d'], limit: domainsMax });
     if (others.some(({ key }) => key[1] === domain)) return {};
     if (others.length >= domainsMax)
-      throw refused('tooManyDomains', `a cluster has at most ${domainsMax} local domains`);
+      throw refused('tooManyDomains', `A cluster can have at most ${domainsMax} local domains.`);
     turn.put(domainKey(domain), true);
     remember(turn, domainsName, null, domain);
     return {};
@@ -135,10 +136,10 @@ function change(turn: Turn, known: KnownSetting, before: string | null, after: s
     known.pattern !== null &&
     turn.range({ prefix: ['s'], limit: settingsMax + 1 }).length > settingsMax
   ) {
-    throw refused(
-      'tooManySettings',
-      `a cluster has at most ${settingsMax} settings that are set; set some back to --default`,
-    );
+    throw refused('tooManySettings', {
+      problem: `At most ${settingsMax} settings can be set in a cluster.`,
+      fix: 'reset some with "ringpost set KEY --default".',
+    });
   }
   remember(turn, key, shown(known, before), shown(known, after));
 }

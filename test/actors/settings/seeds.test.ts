@@ -63,7 +63,7 @@ void test('what is set already stays, and the operator is told', async () => {
   assert.equal(bench.query({ kind: 'one', key: 'relay' }).value, '127.0.0.1:2526');
   assert.match(
     told.join('\n'),
-    /^relay stays at "127\.0\.0\.1:2526".*ringpost set relay\nrelay\.password stays at "set"/,
+    /^relay stays at "127\.0\.0\.1:2526".*"ringpost set relay VALUE"\.\nrelay\.password stays at "set"/,
   );
 });
 
@@ -76,7 +76,7 @@ void test('a node that waits for others starts, and its settings are given when 
   const seeded = seedSettings(core, splitSets(['relay=127.0.0.1:2526']).cluster, seeding);
   clock.advance(5_000);
   await seeded;
-  assert.deepEqual(told, ['relay: set when enough other nodes run']);
+  assert.deepEqual(told, ['relay will be set when enough other nodes are running.']);
   answer.resolve({ kept: [] });
   await answer.promise;
   await Promise.resolve();

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settings } from '../../../actors/settings/settings.ts';
-import { parseSetting, settingsTable } from '../../../actors/settings/table.ts';
+import { parseSetting } from '../../../actors/settings/lookup.ts';
+import { settingsTable } from '../../../actors/settings-table.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { ActorBench } from '../../support/actor-bench.ts';
 

@@ -1,18 +1,44 @@
 /**
- * The kinds of values that a setting can have: what is allowed, in words, and its one canonical spelling.
+ * The form in which a subsystem declares its cluster-wide settings, and the kinds of values that they can have.
  *
- * Promises: a canonical spelling is a fixed point (read again it stays itself).
+ * A value is stored as text in one canonical spelling, which parses to itself. Code that needs a number uses `Number(value)`.
  */
-import { durationInSymbols } from '../../runtime/base/durations.ts';
-import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../../runtime/base/quantities.ts';
-import { formatHostPort, parseHostPort } from '../mail/host-port.ts';
+import { durationInSymbols } from '../runtime/base/durations.ts';
+import { OperationError } from '../runtime/base/errors.ts';
+import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../runtime/base/quantities.ts';
+import { parseDomain } from './mail/address.ts';
+import { formatHostPort, parseHostPort } from './mail/host-port.ts';
+
+export interface Setting {
+  readonly is: SettingKind;
+  readonly byDefault: string;
+  /** What it does, and the cost of raising or lowering it. */
+  readonly does: string;
+  /** The permission needed to change it. */
+  readonly permission: string;
+}
+
+export type SettingTable = Readonly<Record<string, Setting>>;
+
+/** The permission that changes an ordinary setting. */
+export const permission = 'settings.write';
+
+/** A setting that can be set for each destination domain. */
+export interface SettingPattern {
+  /** For example `domains.<domain>.concurrency`. */
+  readonly name: string;
+  readonly is: SettingKind;
+  /** The key of the setting that applies to a domain without a value of its own, or null. */
+  readonly fallsBackTo: string | null;
+  readonly does: string;
+}
 
 export interface SettingKind {
-  /** For `badSetting`: `it is a size, such as 10GB`. */
+  /** The allowed values, to complete "it must be …". */
   readonly what: string;
-  /** Nobody but the node's own workers gets to see the value: others are told that it is set. */
+  /** Only the workers of a node can read the value. Other principals see `set`. */
   readonly isSecret?: true;
-  /** The canonical spelling, or null when the text is no such value. */
+  /** Returns the canonical spelling, or null when the text is invalid. */
   canonical(text: string): string | null;
   /** Formats a canonical spelling for people, with its unit. Absent when the spelling needs no help. */
   format?(canonical: string): string;
@@ -20,21 +46,21 @@ export interface SettingKind {
   warning?(text: string): string | null;
 }
 
-/** Kept as a number of bytes. */
+/** Stored as a number of bytes. */
 export function size(what: string, bytesMin: number, bytesMax: number): SettingKind {
   return withUnit(what, sizeQuantity, bytesMin, bytesMax);
 }
 
 export function count(min: number, max: number): SettingKind {
   return numeric(
-    `a whole number from ${min} to ${max}`,
+    `an integer from ${min} to ${max}`,
     (text) => (/^\d{1,15}$/.test(text) ? Number(text) : null),
     min,
     max,
   );
 }
 
-/** Kept as a number of milliseconds. */
+/** Stored as a number of milliseconds. */
 export function duration(what: string, msMin: number, msMax: number): SettingKind {
   return withUnit(what, durationQuantity, msMin, msMax);
 }
@@ -93,7 +119,7 @@ export function choice(...values: readonly string[]): SettingKind {
   };
 }
 
-const hostPortWords = 'a host with its port, such as mx.example.net:25, 127.0.0.1:2526 or [2001:db8::1]:25';
+const hostPortWords = 'a host and port, such as mx.example.net:25, 127.0.0.1:2526 or [2001:db8::1]:25';
 
 export const hostPort: SettingKind = {
   what: hostPortWords,
@@ -103,7 +129,7 @@ export const hostPort: SettingKind = {
   },
 };
 
-/** Kept as '' when there is none. */
+/** Stored as '' when there is none. */
 export const hostPortOrNone: SettingKind = {
   what: `${hostPortWords}, or none`,
   canonical: (text) => (/^(?:none)?$/i.test(text) ? '' : hostPort.canonical(text)),
@@ -125,12 +151,26 @@ export const separator: SettingKind = {
   canonical: (given) => (/^(?:[-+=_#.]|none)$/.test(given) ? given : null),
 };
 
-/** Kept as '' when there is none. */
+/** Stored as '' when there is none. */
 export const sourceName: SettingKind = {
-  what: 'a name of up to 32 of a-z, 0-9 and -, or none',
+  what: 'a name of up to 32 characters (a-z, 0-9 and -), or none',
   canonical(text) {
     const lower = text.toLowerCase();
     if (lower === '' || lower === 'none') return '';
     return /^[a-z0-9][a-z0-9-]{0,31}$/.test(lower) ? lower : null;
+  },
+};
+
+/** Stored as '' when there is none. */
+export const domainOrNone: SettingKind = {
+  what: 'a domain name, such as example.org, or none',
+  canonical(text) {
+    if (/^(?:none)?$/i.test(text)) return '';
+    try {
+      return parseDomain(text.replace(/^@/, ''));
+    } catch (error) {
+      if (error instanceof OperationError) return null;
+      throw error;
+    }
   },
 };

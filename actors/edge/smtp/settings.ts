@@ -1,0 +1,49 @@
+/** Cluster-wide settings of inbound SMTP. The keys of a single node are in `config.ts`. */
+import { choice, count, permission, separator, type SettingKind, type SettingTable } from '../../setting-kinds.ts';
+
+const lineEndChoice = choice('normalise', 'refuse');
+const bareLineEnds: SettingKind = {
+  ...lineEndChoice,
+  canonical: (text) => lineEndChoice.canonical(text.replace(/^normalize$/i, 'normalise')),
+};
+
+export const smtpSettings: SettingTable = {
+  'smtp.recipientsMax': {
+    is: count(100, 1000),
+    byDefault: '1000',
+    does:
+      'Maximum number of recipients per message. RFC 5321 §4.5.3.1.8 requires at least 100. Each recipient uses about ' +
+      '500 bytes of memory until the commit.',
+    permission,
+  },
+  'smtp.hopsMax': {
+    is: count(30, 1000),
+    byDefault: '100',
+    does:
+      'Number of Received headers at which a message is rejected as a loop, with 554 5.4.6. RFC 5321 §6.3 recommends ' +
+      '100.',
+    permission,
+  },
+  'smtp.detailSeparator': {
+    is: separator,
+    byDefault: '+',
+    does: 'Subaddress separator of new domains, as in ann+lists@example.org. none disables subaddressing.',
+    permission,
+  },
+  'smtp.bareLineEnds': {
+    is: bareLineEnds,
+    byDefault: 'normalise',
+    does:
+      'Handling of a bare CR or LF in DATA: normalise converts it to CRLF, refuse answers 554 5.6.0. It never ends ' +
+      'DATA.',
+    permission,
+  },
+  'smtp.overQuotaIsPermanent': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does:
+      'Whether a full mailbox answers RCPT with 552, so that the message bounces at once. Otherwise it answers 452, ' +
+      'and the sender retries.',
+    permission,
+  },
+};

@@ -1,0 +1,22 @@
+/**
+ * All cluster-wide settings, collected from the subsystems in the order in which `ringpost settings` lists them. Importing this file
+ * has no side effects.
+ */
+import { accountSettings } from './account/settings.ts';
+import { relaySettings } from './courier/settings.ts';
+import { domainSettings, queueSettings } from './delivery-domain/settings.ts';
+import { smtpSettings } from './edge/smtp/settings.ts';
+import { mailboxSettings } from './mailbox/settings.ts';
+import type { SettingPattern, SettingTable } from './setting-kinds.ts';
+import { replicationSettings } from './settings/replication.ts';
+
+export const settingsTable: SettingTable = {
+  ...mailboxSettings,
+  ...smtpSettings,
+  ...accountSettings,
+  ...relaySettings,
+  ...queueSettings,
+  ...replicationSettings,
+};
+
+export const settingPatterns: readonly SettingPattern[] = [...domainSettings];
