@@ -5,7 +5,7 @@
 export const wording = {
   quickstartReady: /Send it a mail/,
   waitingForNodes: /This node runs and waits for the others/,
-  settingDeferred: (key: string): RegExp => new RegExp(`${key}: set when enough other nodes run`),
+  settingDeferred: (key: string): RegExp => new RegExp(`${key} will be set when enough other nodes are running`),
   corruption: /damaged|checksum|corrupt/i,
   diskFailure: /durable|disk/i,
   connectionLimit: /too many|\(closed\)/i,
