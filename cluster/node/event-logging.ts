@@ -1,4 +1,5 @@
-/** What happens in the cluster, as a node's log and its report are told. */
+/** Passes cluster events to the node's log and to its status report. */
+import { explained } from '../../runtime/base/errors.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { ClusterEvents } from '../cluster.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
@@ -12,24 +13,33 @@ export function toldEvents(log: Logger, reporting: StatusReporter): ToldEvents {
   return {
     refused: (from, what, err) => {
       if (!reporting.refusedFrame(from, what)) return;
-      log.warn({ peer: from, err }, `${from} sent ${what} that cannot be; nothing of it was taken`);
+      log.warn({ peer: from, err }, `rejected malformed data from ${from} (${what})`);
     },
-    undeliverable: (err) => log.warn({ err }, 'a notice waits: a body of it cannot be read here'),
+    undeliverable: (err) => log.warn({ err }, 'delayed a notice because its message body cannot be read on this node'),
     alive: (node, isAlive) => {
-      log.info({ peer: node, isAlive }, isAlive ? `${node} answers` : `${node} does not answer`);
+      log.info({ peer: node, isAlive }, isAlive ? `${node} is up` : `${node} is down`);
       reporting.alive(node, isAlive);
     },
-    shouldLead: (shouldLead, reason) => {
-      log.warn({ shouldLead }, shouldLead ? 'this node may lead again' : `this node leads nothing: ${reason}`);
-      reporting.unfitReason = shouldLead ? null : reason;
+    shouldLead: (shouldLead, reason, fix?: string) => {
+      const message = explained(fix === undefined ? reason : { problem: `${reason}.`, fix });
+      log.warn(
+        { shouldLead },
+        shouldLead ? 'this node can lead shards again' : `this node stopped leading shards: ${message.text}`,
+      );
+      reporting.unfitReason = shouldLead ? null : message;
     },
     damage: (what, shard, isRepaired) => {
-      const cure = isRepaired
-        ? 'it is repaired from the other nodes'
-        : 'no other node can repair it. Cure: look at the disk of this node; a backup may have what is lost';
-      log.error({ shard }, `shard ${shard}: ${what}; ${cure}`);
+      const { text } = explained(
+        isRepaired
+          ? `shard ${shard}: ${what}; repairing it from the other nodes`
+          : {
+              problem: `shard ${shard}: ${what}; no other node can repair it.`,
+              fix: 'check the disk of this node. A backup may contain the lost data.',
+            },
+      );
+      log.error({ shard }, text);
     },
-    waits: (err) => log.info({ err }, 'this node is not in the map yet, and tries again'),
+    waits: (err) => log.info({ err }, 'this node is not registered in the cluster map yet; retrying'),
     led: (shard) => reporting.led(shard),
   };
 }

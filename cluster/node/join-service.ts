@@ -1,9 +1,4 @@
-/**
- * How other nodes come in through this one: the tokens that it gives out, also those that were made while it did not run, and
- * the door where they are shown.
- *
- * Leaves to others: what a token is (`cluster/identity/token.ts`), whom it lets in (`metadata/`), the socket (`mesh/`).
- */
+/** Issues join tokens, registers those created while the node was stopped, and runs the endpoint that admits new nodes. */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
@@ -27,7 +22,7 @@ export interface JoiningOptions extends Pick<JoinDoorOptions, 'planOf'> {
   readonly directory: string;
   /** Where this node's mesh is reached; null: nowhere. */
   readonly address: () => string | null;
-  /** Somebody showed a token that was used or has expired: it may have gone astray. */
+  /** Called when a used or expired token is presented, which may mean that it was stolen. */
   readonly staleToken: (refusal: LinkRefusal) => void;
   identity(): Pick<Identity, 'key' | 'caCertificate'>;
 }
@@ -49,9 +44,9 @@ export class JoinService {
       planOf,
       key: () => identity().key,
       told: ({ node, refusedWith }) => {
-        const peer = node ?? 'a stranger';
-        if (refusedWith === null) log.info({ peer }, `${peer} was let into the cluster`);
-        else log.warn({ peer, code: refusedWith.code }, `${peer} was not let in: ${refusedWith.text}`);
+        const peer = node ?? 'an unauthenticated client';
+        if (refusedWith === null) log.info({ peer }, `${peer} joined the cluster`);
+        else log.warn({ peer, code: refusedWith.code }, `rejected a join request from ${peer}: ${refusedWith.text}`);
         if (refusedWith?.code === 'tokenUsed' || refusedWith?.code === 'tokenExpired') staleToken(refusedWith);
       },
     });
@@ -75,12 +70,11 @@ export class JoinService {
       const refusals = await commitPendingTokens(directory, clock, (token) =>
         commands.ask(theCluster, { kind: 'createToken', ...token, lifeMs: token.expiresMs - clock.nowMs() }),
       );
-      for (const { data } of refusals)
-        log.warn({ code: data.code }, `a token to join is not good any more: ${data.text}`);
+      for (const { data } of refusals) log.warn({ code: data.code }, `discarded a pending join token: ${data.text}`);
     } catch (err) {
       if (err instanceof OperationError && err.data.transient) {
         this.#cancel = clock.after(againMs, () => void this.takeOver());
-      } else log.error({ err }, 'tokens that were made while this node did not run could not be taken over');
+      } else log.error({ err }, 'could not register the join tokens created while this node was stopped');
     }
   }
 

@@ -1,7 +1,8 @@
 /**
- * A node that starts opens its doors when it knows whom to ask. A client that came sooner would wait for the links, some tenths of a
- * second, where any other node takes its mail at once. And one that loses all whom it could ask says so, so that a load balancer sends
- * its clients to the others.
+ * Tracks whether this node can reach shard leaders.
+ *
+ * A starting node opens its listeners only once it knows the leaders: an earlier client would wait for the mesh links, while another
+ * node could accept its mail at once. A node that loses all leaders reports it, so that a load balancer sends clients elsewhere.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
@@ -16,7 +17,7 @@ export interface LeaderView {
 const waitMsMax = 1_000;
 const lookMs = 20;
 
-/** Settles when each shard is served here or led by a node that answers, or after a second. At once for a lone node. */
+/** Settles when each shard is served here or led by a node that answers, or after a second. At once for a single node. */
 export async function leadersFound(cluster: LeaderView, clock: Clock): Promise<void> {
   const shards = cluster.host.status().map(({ shard }) => shard);
   const endMs = clock.monotonicMs() + waitMsMax;
@@ -32,7 +33,7 @@ function areFound(cluster: LeaderView, shards: readonly ShardId[]): boolean {
 const watchMs = 1_000;
 /** An election takes less, and so does a stall of this node's own. */
 const cutOffLooks = 3;
-const cutOffText = 'this node reaches the leader of no shard, and can take no mail; see ringpost cluster status';
+const cutOffText = 'this node cannot reach any shard leader and cannot accept mail; run "ringpost cluster status"';
 
 /**
  * Tells why this node is of no use once it has reached no leader for some seconds, and null when it reaches one again.

@@ -1,16 +1,15 @@
 /**
- * The cluster as a running node has it: who the node is (files, marks), the mesh, and the `Cluster` over it.
+ * Assembles the cluster side of a running node: its identity, the mesh, and the `Cluster` on top of them.
  *
  *     identity files, marks ─> WebSocketTransport <─ addresses ─ map, gossip, configuration
  *                                   │ links                        ^
  *                                   v                              │
  *                                Cluster ── map changed ───────────┴─> mesh.json; certificates renewed; tokens taken over
  *
- * Promises: a lone node serves all its shards when this settles; one of several may have to hear of others first, and
- * routes what it is asked meanwhile.
- * Leaves to others: the parts; what is shown of it (`cluster/admin/status/status-reporter.ts`).
+ * When `open` resolves, a single node serves all its shards. A member of a larger cluster may still be waiting for its peers, and
+ * routes requests in the meantime.
  */
-import { OperationError } from '../../runtime/base/errors.ts';
+import { type Explanation, explained, OperationError } from '../../runtime/base/errors.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
 import { meshAddress } from '../../runtime/config/mesh-address.ts';
@@ -122,7 +121,7 @@ export class NodeCluster {
       address,
       directory: directory.path,
       identity: () => this.#identity,
-      staleToken: (refusal) => void this.#reporting.refused('a joiner', refusal),
+      staleToken: (refusal) => void this.#reporting.refused('a joining node', refusal),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
     this.#spares = new SpareCopies({
@@ -197,10 +196,12 @@ export class NodeCluster {
     this.#copySettings = settings;
   }
 
-  /** This node leads nothing and takes no new sessions until null is said. @param reason with its cure behind a semicolon */
-  stepAside(reason: string | null): void {
-    this.#o.closeFor(reason);
-    this.cluster.liveness.stepAside(reason);
+  /** Moves leadership away and refuses new sessions, until it is called with null. */
+  stepAside(reason: Explanation | string | null): void {
+    const message = reason === null ? null : explained(reason);
+    if (message !== null) this.#reporting.drainReason = message;
+    this.#o.closeFor(message?.text ?? null);
+    this.cluster.liveness.stepAside(message?.text ?? null);
   }
 
   /** Mean size of a shard here. */
@@ -219,8 +220,8 @@ export class NodeCluster {
       await this.#transport.open();
     } catch (error) {
       if (!isDefaultListen || !(error instanceof OperationError)) throw error;
-      this.#reporting.meshProblem = error.data.text;
-      log.warn({ code: error.data.code }, `no other node can join here: ${error.data.text}`);
+      this.#reporting.meshProblem = error.data;
+      log.warn({ code: error.data.code }, `other nodes cannot join through this node: ${error.data.text}`);
     }
   }
 
@@ -255,7 +256,7 @@ export class NodeCluster {
       name,
       clock.after(everyMs, () => {
         this.#every(name, everyMs, act);
-        act().catch((err: unknown) => this.#o.log.warn({ err }, `${name} failed, and is tried again`));
+        act().catch((err: unknown) => this.#o.log.warn({ err }, `${name} update failed; it will be retried`));
       }),
     );
   }
@@ -272,7 +273,9 @@ export class NodeCluster {
     this.#writing = this.#writing
       .then(() => writeMembers(path, members))
       // The map is in the store; this file is for a start without one.
-      .catch((err: unknown) => this.#o.log.error({ err }, 'mesh.json could not be written; it is, at the next change'));
+      .catch((err: unknown) =>
+        this.#o.log.error({ err }, 'could not write mesh.json; retrying at the next change of the cluster map'),
+      );
   }
 
   /** A crash may have come between the commit of the first map and the end of founding. */
@@ -306,7 +309,7 @@ export class NodeCluster {
       lookUp: seedLookup(dnsServersOf(config)),
       isAlone: () => this.#transport.links().length > 0 && this.#transport.stats().links === 0,
       changed: () => this.#findPeers(),
-      failed: (seed, err) => log.warn({ seed, err }, `the seed ${seed} leads to no node`),
+      failed: (seed, err) => log.warn({ seed, err }, `could not resolve the seed ${seed} to a node address`),
     });
   }
 
@@ -322,7 +325,7 @@ export class NodeCluster {
         this.#identity = identity;
         this.#transport.identityChanged();
       },
-      failed: (err) => this.#o.log.warn({ err }, 'a look at the certificates of this node failed, and is repeated'),
+      failed: (err) => this.#o.log.warn({ err }, 'certificate check failed; it will be retried'),
     });
   }
 
@@ -408,7 +411,7 @@ export class NodeCluster {
     const { log } = this.#o;
     const { directory, clock, self } = this.#parts;
     if (!isKnown)
-      return log.warn({}, 'the cluster could not be told that this node has gone: start it once more for that');
+      return log.warn({}, 'could not notify the cluster that this node has left; start the node once more to finish');
     await writeLeft(directory.path, { node: self, atMs: clock.nowMs() });
     log.info({}, 'this node has left the cluster');
   }

@@ -4,7 +4,46 @@ import { coreMethod } from '../threads/core-method.ts';
 /** The part of `ringpost status` that describes the cluster. */
 export interface ClusterSummary {
   readonly lines: readonly string[];
-  readonly problems: readonly { readonly what: string; readonly cure: string }[];
+  readonly problems: readonly ClusterProblem[];
+  /** Absent where no cluster answers. */
+  readonly health?: ClusterHealth;
+}
+
+export interface ClusterProblem {
+  /** Stable. The codes are listed in `docs/cluster.md`. */
+  readonly code: string;
+  readonly nodes: readonly string[];
+  readonly shards: readonly number[];
+  readonly what: string;
+  /** The fix. `cure` is its public name in JSON. */
+  readonly cure: string;
+}
+
+/** The state of the cluster in numbers, shared by `cluster status --json` and `status --json`. */
+export interface ClusterHealth {
+  /** True if there are no problems. Replicas may still be moving: see `shards.atGoal`. */
+  readonly isHealthy: boolean;
+  /** Further node failures that every shard survives. */
+  readonly faultTolerance: number;
+  readonly nodeCounts: { readonly total: number; readonly alive: number };
+  /** Desired replicas per shard. Null until the cluster map is known. */
+  readonly goal: number | null;
+  readonly shards: {
+    readonly total: number;
+    readonly served: number;
+    /** Shards whose voters are exactly the desired ones, whether up or down. */
+    readonly atGoal: number;
+    /** Shards with at least `goal` replicas that are up and up to date. */
+    readonly fullyReplicated: number;
+    /** Shards whose newest mail may be on the leader's disk only. */
+    readonly onOneDisk: number;
+    /** Number of replicas that are up and up to date (`?` if unknown) -> number of shards. */
+    readonly copies: Readonly<Record<string, number>>;
+    /** The same as `copies`. */
+    readonly byReplicas: Readonly<Record<string, number>>;
+    /** Shard state -> number of shards. */
+    readonly byState: Readonly<Record<string, number>>;
+  };
 }
 
 /** A node as other servers see it. */

@@ -1,8 +1,4 @@
-/**
- * `ringpost ca …`: the certificate authority by which nodes know each other, and another one in its place.
- *
- * Leaves to others: the change itself, which goes on without this command (`cluster/identity/authority-keeper.ts`).
- */
+/** `ringpost ca status` and `ca rotate`. The nodes carry out a rotation on their own (`cluster/identity/authority-keeper.ts`). */
 import { X509Certificate } from 'node:crypto';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { authorityChange, clusterReport } from '../endpoints.ts';
@@ -31,13 +27,14 @@ function progressOf({ map, peers }: ClusterReport & { readonly map: ClusterMap }
   if (change === null) return null;
   const { step, waitsFor, members } = change;
   const done = `${members - waitsFor.length} of ${formatPlural(members, 'node')}`;
-  const what = step === 'trust' ? `1/2 ${done} trust the new authority` : `2/2 ${done} have a certificate by it`;
+  const what =
+    step === 'trust' ? `Step 1/2: ${done} trust the new CA` : `Step 2/2: ${done} have a certificate from the new CA`;
   const away = waitsFor.filter(({ id }) => peers.some((peer) => peer.id === id && peer.status !== 'alive'));
   if (away.length === 0) return what;
-  const names = away.map(({ id }) => id).join(' ');
-  const [does, it] = away.length === 1 ? ['does', 'it'] : ['do', 'them'];
-  const gone = away.map(({ id }) => `ringpost remove ${id}`).join('; ');
-  return `${what} · waits for ${names}, which ${does} not answer: start ${it}, and it goes on; or, if gone for good: ${gone}`;
+  const names = away.map(({ id }) => id).join(', ');
+  const [it, is] = away.length === 1 ? ['it', 'is'] : ['them', 'are'];
+  const removals = away.map(({ id }) => `"ringpost remove ${id}"`).join(' and ');
+  return `${what} · waiting for ${names}, which ${is} down: start ${it} or, if permanently lost, run ${removals}`;
 }
 
 async function status(cli: Cli): Promise<void> {
@@ -54,8 +51,10 @@ async function status(cli: Cli): Promise<void> {
     change: change === null ? null : { step: change.step, waitsFor: change.waitsFor.map(({ id }) => id) },
     nodes,
   };
-  const lines = nodes.map(({ id, certificateEndsAt }) => `  ${id}  certificate until ${dayOf(certificateEndsAt)}`);
-  const first = `authority ${shortName(map.caCertificate)} until ${dayOf(validToDate)} · nodes renew their certificates themselves`;
+  const lines = nodes.map(
+    ({ id, certificateEndsAt }) => `  ${id}  certificate valid until ${dayOf(certificateEndsAt)}`,
+  );
+  const first = `CA ${shortName(map.caCertificate)} valid until ${dayOf(validToDate)} · node certificates renew automatically`;
   await cli.print(json, () => [first, ...lines, progressOf(report) ?? ''].join('\n').trimEnd());
 }
 
@@ -63,7 +62,7 @@ async function rotate(cli: Cli): Promise<void> {
   let report = await readReport(cli);
   const before = progressOf(report);
   if (before === null) await cli.node.call(authorityChange, {});
-  else cli.note('A change of the authority is under way already: this shows how it goes on.');
+  else cli.note('A CA rotation is already in progress. Showing its progress.');
   const old = report.map.formerCa ?? report.map.caCertificate;
   let shown = '';
   // What this node knows may be older than what was begun.
@@ -77,8 +76,7 @@ async function rotate(cli: Cli): Promise<void> {
   const { caCertificate } = report.map;
   await cli.print(
     { authority: caHash(caCertificate) },
-    () =>
-      `${shortName(caCertificate)} has taken the place of ${shortName(old)}. Tokens that were not used yet are void.`,
+    () => `CA ${shortName(caCertificate)} has replaced ${shortName(old)}. Unused join tokens are no longer valid.`,
   );
 }
 
@@ -86,7 +84,7 @@ export const caRows: readonly CliRow[] = [
   {
     name: 'ca status',
     permission: clusterReport.permission,
-    summary: "Show the cluster's certificate authority, and until when certificates are good",
+    summary: "Show the cluster's certificate authority, and certificate expiry dates",
     examples: ['ringpost ca status', 'ringpost ca status --json'],
     needs: 'node',
     run: status,
@@ -94,13 +92,13 @@ export const caRows: readonly CliRow[] = [
   {
     name: 'ca rotate',
     permission: authorityChange.permission,
-    summary: 'Change the certificate authority while mail goes on',
+    summary: 'Replace the certificate authority without downtime',
     details:
-      'For when a disk or a backup with a mesh-key.pem went astray. A node keeps its key, and the new authority is open to it: so first ' +
-      'take the node out whose key it is (ringpost replace or remove; ringpost leave, if it lives), then change the authority. Until ' +
-      'both are done, whoever has that key can come in. All nodes learn to ' +
-      'trust the new authority, then get certificates by it, then forget the old one. It needs each node once: one that is off ' +
-      'is waited for, until it is started or removed. It goes on when this command is cut off; repeated, it shows how far it is.',
+      'Use this after a disk or backup containing mesh-key.pem was lost or stolen. A node keeps its key, and that key gives access to ' +
+      'the new CA, so first take the affected node out of the cluster ("ringpost replace" or "ringpost remove", or "ringpost leave" if ' +
+      'it is running). Until both steps are done, anyone with the key can connect. All nodes first trust the new CA, then get ' +
+      'certificates from it, then drop the old one. The rotation waits for a node that is down until it is started or removed. It ' +
+      'continues if this command is interrupted; run the command again to see its progress.',
     examples: ['ringpost ca rotate'],
     needs: 'node',
     run: rotate,

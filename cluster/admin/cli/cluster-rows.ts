@@ -32,9 +32,10 @@ export const clusterRows: readonly CliRow[] = [
   {
     name: 'cluster status',
     permission,
-    summary: 'Say how the cluster is, what is wrong and what to do',
+    summary: 'Show the health of the cluster, its problems and their fixes',
     details:
-      'As the node sees it that is asked. With --json: nodes, shards {total, served, atGoal, copies}, problems {text, cure}.',
+      'Shows the view of the node you run it on. With --json: `isHealthy`, `faultTolerance`, `nodes`, ' +
+      '`shards {total, served, atGoal, fullyReplicated, byReplicas, byState}` and `problems {code, nodes, shards, text, cure}`.',
     examples: ['ringpost cluster status', 'ringpost cluster status --json --data /var/lib/ringpost'],
     needs: 'node',
     async run(cli) {
@@ -47,7 +48,7 @@ export const clusterRows: readonly CliRow[] = [
     permission,
     summary: 'List the nodes of the cluster',
     details:
-      'LEADS and COPIES count shards. STARTS counts the starts of the node. CLOCK is its clock less that of the node asked.',
+      'LEADS and REPLICAS count shards. STARTS is how often the node has started. CLOCK is its offset from the clock of this node.',
     examples: ['ringpost cluster members', 'ringpost cluster members --json'],
     needs: 'node',
     run: (cli) => show(cli, membersJson, membersScreen),
@@ -55,11 +56,11 @@ export const clusterRows: readonly CliRow[] = [
   {
     name: 'cluster shards',
     permission,
-    summary: 'Show the shards that are not as they should be, or all',
+    summary: 'List shards that are degraded, moving or unavailable',
     details:
-      'A shard is a fixed slice of all mailboxes, queues and settings; each has its own leader and its own copies. With --json ' +
-      'all of them, the metadata last.',
-    options: [{ flags: '--all', summary: 'every shard' }],
+      'A shard is a fixed slice of all mailboxes, queues and settings, with its own leader and replicas. --json always lists all ' +
+      'shards, with the metadata shard last.',
+    options: [{ flags: '--all', summary: 'list healthy shards too' }],
     examples: ['ringpost cluster shards', 'ringpost cluster shards --all', 'ringpost cluster shards --json'],
     needs: 'node',
     run: (cli, input) => show(cli, shardsJson, (facts) => shardsScreen(facts, input.flag('all'))),
@@ -75,9 +76,9 @@ export const clusterRows: readonly CliRow[] = [
   {
     name: 'cluster watch',
     permission,
-    summary: 'Show the status of the cluster again each second, until Ctrl-C',
-    details: 'It goes on while the node is away. With --json one line a second.',
-    options: [{ flags: '--times <n>', summary: 'so many times, then end' }],
+    summary: 'Refresh the cluster status every second until Ctrl-C',
+    details: 'Keeps running while the node is down. With --json, prints one line per second.',
+    options: [{ flags: '--times <n>', summary: 'exit after this many refreshes' }],
     examples: ['ringpost cluster watch', 'ringpost cluster watch --times 10 --json'],
     needs: 'node',
     run: (cli, input) => watch(cli, () => reportOf(cli), input.wholeNumber('times', 1) ?? Number.POSITIVE_INFINITY),
@@ -86,7 +87,7 @@ export const clusterRows: readonly CliRow[] = [
 ];
 
 export const clusterNouns: ReadonlyMap<string, string> = new Map([
-  ['cluster', 'the nodes, their shards and who leads them: status, members, shards, leaders, watch'],
-  ['ca', 'the authority by whose certificates nodes know each other: status, rotate'],
-  ['upgrade', 'whether a newer program can take the place of this one: check'],
+  ['cluster', 'nodes, shards and leaders: status, members, shards, leaders, watch'],
+  ['ca', 'the certificate authority that authenticates nodes: status, rotate'],
+  ['upgrade', 'compatibility of a new version: check'],
 ]);

@@ -18,19 +18,21 @@ export function drillRow(start: StartDrill): CliRow {
   return {
     name: 'drill',
     permission: 'node.run',
-    summary: 'Break a sandbox cluster under load, and count what is lost',
+    summary: 'Inject faults into a sandbox cluster under load and check for lost mail',
     details:
-      'Starts nodes of its own on this machine, in a directory that is gone afterwards, and touches no other: sends mail in ' +
-      'and out through all of them while nodes are killed, stopped and cut off, never more than a minority at a time. Then ' +
-      'it prints accepted, found, lost, doubled, in doubt, and the seconds from a fault to the next 250. Exit status 0: ' +
-      'nothing was lost or doubled. With --json: {accepted, found, lost, doubled, inDoubt, refused, faults, failover {p50, ' +
-      'p99, max}}.',
+      'Starts its own nodes on this machine in a temporary directory, and does not touch any other node. It sends inbound and outbound ' +
+      'mail through all of them while it kills, pauses and partitions a minority at a time. It then prints how many messages were ' +
+      'accepted, found, lost, duplicated and in doubt, and the time from each fault to the next 250 reply. Exit status 0 means that ' +
+      'nothing was lost or duplicated. With --json: {accepted, found, lost, doubled, inDoubt, refused, faults, failover {p50, p99, max}}.',
     options: [
-      { flags: '--nodes <n>', summary: `nodes, three or more (${nodesDefault})` },
-      { flags: '--minutes <m>', summary: 'how long things break; each kind comes at least once (2)' },
-      { flags: '--seed <n>', summary: 'draws the same mails and faults again (by chance; it is printed)' },
-      { flags: '--faults <list>', summary: 'only these, e.g. kill,partition (all)' },
-      { flags: '--in-only', summary: 'no mail for other servers' },
+      { flags: '--nodes <n>', summary: `number of nodes, at least 3 (default: ${nodesDefault})` },
+      { flags: '--minutes <m>', summary: 'how long to inject faults; each kind occurs at least once (default: 2)' },
+      {
+        flags: '--seed <n>',
+        summary: 'repeat the messages and faults of an earlier run (default: random, and printed)',
+      },
+      { flags: '--faults <list>', summary: 'kinds of fault to inject, such as kill,partition (default: all)' },
+      { flags: '--in-only', summary: 'send no outbound mail' },
       { flags: '--keep', summary: 'keep data, logs and a timeline of the faults' },
       { flags: '--json', summary: 'print JSON for scripts' },
     ],

@@ -23,7 +23,7 @@ export interface FormingCommands {
   keepFirstSettings(dataDirectory: string, sets: readonly string[]): void;
 }
 
-const nodeOption = { flags: '--node <name>', summary: 'name of the node in its cluster, for ever (n1)' };
+const nodeOption = { flags: '--node <name>', summary: 'permanent name of the node (default for init: n1)' };
 const jsonOption = { flags: '--json', summary: 'print JSON for scripts' };
 
 export function formingRows(commands: FormingCommands): readonly CliRow[] {
@@ -34,10 +34,10 @@ function initRow(commands: FormingCommands): CliRow {
   return {
     name: 'init',
     permission: 'node.run',
-    summary: 'Make the first node of a new cluster, without starting it',
+    summary: 'Create the first node of a new cluster without starting it',
     details:
-      'A cluster of one, which others join later. Keys of the node that are given with --set are kept in DIR/ringpost.toml; ' +
-      'settings of the cluster are its first values.',
+      'Creates a single-node cluster that other nodes can join later. Configuration keys given with --set are saved in ' +
+      'DIR/ringpost.toml. Cluster settings given with --set become the initial values.',
     options: [dataOption, nodeOption, ...configOptions, jsonOption],
     examples: ['ringpost init --data /var/lib/ringpost --node n1 --set mesh.listen=:2580'],
     needs: 'nothing',
@@ -63,17 +63,17 @@ function joinRow(commands: FormingCommands): CliRow {
   return {
     name: 'join',
     permission: 'node.run',
-    summary: 'Make a new node of a cluster that is there, without starting it',
+    summary: 'Add a new node to an existing cluster without starting it',
     details:
-      'The token is printed by a node of the cluster: ringpost token create. Keys of the node that are given with --set are ' +
-      'kept in DIR/ringpost.toml. Cut off, or without an answer, it is repeated as it was. A full disk, a clock that is more than ' +
-      'a minute off and a version that cannot work with the cluster are refused before token and name are used up.',
-    args: [{ name: '<host:port>', summary: 'where a node of the cluster listens for others: its mesh.listen' }],
+      'Get a token by running "ringpost token create" on a node of the cluster. Configuration keys given with --set are saved in ' +
+      'DIR/ringpost.toml. If the command is interrupted or gets no answer, run it again unchanged. A full disk, a clock that is more ' +
+      'than a minute off or an incompatible version is rejected before the token and the name are used up.',
+    args: [{ name: '<host:port>', summary: 'the mesh.listen address of a node of the cluster' }],
     options: [
-      { flags: '--token <token>', summary: 'from ringpost token create; - reads it from standard input' },
+      { flags: '--token <token>', summary: 'token from "ringpost token create"; - reads it from standard input' },
       {
         flags: '--witness',
-        summary: 'the small third beside two nodes: votes, holds no mail, and needs 256 MB of memory',
+        summary: 'join as a tie-breaker for two nodes: it votes, stores no mail and needs 256 MB of memory',
       },
       dryRun,
       dataOption,
@@ -114,10 +114,10 @@ function joinRow(commands: FormingCommands): CliRow {
         return cli.print(planned, () => 'Nothing was changed.');
       }
       const formed = await joinCluster(order);
-      if (formed.plan !== null) notePlan(cli, `${formed.node} joins`, formed.plan);
+      if (formed.plan !== null) notePlan(cli, `Joining ${formed.node}`, formed.plan);
       const nodes = formed.members.map(({ id }) => id).join(', ');
-      const what = isWitness ? 'the witness of' : 'a node of';
-      await printFormed(cli, input, formed, `${formed.node} is ${what} the cluster ${formed.clusterId} (${nodes}).`);
+      const what = isWitness ? 'the witness of' : 'a member of';
+      await printFormed(cli, input, formed, `${formed.node} is now ${what} cluster ${formed.clusterId} (${nodes}).`);
     },
   };
 }
@@ -137,13 +137,14 @@ async function printFormed(cli: Cli, input: Input, formed: Formed, what: string)
   const { dataDirectory, nodeFile, meshAddress } = formed;
   const config = input.option('config');
   const start = `ringpost start ${config === null ? `--data ${dataDirectory}` : `--config ${config}`}`;
-  const at =
-    meshAddress === null ? 'Others cannot reach it: its mesh.listen is off.' : `Others reach it at ${meshAddress}.`;
+  const at = meshAddress === null ? 'off (other nodes cannot connect)' : meshAddress;
   await cli.print(formed, () =>
     [
       what,
-      `Its data are in ${dataDirectory}${nodeFile === null ? '' : `, its configuration in ${nodeFile}`}. ${at}`,
-      `Start it: ${start}`,
+      `Data directory: ${dataDirectory}`,
+      ...(nodeFile === null ? [] : [`Configuration: ${nodeFile}`]),
+      `Mesh address: ${at}`,
+      `Start it with: ${start}`,
     ].join('\n'),
   );
 }

@@ -4,8 +4,8 @@
  *     configuration checked -> ringpost.toml -> (init) header, key, CA, certificate      then: ringpost start --data DIR
  *                                               (join) key, what a member answers, header
  *
- * Promises: wrong words change nothing; cut off anywhere, the command can be repeated, or `start` goes on where it ended.
- * Leaves to others: what is in the files and who may come in (`../identity/`), starting.
+ * Invalid arguments change nothing. After an interruption the command can be repeated, or `start` finishes the work.
+ * The contents of the files and the admission of nodes are in `cluster/identity/`.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { nodeId, randomText } from '../../../runtime/base/ids.ts';
@@ -131,7 +131,7 @@ function checkJoin({ address, token, role, version, features, clock }: JoinOrder
 /** No refusal: the bytes are a guess by the member's file, whose free pages count too. */
 function againstRoom(plan: MemberPlan, roomBytes: number): MemberPlan {
   if (plan.bytes <= roomBytes) return plan;
-  const warning = `this disk has room for ${formatSize(roomBytes)} of copies, and the others would wait: free space before the node starts`;
+  const warning = `This disk has only ${formatSize(roomBytes)} free for replicas, so replication would stall. Free some space before you start the node.`;
   return { ...plan, warnings: [...plan.warnings, warning] };
 }
 

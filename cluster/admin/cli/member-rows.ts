@@ -12,13 +12,17 @@ import type { MemberPlan } from '../../membership/member-plan.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { awayCodes } from './watch.ts';
 import { lookMs, pause, watchOrder, whoLeft } from './member-watch.ts';
-import { formatSpan } from '../status/problems.ts';
+import { formatSpan } from '../status/format.ts';
 
 const { permission } = memberOrder;
-export const dryRun: OptionSpec = { flags: '--dry-run', summary: 'say what it would do, and change nothing' };
-const detach: OptionSpec = { flags: '--detach', summary: 'order it, and do not wait until it is done' };
-const force: OptionSpec = { flags: '--force', summary: 'also where something is lost with it; what, is named' };
-const goesOn = 'The nodes do it by themselves: this command can be interrupted and repeated at any time.';
+export const dryRun: OptionSpec = { flags: '--dry-run', summary: 'show the plan without changing anything' };
+const detach: OptionSpec = { flags: '--detach', summary: 'start the operation without waiting for it to finish' };
+const force: OptionSpec = {
+  flags: '--force',
+  summary: 'proceed even if the node is running or shards would stop; lists those shards',
+};
+const resumable =
+  'The cluster does the work in the background, so you can interrupt and repeat this command at any time.';
 
 const electionMsMax = 5_000;
 const startMsMax = 30_000;
@@ -36,7 +40,7 @@ const passingMsMax: ReadonlyMap<string, number> = new Map([
 const nothingToDo: MemberPlan = { copies: 0, bytes: 0, tookMs: 0, leaders: 0, warnings: [] };
 
 interface Told {
-  /** `n4 leaves`. */
+  /** The heading of the plan, such as `Removing n4`. */
   readonly begun: string;
   readonly done: (node: string, left: number) => string;
 }
@@ -50,7 +54,7 @@ async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }:
   const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
   await cli.print({ ...answer, isDone: left === 0 }, () => {
     if (isPlan) return 'Nothing was changed.';
-    return left === null ? 'It is under way: ringpost cluster status' : done(node, left);
+    return left === null ? 'The operation has started. Follow it with "ringpost cluster status".' : done(node, left);
   });
 }
 
@@ -83,8 +87,8 @@ function planWords({ copies, bytes, tookMs, leaders }: MemberPlan): string {
   const parts = [
     ...(copies === 0
       ? []
-      : [`${formatPlural(copies, 'copy', 'copies')} to make (about ${formatSize(bytes)}, ${formatSpan(tookMs)})`]),
-    ...(leaders === 0 ? [] : [`${formatPlural(leaders, 'shard')} to get another leader`]),
+      : [`${formatPlural(copies, 'replica')} to create (about ${formatSize(bytes)}, ${formatSpan(tookMs)})`]),
+    ...(leaders === 0 ? [] : [`${formatPlural(leaders, 'leader')} to move`]),
   ];
   return parts.length === 0 ? '.' : `: ${parts.join(', ')}.`;
 }
@@ -93,41 +97,46 @@ export const memberRows: readonly CliRow[] = [
   {
     name: 'leave',
     permission,
-    summary: 'Move everything off this node, then let it go for ever',
-    details: `Its process ends by itself, and its name is not given again. ${goesOn} A node that is dead cannot leave: ringpost remove.`,
-    options: [dryRun, detach, { flags: '--cancel', summary: 'let it stay after all, as long as it has not gone' }],
+    summary: 'Move all replicas off this node and remove it permanently',
+    details: `The node exits when it is done, and its name cannot be reused. ${resumable} For a node that is down, use "ringpost remove".`,
+    options: [dryRun, detach, { flags: '--cancel', summary: 'cancel a leave that has not finished' }],
     examples: ['ringpost leave --dry-run', 'ringpost leave --data /var/lib/ringpost'],
     needs: 'node',
     run: (cli, input) =>
       input.flag('cancel')
-        ? give(cli, input, { kind: 'stay' }, { begun: 'This node stays', done: (node) => `${node} stays.` })
+        ? give(
+            cli,
+            input,
+            { kind: 'stay' },
+            { begun: 'Cancelling the leave', done: (node) => `${node} remains in the cluster.` },
+          )
         : give(
             cli,
             input,
             { kind: 'leave' },
             {
-              begun: 'This node leaves',
-              done: (node) => `${node} has left the cluster. Nothing needs ${cli.dataDirectory} any more.`,
+              begun: 'Leaving the cluster',
+              done: (node) => `${node} has left the cluster. ${cli.dataDirectory} is no longer needed.`,
             },
           ),
   },
   {
     name: 'drain',
     permission,
-    summary: 'Let this node lead nothing and take no new sessions, before it is stopped',
+    summary: 'Move leadership away and refuse new connections',
     details:
-      'New SMTP sessions are told 421 and /readyz says 503; those that run go on, and copies stay where they are. It ends with ' +
-      'ringpost undrain, or when the node starts anew; until then it takes over from nobody, also when all others die. SIGTERM does the ' +
-      'same by itself.',
+      'New SMTP sessions get 421 and /readyz returns 503. Open sessions continue, and replicas stay in place. The drain lasts until ' +
+      '"ringpost undrain" or a restart. Until then the node does not become a leader, even if all other nodes fail. SIGTERM drains a ' +
+      'node automatically.',
     options: [dryRun, detach],
     examples: ['ringpost drain', 'ringpost drain --data /var/lib/ringpost && systemctl stop ringpost'],
     needs: 'node',
-    run: (cli, input) => give(cli, input, { kind: 'drain' }, { begun: 'This node is drained', done: drainedWords }),
+    run: (cli, input) => give(cli, input, { kind: 'drain' }, { begun: 'Draining this node', done: drainedWords }),
   },
   {
     name: 'undrain',
     permission,
-    summary: 'Let this node lead and take sessions again',
+    summary: 'Accept connections and lead shards again after a drain',
     options: [dryRun],
     examples: ['ringpost undrain'],
     needs: 'node',
@@ -137,17 +146,17 @@ export const memberRows: readonly CliRow[] = [
         input,
         { kind: 'undrain' },
         {
-          begun: 'This node serves again',
-          done: (node) => `${node} takes sessions; it gets its leaders back in some seconds.`,
+          begun: 'Ending the drain',
+          done: (node) => `${node} accepts connections again. Leadership returns within a few seconds.`,
         },
       ),
   },
   {
     name: 'remove',
     permission,
-    summary: 'Give up a dead node for ever, and make its copies anew on the others',
-    details: `Its name is not given again, and its disk is refused from then on. ${goesOn} A node that lives leaves by ringpost leave.`,
-    args: [{ name: '<node>', summary: 'its name, as ringpost cluster members shows it' }],
+    summary: 'Permanently remove a failed node and rebuild its replicas on other nodes',
+    details: `Its name cannot be reused, and its data directory is rejected from then on. ${resumable} For a running node, use "ringpost leave".`,
+    args: [{ name: '<node>', summary: 'node name, as shown by "ringpost cluster members"' }],
     options: [dryRun, detach, force],
     examples: ['ringpost remove n3 --dry-run', 'ringpost remove n3'],
     needs: 'node',
@@ -155,40 +164,40 @@ export const memberRows: readonly CliRow[] = [
       const node = nodeId(input.argument('node'));
       const order = { kind: 'remove', node, isForced: input.flag('force') } as const;
       return give(cli, input, order, {
-        begun: `${node} is removed`,
+        begun: `Removing ${node}`,
         done: (_, left) =>
-          left > 0 ? stoppedWords(node, left) : `${node} is removed, and all shards have their copies.`,
+          left > 0 ? stoppedWords(node, left) : `${node} was removed. All shards have their replicas.`,
       });
     },
   },
   {
     name: 'replace',
     permission,
-    summary: 'Give up a dead node, and let a new one have just what it had',
-    details: `The new one has joined and runs already (ringpost token create, join, start). ${goesOn}`,
-    args: [{ name: '<dead>', summary: 'name of the node that is dead' }],
-    options: [{ flags: '--with <node>', summary: 'name of the one that takes its place' }, dryRun, detach, force],
+    summary: 'Permanently remove a failed node and rebuild its replicas on a new node',
+    details: `The new node must have joined and be running ("ringpost token create", "ringpost join", "ringpost start"). ${resumable}`,
+    args: [{ name: '<dead>', summary: 'name of the failed node' }],
+    options: [{ flags: '--with <node>', summary: 'name of the replacement node' }, dryRun, detach, force],
     examples: ['ringpost replace n3 --with n4'],
     needs: 'node',
     run(cli, input) {
       const [node, by] = [input.argument('dead'), input.option('with')];
-      if (by === null) throw wrongUsage('--with is missing: the node that takes the place of the dead one');
+      if (by === null) throw wrongUsage('--with is required: it names the replacement node.');
       const order = { kind: 'replace', node: nodeId(node), by: nodeId(by), isForced: input.flag('force') } as const;
       return give(cli, input, order, {
-        begun: `${by} takes the place of ${node}`,
-        done: (_, left) => (left > 0 ? stoppedWords(node, left) : `${by} has all that ${node} had, which is removed.`),
+        begun: `Replacing ${node} with ${by}`,
+        done: (_, left) => (left > 0 ? stoppedWords(node, left) : `${node} was removed. ${by} now holds its replicas.`),
       });
     },
   },
   {
     name: 'move',
     permission,
-    summary: 'Move one copy of a shard from one node to another',
-    details: `It stays there until it is moved back, or until ringpost rebalance. ${goesOn}`,
-    args: [{ name: '<shard>', summary: 'its number, as ringpost cluster shards --all shows it' }],
+    summary: 'Move one replica of a shard to another node',
+    details: `The replica stays there until you move it back or run "ringpost rebalance". ${resumable}`,
+    args: [{ name: '<shard>', summary: 'shard number, as shown by "ringpost cluster shards --all"' }],
     options: [
-      { flags: '--from <node>', summary: 'who has the copy now' },
-      { flags: '--to <node>', summary: 'who is to have it' },
+      { flags: '--from <node>', summary: 'node that holds the replica' },
+      { flags: '--to <node>', summary: 'node to move it to' },
       dryRun,
       detach,
     ],
@@ -197,14 +206,14 @@ export const memberRows: readonly CliRow[] = [
     run(cli, input) {
       const shard = wholeNumber('<shard>', input.argument('shard'), 0);
       const [from, to] = [input.option('from'), input.option('to')];
-      if (from === null || to === null) throw wrongUsage('--from and --to are both needed: two nodes');
+      if (from === null || to === null) throw wrongUsage('Both --from and --to are required.');
       return give(
         cli,
         input,
         { kind: 'move', shard: shardId(shard), from: nodeId(from), to: nodeId(to) },
         {
-          begun: `Shard ${shard} moves`,
-          done: () => `Shard ${shard} has its copy at ${to}, and none at ${from}.`,
+          begun: `Moving shard ${shard}`,
+          done: () => `The replica of shard ${shard} moved from ${from} to ${to}.`,
         },
       );
     },
@@ -212,25 +221,20 @@ export const memberRows: readonly CliRow[] = [
   {
     name: 'rebalance',
     permission,
-    summary: 'Let all copies go back to where the ring wants them',
-    details: `Nodes keep themselves in balance; this takes back what was moved by hand, and waits until all is in place. ${goesOn}`,
+    summary: 'Undo manual moves and return all replicas to their default nodes',
+    details: `The cluster balances itself automatically. This command undoes "ringpost move" and waits until all replicas are in place. ${resumable}`,
     options: [dryRun, detach],
     examples: ['ringpost rebalance --dry-run', 'ringpost rebalance'],
     needs: 'node',
     run: (cli, input) =>
-      give(
-        cli,
-        input,
-        { kind: 'rebalance' },
-        { begun: 'Copies go to their places', done: () => 'All copies are in their places.' },
-      ),
+      give(cli, input, { kind: 'rebalance' }, { begun: 'Rebalancing', done: () => 'All replicas are in place.' }),
   },
 ];
 
 const stoppedWords = (node: string, left: number): string =>
-  `${node} is removed, and ${formatPlural(left, 'shard')} cannot go on or get their copies: start the nodes that are dead, or ringpost promote.`;
+  `${node} was removed, but ${formatPlural(left, 'shard')} cannot be served or replicated. Start the nodes that are down, or run "ringpost promote".`;
 
 const drainedWords = (node: string, left: number): string =>
   left === 0
-    ? `${node} leads nothing and takes no new sessions. It can be stopped; ringpost undrain takes this back.`
-    : `${node} takes no new sessions, and leads ${formatPlural(left, 'shard')} still: nobody else can.`;
+    ? `${node} is drained and can be stopped. To undo this, run "ringpost undrain".`
+    : `${node} refuses new connections, but still leads ${formatPlural(left, 'shard')} that no other node can take over.`;

@@ -1,4 +1,4 @@
-/** `ringpost promote`: most nodes are gone for good, and those that are left go on. */
+/** `ringpost promote`: recovery from permanent loss of quorum. Shows the plan, asks for confirmation and waits for the result. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -13,7 +13,7 @@ import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../quorum-
 import { promotionSlow } from './codes.ts';
 import { factsOf } from '../status/facts.ts';
 import { lookMs, pause } from './member-watch.ts';
-import { rangesOf } from '../status/problems.ts';
+import { rangesOf } from '../status/format.ts';
 
 /** Its logs are read, and all shards elect themselves. */
 const servedMsMax = 120_000;
@@ -23,16 +23,16 @@ const repeatedMsMax = 3_600_000;
 export const promoteRow: CliRow = {
   name: 'promote',
   permission: 'cluster.write',
-  summary: 'Let the nodes that are left go on, where most are gone for good',
+  summary: 'Recover from permanent loss of quorum (may lose mail)',
   details:
-    'Unsafe by nature: what the others accepted without these nodes is lost, and they must never start again with their data. Start all ' +
-    'nodes that are left, and run it on one. It says first, shard by shard, what is there and what may be missing, and is refused while ' +
-    'every shard has a majority. Each goes on from its best copy, in a new generation of the cluster, which takes mail at once and lets ' +
-    'new nodes join. If it is cut off, repeat it.',
+    'Mail that only the lost nodes stored is lost, and those nodes must never start again with their data. Start all surviving nodes ' +
+    'and run this on one of them. It first shows, per shard, what remains and what may be missing. It is refused while every shard ' +
+    'has a quorum. Each shard continues from its best replica in a new generation of the cluster, which accepts mail and new nodes ' +
+    'at once. If the command is interrupted, run it again.',
   options: [
-    { flags: '--dry-run', summary: 'only say what is here and what may be lost' },
-    { flags: '--accept-loss <shards>', summary: 'go on although so many shards have no whole copy left' },
-    { flags: '--yes', summary: 'do not ask; for scripts' },
+    { flags: '--dry-run', summary: 'show what remains and what may be lost without changing anything' },
+    { flags: '--accept-loss <shards>', summary: 'proceed although exactly this many shards have no complete replica' },
+    { flags: '--yes', summary: 'do not ask for confirmation' },
   ],
   examples: ['ringpost promote --dry-run', 'ringpost promote --data /var/lib/ringpost'],
   needs: 'node',
@@ -41,19 +41,18 @@ export const promoteRow: CliRow = {
     const wish = loss === null ? {} : { lacking: wholeNumber('--accept-loss', loss, 0) };
     const plan = await cli.node.call(clusterPromote, { isDryRun: true, ...wish });
     if ('toGeneration' in plan) {
-      if (input.flag('dry-run')) return cli.print(plan, () => `The promotion of ${namesOf(plan)} is under way.`);
+      if (input.flag('dry-run')) return cli.print(plan, () => `The promotion of ${namesOf(plan)} is in progress.`);
       return finish(cli, plan);
     }
     const promotedMs = await justPromotedMs(cli, plan);
     if (promotedMs !== null) {
-      const done = `The promotion of ${namesOf(plan)} was done at ${formatTime(promotedMs)}; nothing is changed now.`;
+      const done = `The promotion of ${namesOf(plan)} finished at ${formatTime(promotedMs)}. Nothing was changed.`;
       if (input.flag('dry-run')) return cli.print({ ...plan, promotedMs }, () => done);
       cli.note(done);
       return finish(cli, { ...plan, toGeneration: plan.generation });
     }
     if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan)}`);
-    // Who is asked for that word is shown what it gives up.
-    const isShown = plan.refusal === null || plan.refusal.text.includes('--accept-loss');
+    const isShown = plan.refusal === null || isRefusedOverLoss(plan, wish.lacking ?? 0);
     if (isShown && !cli.isJson) await cli.io.out(`${planScreen({ ...plan, refusal: null })}\n`);
     if (plan.refusal !== null) throw new OperationError({ ...plan.refusal, transient: false });
     await requireConsent(cli, plan, input.flag('yes'));
@@ -64,6 +63,13 @@ export const promoteRow: CliRow = {
 
 const namesOf = ({ node, fellows }: Pick<PromotionPlan, 'node' | 'fellows'>): string =>
   safeText([node, ...fellows].join(', '));
+
+/** True if the refusal is about --accept-loss. The operator needs to see the plan to decide on that. */
+function isRefusedOverLoss({ refusalReason, shards }: PromotionPlan, accepted: number): boolean {
+  // Nodes of the first release send no reason.
+  if (refusalReason === undefined) return shards.filter(isLacking).length !== accepted;
+  return refusalReason === 'lossNotAccepted' || refusalReason === 'noLoss';
+}
 
 /** When the promotion ended that the operator seems to repeat. Null: there was none of late, or the cluster has changed since. */
 async function justPromotedMs({ node }: Cli, { refusal, others, shards }: PromotionPlan): Promise<number | null> {
@@ -77,20 +83,24 @@ async function justPromotedMs({ node }: Cli, { refusal, others, shards }: Promot
 }
 
 async function finish(cli: Cli, promotion: PromotionUnderWay): Promise<void> {
-  const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'goes on alone' : 'go on together'}`;
+  const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'now runs alone' : 'now run'}`;
   await cli.print(await untilServed(cli, promotion), ({ generation, shards }) => {
     return [
-      `${who}, as generation ${ordinalOf(generation)} of the cluster: ${formatCount(shards)} shards served.`,
-      'New nodes: ringpost token create here, ringpost join on the other machines, with empty data directories and new names.',
+      `${who} as generation ${ordinalOf(generation)} of the cluster. ${formatCount(shards)} shards are served.`,
+      'To add nodes, run "ringpost token create" here and "ringpost join" on each machine, with an empty data directory and a new name.',
     ].join('\n');
   });
 }
 
 async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boolean): Promise<void> {
   if (isGiven) return;
-  if (!io.isInTerminal) throw wrongUsage('nobody is here to be asked: add --yes if the other nodes are gone for good');
-  const question = `Are the others gone for good, and will never start again? Then type the name of this node (${node}):`;
-  if (!(await isConfirmed(io, question, node))) throw wrongUsage('nothing was done');
+  if (!io.isInTerminal)
+    throw wrongUsage(
+      'Cannot ask for confirmation without a terminal. Add --yes if the other nodes are permanently lost.',
+    );
+  const question = `To confirm that the other nodes are permanently lost and will never start again, type the name of this node (${node}):`;
+  if (!(await isConfirmed(io, question, node)))
+    throw wrongUsage('The promotion was not confirmed. Nothing was changed.');
 }
 
 interface Served {
@@ -98,7 +108,7 @@ interface Served {
   readonly shards: number;
 }
 
-/** The node begins anew meanwhile, and is not there for a moment. */
+/** The node restarts during the promotion, so it is briefly unreachable. */
 async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promise<Served> {
   const { node, clock, io } = cli;
   const progress = startProgress(io, clock, 'shards served', false);
@@ -122,66 +132,55 @@ async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promi
   throw promotionSlow();
 }
 
-const keptWords = {
-  all: 'have all that was accepted',
-  led: 'were led here last, and lack only what the others may have accepted since without this node',
-  newest: 'may lack the newest: what the others accepted before this node had it, or without it',
-  older: 'have no whole copy left, and would go on from an older state',
-  none: 'have no whole copy left, and would begin EMPTY',
-} as const;
-
-const keptWordsOfSeveral = {
-  ...keptWords,
-  led: 'were led by one of these nodes last, and lack only what the others may have accepted since without them',
-  newest: 'may lack the newest: what the others accepted before these nodes had it, or without them',
-} as const;
+const keptWords: Readonly<Record<Kept, string>> = {
+  all: 'complete',
+  led: 'last led by a surviving node; only changes made later by the lost nodes can be missing',
+  newest: 'may be missing the newest changes, which only the lost nodes had',
+  older: 'no complete replica; would continue from an older state',
+  none: 'no usable replica; would start EMPTY',
+};
 
 const risksOfSeveral = [
-  'Only the best copy of each shard is kept, on one disk until it is copied again: back up the data directories first.',
-  'Where that copy is behind, mail that has gone out already may go out again.',
+  'Only the best replica of each shard is kept, on one disk until it is replicated again. Back up the data directories first.',
+  'If that replica is behind, outbound mail that was already delivered may be delivered again.',
 ];
 
 const risksOfLoss = [
-  'Mail for a domain, address or mailbox that is lost is refused for good (5xx); lost settings are back at their defaults.',
-  'Cure: keep senders from port 25 until you have repeated every ringpost set, domain add, account add and address add.',
-  'Remove no account for that: account add finds the mail that is left, unless both its domain and its address are lost.',
+  'Mail for a lost domain, address or mailbox is rejected permanently (5xx). Lost settings return to their defaults.',
+  'Block port 25 until you have repeated every "ringpost set", "domain add", "account add" and "address add".',
+  'Do not remove accounts first: "account add" finds the remaining mail, unless both the domain and the address were lost.',
 ];
 
 /** Positions by shard are many; those that are alike stand in one line, and `--json` has each. */
 export function planScreen(plan: PromotionPlan): string {
   const { fellows, generation, others, shards, refusal } = plan;
-  const [how, words] = fellows.length === 0 ? ['alone', keptWords] : ['together', keptWordsOfSeveral];
-  const givenUp = others.map(({ id, isWitness, lostMs }) => {
-    const since = lostMs === null ? 'not heard since this node started' : `dead since ${formatTime(lostMs)}`;
+  const how = fellows.length === 0 ? 'alone' : 'together';
+  const removed = others.map(({ id, isWitness, lostMs }) => {
+    const since = lostMs === null ? 'not seen since this node started' : `down since ${formatTime(lostMs)}`;
     return `  ${id}  ${since}${isWitness ? ' (witness)' : ''}`;
   });
   return [
-    `${namesOf(plan)} would go on ${how}, as generation ${ordinalOf(generation) + 1} of the cluster. Given up for ever:`,
-    ...givenUp,
-    ...keptKinds.flatMap((kept) =>
-      linesOf(
-        shards.filter((shard) => shard.kept === kept),
-        words,
-      ),
-    ),
+    `${namesOf(plan)} would continue ${how} as generation ${ordinalOf(generation) + 1} of the cluster. These nodes would be removed permanently:`,
+    ...removed,
+    ...keptKinds.flatMap((kept) => linesOf(shards.filter((shard) => shard.kept === kept))),
     ...(fellows.length === 0 ? [] : risksOfSeveral),
     ...(shards.some(isLacking) ? risksOfLoss : []),
-    ...(refusal === null ? [] : ['', `! it is refused: ${refusal.text}`]),
+    ...(refusal === null ? [] : ['', `! The promotion would be refused: ${refusal.text}`]),
   ]
     .map((line) => safeText(line))
     .join('\n');
 }
 
-function linesOf(alike: readonly PromotedShard[], words: Readonly<Record<Kept, string>>): string[] {
+function linesOf(alike: readonly PromotedShard[]): string[] {
   const [first] = alike;
   if (first === undefined) return [];
-  const what = `${formatPlural(alike.length, 'shard')} ${words[first.kept]}`;
+  const what = `${formatPlural(alike.length, 'shard')}: ${keptWords[first.kept]}`;
   if (first.kept === 'none') return [`${what}:`, `  ${alike.map(({ shard }) => shard).join(' ')}`];
   const newest = alike.reduce((best, shard) => (shard.newestMs > best.newestMs ? shard : best), first);
   const at = newest.newestMs === 0 ? '' : `; last change ${formatTime(newest.newestMs)}`;
   return [
     `${what} (${rangesOf(alike.map(({ shard }) => shard))})`,
-    `  the furthest is shard ${newest.shard}, at entry ${newest.lastIndex} of term ${newest.lastTerm}${at}`,
+    `  most recently changed: shard ${newest.shard}, entry ${newest.lastIndex} of term ${newest.lastTerm}${at}`,
   ];
 }
 
@@ -200,5 +199,9 @@ function positionsOf({ shards, fellows }: PromotionPlan): string {
       .map((cell) => cell.padEnd(width))
       .join('  '),
   );
-  return ['', 'Shard: last entry/its term', ...lines.map((line) => `  ${line.trimEnd()}`)].join('\n');
+  return [
+    '',
+    'Last log position of each shard (shard: index/term)',
+    ...lines.map((line) => `  ${line.trimEnd()}`),
+  ].join('\n');
 }

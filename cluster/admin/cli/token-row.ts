@@ -1,9 +1,4 @@
-/**
- * `ringpost token create` without an address: a token by which a new node joins.
- *
- * With an address it is what it was before: a token by which a program logs in to an account. That row is the mail's, and is
- * handed in; this one stands in front of it.
- */
+/** Extends `ringpost token create`: without an address it creates a join token. With one, the wrapped command creates an account token. */
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -30,11 +25,13 @@ function withJoinToken(row: CliRow): CliRow {
   const [address] = row.args ?? [];
   return {
     ...row,
-    summary: 'Make a token for a program, or, without an address, for a new node',
+    summary: 'Create an access token for an account, or a join token for a new node',
     details:
-      `${row.details ?? ''} Without an address: a token for ringpost join, printed alone; it is good for one node and, unless ` +
-      '--expires says otherwise, for an hour.',
-    args: [{ name: '[address]', summary: `${address?.summary ?? 'of the account'}; left out: for a node that joins` }],
+      `${row.details ?? ''} Without an address, prints a token for "ringpost join". It admits one node and expires after an ` +
+      'hour unless you set --expires.',
+    args: [
+      { name: '[address]', summary: `${address?.summary ?? 'address of the account'}; omit it to create a join token` },
+    ],
     examples: [...row.examples, 'ringpost token create --expires 1h'],
     run: (cli, input) => (input.argumentOr('address', null) === null ? create(cli, input) : row.run(cli, input)),
   };
@@ -42,20 +39,21 @@ function withJoinToken(row: CliRow): CliRow {
 
 async function create(cli: Cli, input: Input): Promise<void> {
   for (const name of ['scope', 'label']) {
-    if (input.option(name) !== null) throw wrongUsage(`--${name} is for tokens of accounts: give an address with it`);
+    if (input.option(name) !== null)
+      throw wrongUsage(`--${name} applies only to account tokens and requires an address.`);
   }
   const made = await tokenOf(cli, expiryOf(cli, input));
   if (cli.isJson)
     return cli.print({ token: made.token, expiresAt: formatTime(made.expiresMs), address: made.address }, () => '');
   await cli.io.out(`${made.token}\n`);
   cli.note(
-    `Good for one node, for ${formatDuration(made.expiresMs - cli.clock.nowMs() + 999)}. There:\n` +
+    `This token admits one node and expires in ${formatDuration(made.expiresMs - cli.clock.nowMs() + 999)}. On the new node, run:\n` +
       `  ringpost join ${made.address ?? 'HOST:PORT'} --token TOKEN --data DIR --node NAME --set mesh.listen=ADDRESS:PORT`,
   );
   if (made.address !== null && isLoopbackAddress(made.address)) {
     cli.note(
-      `Only this machine reaches ${made.address}. For a node on another one, first set mesh.listen to an address that it ` +
-        `reaches, in ${cli.dataDirectory}/ringpost.toml, and restart this node.`,
+      `${made.address} is a loopback address. To add a node on another machine, first set mesh.listen to a reachable address in ` +
+        `${cli.dataDirectory}/ringpost.toml and restart this node.`,
     );
   }
 }
@@ -70,7 +68,7 @@ async function tokenOf(cli: Cli, expiresInMs: number): Promise<MadeToken> {
     const { dataDirectory: directory, clock, random } = cli;
     const { config } = loadConfig({ sets: [`data=${directory}`], withNodeFile: true });
     const made = await makePendingToken({ directory, expiresInMs, clock, random });
-    cli.note('No node runs here: the token is good from the next start of this node on.');
+    cli.note('This node is not running. The token becomes valid when the node starts.');
     return { ...made, address: meshAddress(config) };
   }
 }
@@ -80,5 +78,5 @@ function expiryOf(cli: Cli, input: Input): number {
   if (text === null) return expiresMsDefault;
   const ms = readQuantity(durationQuantity, { name: '--expires', text, examples: '1h or 2d' }, cli.note);
   if (ms > 0 && ms <= expiresMsMax) return ms;
-  throw wrongUsage(`--expires is a duration of up to 30 days, such as 1h or 2d, not "${text}"`);
+  throw wrongUsage(`--expires must be a duration of up to 30 days, such as 1h or 2d, not "${text}".`);
 }

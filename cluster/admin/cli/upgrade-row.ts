@@ -19,10 +19,10 @@ export function upgradeRow({ version, features }: UpgradeRowOptions): CliRow {
   return {
     name: 'upgrade check',
     permission: clusterReport.permission,
-    summary: 'Say whether this program can take the place of the one that runs here',
+    summary: 'Check whether this version can replace the one running on this node',
     details:
-      'Run it with the new program before the old one is stopped. It reads the data directory and asks the node that runs there ' +
-      'about the others; it changes nothing.',
+      'Run it with the new version before you stop the old one. It reads the data directory and asks the running node about the ' +
+      'other nodes. It changes nothing.',
     examples: ['ringpost upgrade check', 'ringpost upgrade check --data /var/lib/ringpost --json'],
     needs: 'node',
     run: async (cli) => check(cli, { version, features: await features(), protocol: ownProtocol }),
@@ -45,13 +45,13 @@ async function check(cli: Cli, own: ProgramFacts): Promise<void> {
   await cli.print({ version: own.version, running, others, changes }, () =>
     [
       running === own.version && changes.length === 0
-        ? `Version ${own.version} runs here already, and could be started again.`
-        : `Version ${own.version} can take the place of ${running ?? 'the one that ran here'}.`,
+        ? `Version ${own.version} is already running here and can be restarted.`
+        : `Version ${own.version} can replace ${running ?? 'the version that last ran here'}.`,
       others === null
-        ? '  no node runs here, so the others were not asked: repeat this on one that runs'
+        ? '  other nodes: not checked, because this node is stopped; repeat the check on a running node'
         : `  other nodes: ${others.map(({ id, version }) => `${id} ${version}`).join(' · ') || 'none'}`,
       ...changes.map((change) => `  ${change}`),
-      'One node after another: stop it, start the new version, wait until ringpost cluster status says that all is well.',
+      'Upgrade one node at a time: stop it, start the new version, and wait until "ringpost cluster status" reports healthy.',
     ].join('\n'),
   );
 }

@@ -1,8 +1,5 @@
-/**
- * Whether this program can take the place of the one that runs on a node: by the data there and by the other nodes. Pure.
- *
- * Promises: what it finds nothing wrong with can be started while the others go on with their versions.
- */
+/** Decides whether this version can replace the one on a node while the other nodes keep running theirs. Pure. */
+import { explained } from '../../../runtime/base/errors.ts';
 import { dataFormatVersion } from '../../../runtime/store/data-directory.ts';
 import { isOfRows } from '../../membership/metadata/features.ts';
 
@@ -26,7 +23,7 @@ export interface UpgradePlace {
 }
 
 export interface UpgradeVerdict {
-  /** Each with its cure; with any of them it must not be started. */
+  /** Reasons not to start this version, each with its fix. */
   readonly refusals: readonly string[];
   /** What the start changes. */
   readonly changes: readonly string[];
@@ -42,34 +39,32 @@ export function judgeUpgrade(own: ProgramFacts, { dataFormat, features, others }
   const changes = [
     ...(dataFormat === dataFormatVersion
       ? []
-      : [
-          `data of format ${dataFormat} become format ${dataFormatVersion}: the version before cannot read them any more`,
-        ]),
+      : [`the data format changes from ${dataFormat} to ${dataFormatVersion}, which the previous version cannot read`]),
     ...(coming.length === 0
       ? []
-      : [
-          `once all nodes can do it, ${coming.join(', ')} is switched on: versions before that are refused from then on`,
-        ]),
+      : [`features enabled once all nodes support them: ${coming.join(', ')}; older versions cannot start after that`]),
   ];
   return { refusals, changes };
 }
 
 const tooOld = (version: string, lacking: readonly string[]): string =>
-  `version ${version} cannot do what the cluster does by now (${lacking.join(', ')}). Cure: take the version that ran here last, ` +
-  'or a newer one';
+  explained({
+    problem: `Version ${version} lacks features that the cluster already uses (${lacking.join(', ')}).`,
+    fix: 'use the version that last ran on this node, or a newer one.',
+  }).text;
 
 function againstNode(own: ProgramFacts, other: OtherNode): string[] {
   const { id, version, protocol, features } = other;
   if (protocol[1] < own.protocol[0] || own.protocol[1] < protocol[0]) {
     const older = protocol[1] < own.protocol[0] ? 'too old' : 'too new';
-    return [
-      `${id} runs version ${version}, ${older} to speak with ${own.version}. Cure: go by a version between the two`,
-    ];
+    const problem = `${id} runs version ${version}, which is ${older} to communicate with ${own.version}.`;
+    return [explained({ problem, fix: 'upgrade through an intermediate version.' }).text];
   }
   const unread = own.features.filter((name) => isOfRows(name) && !features.includes(name));
   if (unread.length === 0) return [];
+  const problem = `${id} runs version ${version}, which cannot read the rows that ${own.version} writes (${unread.join(', ')}).`;
   return [
-    `${id} runs version ${version}, which cannot read rows that ${own.version} writes (${unread.join(', ')}). Cure: stop all nodes, ` +
-      'then start the new version on each; mail waits with its senders meanwhile',
+    explained({ problem, fix: 'stop all nodes, then start the new version on each. Senders retry in the meantime.' })
+      .text,
   ];
 }

@@ -1,8 +1,4 @@
-/**
- * A screen that is drawn anew each second.
- *
- * Promises: a node that is away meanwhile is said, and asked again; what else it refuses ends the command.
- */
+/** `ringpost cluster watch`: redraws the status every second. It keeps polling while the node is down; any other error ends it. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { ClusterReport } from '../status/report.ts';

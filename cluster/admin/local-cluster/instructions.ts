@@ -16,29 +16,29 @@ export function instructions(nodes: readonly RunningNode[], { status, password, 
   const victim = others.find(({ id }) => id === leader) ?? others[0] ?? first;
   const reader = others.find(({ id }) => id !== victim.id) ?? first;
   return [
-    'Three nodes run, and each mail is on the disks of at least two of them before its 250.',
+    'Three nodes are running. A message is acknowledged only after at least two of them have written it to disk.',
     ...nodes.map((node) => `  ${nodeLine(node, status.nodes.find(({ id }) => id === node.id)?.leads ?? 0)}`),
-    `The mailbox of ${trialAddress} is led by ${led?.id ?? 'nobody at this moment'}.`,
+    `The mailbox of ${trialAddress} is led by ${led?.id ?? 'no node at the moment'}.`,
     password === null
-      ? `Its password stays as it is. A new one: ${program} account passwd ${trialAddress} --data ${first.dataDirectory}`
-      : `Its password, which is shown only now: ${password}`,
+      ? `Its password is unchanged. To set a new one: ${program} account passwd ${trialAddress} --data ${first.dataDirectory}`
+      : `Its password (shown only once): ${password}`,
     '',
-    'Send it a mail, to any node:',
+    'Send it a message through any node:',
     `  swaks --server 127.0.0.1:${first.smtpPort} --to ${trialAddress}`,
-    'Send from it, by any node (AUTH, STARTTLS):',
+    'Send from it through any node (AUTH, STARTTLS):',
     `  swaks --server 127.0.0.1:${first.submissionPort} --tls --auth-user ${trialAddress} --from ${trialAddress} --to ${trialAddress}`,
-    'Read it with a mail program, by any node (STARTTLS):',
+    'Read it over IMAP through any node (STARTTLS):',
     `  curl -k --ssl-reqd --user ${trialAddress} 'imap://127.0.0.1:${reader.imapPort}/INBOX;MAILINDEX=1'`,
-    'See it, through another node:',
+    'List its messages on another node:',
     `  ${program} mailbox list ${trialAddress} --data ${reader.dataDirectory}`,
     'Watch the cluster:',
     `  ${program} cluster watch --data ${first.dataDirectory}`,
-    `See a takeover: kill ${victim.id}${victim.id === leader ? ', which leads that mailbox' : ''}, send again, look again:`,
+    `To see a failover, kill ${victim.id}${victim.id === leader ? ', which leads that mailbox' : ''}, then send and read again:`,
     `  kill -9 ${victim.pid}`,
-    'and start it again:',
+    'Restart it:',
     `  ${program} start --data ${victim.dataDirectory}`,
     '',
-    'Ctrl-C stops all.',
+    'Press Ctrl-C to stop all nodes.',
   ].join('\n');
 }
 
@@ -48,6 +48,7 @@ function nodeLine(node: RunningNode, leads: number): string {
 }
 
 export function goneText(node: RunningNode, how: string, left: number): string {
-  const others = left === 0 ? 'No other is left.' : `The other${left === 1 ? '' : 's'} go${left === 1 ? 'es' : ''} on.`;
-  return `${node.id} (process ${node.pid}) ${how}. ${others} Start it again: ${program} start --data ${node.dataDirectory}`;
+  const others =
+    left === 0 ? 'No nodes are running.' : `${left} ${left === 1 ? 'node is' : 'nodes are'} still running.`;
+  return `${node.id} (process ${node.pid}) ${how}. ${others} Restart it with: ${program} start --data ${node.dataDirectory}`;
 }

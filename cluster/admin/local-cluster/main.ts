@@ -1,7 +1,7 @@
 /**
- * `npm run cluster`: three nodes on this machine, to try the cluster at once.
+ * `npm run cluster`: a three-node cluster on this machine, driven only through the `ringpost` commands that an operator would type.
  *
- * Promises: Ctrl-C stops all that it started; a node that ends meanwhile is said, and not started again.
+ * Ctrl-C stops all nodes. A node that exits is reported and deliberately not restarted, because watching a failover is the point.
  */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { goneText, instructions, type RunningNode } from './instructions.ts';
@@ -70,7 +70,7 @@ async function runTrial(trial: Trial): Promise<number> {
     say(`ringpost: ${error.message}`);
     return 1;
   } finally {
-    if (isToldToStop) say('Stopping all');
+    if (isToldToStop) say('Stopping all nodes');
     await trial.stop();
   }
 }

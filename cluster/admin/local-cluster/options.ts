@@ -4,12 +4,12 @@ import { type LayoutOptions, offsetMax } from './layout.ts';
 
 export const usage = `npm run cluster -- [options]
 
-Three nodes on this machine, with three copies of each mail: made the first time, started again after that.
-Ctrl-C stops all.
+Runs a three-node cluster on this machine. The first run creates it, and later runs restart it.
+Press Ctrl-C to stop all nodes.
 
-  --data DIR       where they keep everything, each in a directory of its own (./data)
-  --offset N       added to each port: 2525.. SMTP, 2587.. submission, 1143.. IMAP, 8025.. HTTP,
-                   2580.. between the nodes (0)`;
+  --data DIR       parent of the nodes' data directories (default: ./data)
+  --offset N       number added to every port (default: 0). The first node uses 2525 (SMTP),
+                   2587 (submission), 1143 (IMAP), 8025 (HTTP) and 2580 (mesh).`;
 
 export class UsageError extends Error {}
 
@@ -18,7 +18,7 @@ export function parseOptions(words: readonly string[]): LayoutOptions | null {
   const { data, offset, help } = wordsOf(words);
   if (help === true) return null;
   const number = /^\d{1,5}$/.test(offset ?? '0') ? Number(offset ?? '0') : Number.NaN;
-  if (!(number <= offsetMax)) throw new UsageError(`--offset is a number up to ${offsetMax}, not "${offset}"`);
+  if (!(number <= offsetMax)) throw new UsageError(`--offset must be a number up to ${offsetMax}, not "${offset}".`);
   return { directory: data ?? './data', offset: number };
 }
 

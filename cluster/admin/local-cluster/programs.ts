@@ -127,6 +127,6 @@ export class NodeProcess {
 }
 
 export function formatEnd({ code, signal }: End): string {
-  if (signal !== null) return `was ended by ${signal}`;
-  return code === null ? 'could not be started' : `ended with status ${code}`;
+  if (signal !== null) return `was killed by ${signal}`;
+  return code === null ? 'could not be started' : `exited with status ${code}`;
 }

@@ -66,7 +66,7 @@ export class Trial {
   async start(): Promise<TrialFacts> {
     const [first, ...others] = this.nodes as readonly [TrialNode, ...TrialNode[]];
     if (!holdsNode(first.dataDirectory)) {
-      this.#io.say(`Making ${first.id}, the first node of a new cluster`);
+      this.#io.say(`Creating ${first.id}, the first node of a new cluster`);
       await this.#must(['init', ...ofNode(first), '--node', first.id, ...setsOf(first)]);
     }
     // All that are there first: a cluster of three serves when two of them run.
@@ -94,7 +94,7 @@ export class Trial {
   }
 
   async #join(node: TrialNode, member: TrialNode): Promise<void> {
-    this.#io.say(`${node.id} joins`);
+    this.#io.say(`Joining ${node.id}`);
     const token = await this.#must(['token', 'create', ...ofNode(member)]);
     const words = ['join', meshAddressOf(member), '--token', '-', ...ofNode(node), '--node', node.id, ...setsOf(node)];
     await this.#must(words, token);
@@ -115,7 +115,7 @@ export class Trial {
       this.#requireRunning();
       const said = await run(['cluster', 'status', '--json', ...ofNode(node)], clock);
       if (said.status === 0) return JSON.parse(said.text) as TrialStatus;
-      if (clock.monotonicMs() > endMs) throw new TrialError(`${node.id} does not answer: ${said.err.trim()}`);
+      if (clock.monotonicMs() > endMs) throw new TrialError(`${node.id} is not responding: ${said.err.trim()}`);
       await this.#pause();
     }
   }
@@ -157,11 +157,11 @@ export class Trial {
 
   /** @throws {TrialError} with the last words of one that ended */
   #requireRunning(): void {
-    if (this.#isStopped) throw new TrialError('the trial was stopped');
+    if (this.#isStopped) throw new TrialError('The local cluster was stopped.');
     for (const node of this.nodes) {
       const child = this.process(node);
       if (child?.end == null) continue;
-      throw new TrialError(`${node.id} ${formatEnd(child.end)}. The end of ${node.logPath}:\n${child.lastWords}`);
+      throw new TrialError(`${node.id} ${formatEnd(child.end)}. Last lines of ${node.logPath}:\n${child.lastWords}`);
     }
   }
 
@@ -181,5 +181,5 @@ export function isWhole({ nodes, shards, goal }: TrialStatus, count: number): bo
 export function progressOf({ nodes, shards, goal }: TrialStatus, count: number): string {
   const alive = nodes.filter((node) => node.alive).length;
   const there = goal === count ? shards.atGoal : 0;
-  return `${alive} of ${count} nodes alive · ${shards.served} of ${shards.total} shards led · ${there} of ${shards.total} with ${count} copies`;
+  return `${alive} of ${count} nodes up · ${shards.served} of ${shards.total} shards served · ${there} of ${shards.total} with ${count} replicas`;
 }

@@ -1,71 +1,78 @@
-/** Every refusal of an order about members, by code. Each text ends with what cures it. */
+/** Errors of the membership operations. */
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const mapUnknown = (): OperationError =>
-  tryLater(
-    'mapUnknown',
-    'this node does not know yet who is in the cluster. Cure: wait a moment, or ask another node (--data DIR)',
-  );
+  tryLater('mapUnknown', {
+    problem: 'This node has not received the cluster map yet.',
+    fix: 'wait a moment, or run the command on another node (--data DIR).',
+  });
 
-const orPromote = 'if they are gone for good: ringpost promote';
+const orPromote = 'If they are permanently lost, run "ringpost promote".';
 
 export const metadataStopped = (voters: string): OperationError =>
-  tryLater(
-    'metadataStopped',
-    `nobody leads the metadata, so nothing can be changed about the members. Cure: bring back enough of ${voters}; ${orPromote}`,
-  );
+  tryLater('metadataStopped', {
+    problem: 'Cannot change the membership: the metadata shard has no leader.',
+    fix: `start enough of ${voters} to restore quorum. ${orPromote}`,
+  });
 
 export const removeSelf = (node: string): OperationError =>
-  refused(
-    'removeSelf',
-    `${node} is the node that you ask, and it lives. Cure: ringpost leave, which moves its copies off first`,
-  );
+  refused('removeSelf', {
+    problem: `Cannot remove ${node}: it is the node this command is running on.`,
+    fix: 'run "ringpost leave", which moves its replicas away first.',
+  });
 
 export const nodeLives = (node: string): OperationError =>
-  refused(
-    'nodeLives',
-    `${node} lives, and would be cut off with copies that others still count on. Cure: on its machine, ringpost leave; or stop ` +
-      'it first; or say --force',
-  );
+  refused('nodeLives', {
+    problem: `Cannot remove ${node}: it is running and holds replicas the cluster needs.`,
+    fix: `run "ringpost leave" on ${node}, stop ${node} first, or use --force.`,
+  });
 
 export const neededForMajority = (node: string): OperationError =>
-  refused(
-    'neededForMajority',
-    `${node} lives, and the cluster has no majority without it: all would stop, --force or not. Cure: on its machine, ringpost leave; ` +
-      'or first start those that are dead',
-  );
+  refused('neededForMajority', {
+    problem: `Cannot remove ${node}, even with --force: it is running, and the cluster has no quorum without it.`,
+    fix: `run "ringpost leave" on ${node}, or first start the nodes that are down.`,
+  });
 
 export const majorityLost = (node: string, what: string, others: string): OperationError =>
-  refused(
-    'majorityLost',
-    `${what} without ${node}. Cure: start ${others} again, then repeat this; where it died just now, others may still be taking ` +
-      'over, so repeat it in a moment. If the disks are gone for good: ringpost promote; --force removes it and leaves these shards stopped',
-  );
+  refused('majorityLost', {
+    problem: `Cannot remove ${node}: ${what}.`,
+    fix:
+      `start ${others} and try again. If a node has just failed, wait a moment for the failover. ${orPromote} ` +
+      '--force removes the node and leaves these shards stopped.',
+  });
 
-export const belowQuorum = (what: string, cure: string): OperationError =>
-  tryLater('belowQuorum', `${what}, so no copy can be moved now. Cure: ${cure}, then repeat this; ${orPromote}`);
+export const belowQuorum = (what: string, voters: string): OperationError =>
+  tryLater('belowQuorum', {
+    problem: `Cannot move replicas: ${what}.`,
+    fix: `start enough of ${voters} to restore quorum, then try again. ${orPromote}`,
+  });
 
 export const noSuchCopy = (shard: number, node: string, holders: string): OperationError =>
-  refused(
-    'noSuchCopy',
-    `${node} has no copy of shard ${shard}: they are at ${holders}. Cure: name one of these with --from`,
-  );
+  refused('noSuchCopy', {
+    problem: `${node} has no replica of shard ${shard}. The replicas are on ${holders}.`,
+    fix: 'pass one of these nodes to --from.',
+  });
 
 export const copyThere = (shard: number, node: string): OperationError =>
-  refused('copyThere', `${node} has a copy of shard ${shard} already. Cure: name another node with --to`);
+  refused('copyThere', {
+    problem: `${node} already has a replica of shard ${shard}.`,
+    fix: 'pass another node to --to.',
+  });
 
 export const nodeDead = (node: string): OperationError =>
-  tryLater('nodeDead', `${node} does not answer, so nothing can be copied to it. Cure: start it, or name another node`);
+  tryLater('nodeDead', {
+    problem: `Cannot move a replica to ${node}: it is down.`,
+    fix: `start ${node}, or choose another node.`,
+  });
 
 export const nodeStarting = (node: string): OperationError =>
-  tryLater(
-    'nodeStarting',
-    `${node} runs, but the cluster has not noted its start yet. Cure: repeat this in a moment; if it stays so, read the log of ${node}`,
-  );
+  tryLater('nodeStarting', {
+    problem: `${node} is running, but the cluster has not recorded its start yet.`,
+    fix: `try again in a moment. If this persists, check the log of ${node}.`,
+  });
 
 export const hasLeft = (directory: string, node: string, at: string): OperationError =>
-  refused(
-    'nodeLeft',
-    `node ${node} left its cluster at ${at}: its copies are on the others, and its name is not given again. Cure: to use this ` +
-      `machine again, move ${directory} away and let it join under another name: ringpost join <host:port> --token <token>`,
-  );
+  refused('nodeLeft', {
+    problem: `Node ${node} left its cluster at ${at}. Its replicas moved to the other nodes, and its name cannot be reused.`,
+    fix: `to reuse this machine, move ${directory} away and join under a new name with "ringpost join <host:port> --token <token>".`,
+  });

@@ -1,8 +1,4 @@
-/**
- * What an order would set going: copies, their bytes, a guess of the time, leaders that change.
- *
- * Promises: pure; by the very rules that the movers follow (`cluster/placement/desired-placement.ts`), so what is forecast is what happens.
- */
+/** Estimates the effect of an operation: replicas to create, bytes, time and leader changes. Pure, and uses the real placement rules. */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { ShardFact } from '../status/facts.ts';
 import { asPlaced, keepsMail } from '../../membership/metadata/duties.ts';
@@ -58,7 +54,7 @@ export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId,
   const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
   nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
   const isEmpty = map.nodes.some((node) => node.id === asked && (isWitness(node) || !keepsMail(node)));
-  const warnings = isEmpty ? [`${asked} keeps no mail and does not know its size: bytes and time will be more`] : [];
+  const warnings = isEmpty ? [`${asked} stores no mail, so its estimates of size and time are too low.`] : [];
   return { ...forecast(shards, asPlaced({ ...map, nodes }), measures), warnings };
 }
 

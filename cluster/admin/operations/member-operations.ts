@@ -1,11 +1,12 @@
 /**
- * Carries out what an operator orders of the members, after a look at whether it can be done.
+ * Runs a membership operation (leave, drain, remove, replace, move, rebalance) after checking that it is safe.
  *
- *     order, whole report ─> judging.ts ─> forecast.ts ─> answer          a plan ends here
- *                                             └─> a command to the map, or this node steps aside
+ *     order, merged report ─> safety-checks.ts ─> forecast.ts ─> answer        (a dry run ends here)
+ *                                                     └─> change the cluster map, or drain this node
  *
- * Leaves to others: what follows, which every node does by itself as the map says (`../placement/`), also when whoever ordered it is gone.
+ * The shard leaders then follow the map on their own (`cluster/placement/`), even if the node that took the order fails.
  */
+import type { Explanation } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { factsOf } from '../status/facts.ts';
@@ -25,8 +26,8 @@ export interface OperatingOptions {
   readonly clock: Clock;
   readonly commands: Pick<MetadataClient, 'ask'>;
   readonly measures: () => Measures;
-  /** This node leads nothing and takes no new sessions until null is said. */
-  readonly stepAside: (reason: string | null) => void;
+  /** Moves leadership away and refuses new sessions, until it is called with null. */
+  readonly stepAside: (reason: Explanation | null) => void;
 }
 
 export interface AskedOrder {
@@ -36,8 +37,7 @@ export interface AskedOrder {
   readonly report: ClusterReport;
 }
 
-/** As `status` shows it: what, and its cure behind a semicolon. */
-const drained = 'it is drained; ringpost undrain';
+const drained: Explanation = { problem: 'The node is drained.', fix: 'run "ringpost undrain".' };
 
 export class MemberOperations {
   readonly #o: OperatingOptions;
@@ -46,7 +46,7 @@ export class MemberOperations {
     this.#o = options;
   }
 
-  /** @throws {OperationError} what is in its way, with the cure */
+  /** @throws {OperationError} if the operation is unsafe or impossible now */
   async take({ order, isPlan, report }: AskedOrder): Promise<MemberAnswer> {
     const { self: node, commands, stepAside } = this.#o;
     if (report.map === null) throw mapUnknown();

@@ -1,18 +1,17 @@
 /**
- * What an operator orders of the cluster's members through a node, and what he is told: the contract between the node that is
- * asked and the subcommands (`cluster/admin/cli/member-rows.ts`).
+ * Membership operations and their answers, as plain data between the CLI (`cluster/admin/cli/member-rows.ts`) and a node.
  *
- * Promises: plain data. An order that is repeated changes nothing more; one with `isPlan` changes nothing at all.
+ * Every order is idempotent. An order with `isPlan` changes nothing.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
 
 export type MemberOrder =
-  /** Of the node that is asked: it gives its shards away, then it goes for ever. */
+  /** Of the node that is asked: it hands over its shards, then leaves permanently. */
   | { readonly kind: 'leave' }
   /** It stays after all. */
   | { readonly kind: 'stay' }
-  /** Of the node that is asked, until it is undone or the node starts anew: it leads nothing and takes no new sessions. */
+  /** Of the node that is asked, until it is undone or the node restarts: it leads nothing and takes no new sessions. */
   | { readonly kind: 'drain' }
   | { readonly kind: 'undrain' }
   /** `isForced`: also where it loses something; the answer names it. */

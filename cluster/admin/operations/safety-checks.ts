@@ -1,14 +1,14 @@
 /**
- * Whether an order about members can be carried out now without losing mail, and what the operator should know before.
+ * Decides whether a membership operation can run now without losing mail, and what to warn about. All functions are pure.
  *
- * Promises: pure; what is refused names its cure. It looks at what is seen now: that holds only for a moment, so the rules of
- * the map (`cluster/membership/metadata/member-rules.ts`) and of each shard's log hold beside it.
+ * The report may be out of date by the time the operation runs, so the cluster map (`cluster/membership/metadata/member-rules.ts`)
+ * and each shard's log enforce their own rules as well.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { ClusterFacts, MemberFact, ShardFact } from '../status/facts.ts';
-import { livesHere } from '../status/facts.ts';
-import { rangesOf } from '../status/problems.ts';
+import { isInCluster } from '../status/facts.ts';
+import { rangesOf } from '../status/format.ts';
 import { nodeUnknown } from '../../membership/metadata/codes.ts';
 import {
   belowQuorum,
@@ -66,36 +66,36 @@ export function refuseWhileStarting(order: MemberOrder, facts: ClusterFacts): vo
 }
 
 function ofDrain({ members, report }: ClusterFacts): string[] {
-  const others = members.filter((member) => !member.isSelf && member.alive && livesHere(member));
-  return others.length > 0 ? [] : [`nobody else lives to lead what ${report.self.id} leads: it goes on leading it`];
+  const others = members.filter((member) => !member.isSelf && member.alive && isInCluster(member));
+  return others.length > 0 ? [] : [`No other node is up, so ${report.self.id} will keep leading its shards.`];
 }
 
 function ofLeave(facts: ClusterFacts): string[] {
-  const others = facts.members.filter((member) => !member.isSelf && holdsMail(member));
+  const others = facts.members.filter((member) => !member.isSelf && isStorageMember(member));
   const isEdge = facts.members.some(({ isSelf, keepsMail }) => isSelf && !keepsMail);
   const dead = others.filter(({ alive }) => !alive);
   const found = dead.map(
     ({ id }) =>
-      `${id} is dead, and shards that are to go there wait for it. If it is gone for good: ringpost remove ${id}`,
+      `${id} is down, and shards that must move to it will wait. If it is permanently lost, run "ringpost remove ${id}".`,
   );
   return isEdge ? [] : [...found, ...ofNumber(others.length, facts)];
 }
 
-const holdsMail = ({ state, isWitness, keepsMail }: MemberFact): boolean =>
+const isStorageMember = ({ state, isWitness, keepsMail }: MemberFact): boolean =>
   state === 'member' && !isWitness && keepsMail;
 
 /** @param left nodes that hold mail */
 function ofNumber(left: number, { members }: ClusterFacts): string[] {
-  if (left === 1) return ['one node will be left, and each mail on one disk'];
+  if (left === 1) return ['Only one node will remain, so each message will be stored on one disk.'];
   if (left > 2 || members.some(({ isWitness, state }) => isWitness && state === 'member')) return [];
-  return ['two nodes will be left: each mail on both disks, and neither goes on without the other'];
+  return ['Only two nodes will remain. Both will store all mail, but neither can run without the other.'];
 }
 
 type Removal = Extract<MemberOrder, { kind: 'remove' | 'replace' }>;
 
 function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): string[] {
   const member = memberOf(facts, node);
-  const others = facts.members.filter((other) => other.id !== node && holdsMail(other));
+  const others = facts.members.filter((other) => other.id !== node && isStorageMember(other));
   const isFewer = kind === 'remove' && member.state !== 'removed' && member.keepsMail;
   const found = isFewer ? ofNumber(others.length, facts) : [];
   if (member.isSelf) throw removeSelf(node);
@@ -110,8 +110,8 @@ function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): stri
   const what = lossOf(stopped);
   if (!isForced) throw majorityLost(node, what, listOf(dead));
   const awaited = dead.filter((id) => id !== node);
-  const back = awaited.length === 0 ? '' : `${listOf(awaited)} is back, or until `;
-  return [...found, `${what}: they stay stopped until ${back}ringpost promote`];
+  const back = awaited.length === 0 ? '' : `${listOf(awaited)} returns or `;
+  return [...found, `${what}. They stay stopped until ${back}you run "ringpost promote".`];
 }
 
 /** A node that lives is cut off in the moment in which it is removed: what it votes in has to do without it. */
@@ -138,7 +138,7 @@ function lossOf(stopped: readonly ShardFact[]): string {
   };
   const gone = stopped.filter(({ copies }) => copies === 0);
   const alone = stopped.filter(({ copies }) => copies !== 0);
-  return [...say(gone, 'living copy'), ...say(alone, 'majority of copies')].join(' and ');
+  return [...say(gone, 'available replica'), ...say(alone, 'quorum')].join(' and ');
 }
 
 function ofMove({ shard, from, to }: Extract<MemberOrder, { kind: 'move' }>, facts: ClusterFacts): string[] {
@@ -169,8 +169,7 @@ function requireServed(facts: ClusterFacts): void {
   if (stopped.length === 0) return;
   const voters = [...new Set(stopped.flatMap(({ voters: of }) => of ?? []))];
   const are = stopped.length === 1 ? 'has' : 'have';
-  const cure = voters.length === 0 ? 'start the nodes that are dead' : `bring back enough of ${listOf(voters)}`;
-  throw belowQuorum(`${formatPlural(stopped.length, 'shard')} ${are} no majority of copies`, cure);
+  throw belowQuorum(`${formatPlural(stopped.length, 'shard')} ${are} no quorum`, listOf(voters));
 }
 
 function memberOf({ members }: ClusterFacts, node: string): MemberFact {

@@ -1,12 +1,11 @@
 /**
- * How the nodes that are left come to one order: a commit in two phases, led by the node that the operator asked.
+ * Two-phase commit by which the surviving nodes agree on one promotion, led by the node on which the operator ran the command.
  *
- *     running ── halt ──> halted ── prepare ──> prepared ── the one that was asked: all are prepared ──> ordered ─> begins anew
+ *     running ── halt ──> halted ── prepare ──> prepared ── the one that was asked: all are prepared ──> ordered ─> restarts
  *        ^─── restart ──────┘                   (on disk)   the others: they meet that generation        (on disk)
  *
- * Promises: no copy is changed before a node is ordered, and none is ordered before all are prepared. A prepared node is halted in
- * each of its lives, so what it has told stays true. Until one is ordered another attempt may take the place of this one, from any node.
- * Leaves to others: whether it may be done (`plan.ts`), doing it (`apply-promotion.ts`).
+ * No replica changes before its node is ordered, and no node is ordered before all are prepared. A prepared node stays halted across
+ * restarts, so what it reported stays true. Until a node is ordered, a new attempt from any node may replace this one.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -105,7 +104,8 @@ export class Agreement {
   decidedBy({ code, text }: LinkRefusal): PromotionOrder | null {
     if (this.#prepared === null || (code !== 'otherGeneration' && code !== 'generationOver')) return null;
     const { generation, division } = this.#prepared;
-    // Of a refusal only code and text cross the wire.
+    // A refusal has no generation field on the wire. Every release writes the generation into the text in this exact format, so this
+    // looks for that identifier and does not depend on the words around it.
     return text.includes(` ${formatGeneration(generation)}`) ? { generation, division } : null;
   }
 

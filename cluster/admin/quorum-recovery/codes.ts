@@ -1,84 +1,98 @@
-/** Why a node is not promoted, and what became of those that were left behind. */
+/** Errors of quorum recovery. */
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
 
 const list = (nodes: readonly string[]): string => nodes.join(', ');
 
 export const noMapYet = (): OperationError =>
-  refused(
-    'promotionRefused',
-    'this node does not know who is in the cluster, so it cannot say what would be lost. Cure: promote a node that has been a ' +
-      'member for longer',
-  );
+  refused('promotionRefused', {
+    problem: 'This node has no cluster map, so it cannot determine what would be lost.',
+    fix: 'run "ringpost promote" on a node that has been a member for longer.',
+  });
 
 export const isLone = (node: NodeId): OperationError =>
-  refused('promotionRefused', `${node} is the only node of its cluster and waits for nobody. Cure: ringpost status`);
+  refused('promotionRefused', {
+    problem: `${node} is the only node of its cluster and already has a quorum.`,
+    fix: 'run "ringpost status" to look for other problems.',
+  });
 
 export const isWitnessHere = (node: NodeId): OperationError =>
-  refused('promotionRefused', `${node} is a witness and holds no mail. Cure: promote a node that does`);
+  refused('promotionRefused', {
+    problem: `${node} is a witness and stores no mail.`,
+    fix: 'run "ringpost promote" on a node that stores mail.',
+  });
 
 export const majorityLives = (alive: number, all: number): OperationError =>
-  refused(
-    'promotionRefused',
-    `${alive} of ${all} nodes are alive, which is a majority: mail goes on, or will in a moment, and nothing has to be given up. ` +
-      'Cure: ringpost cluster status says what is wrong. If it keeps showing shards that are not served, a node whose log was ' +
-      'damaged may give no vote: stop that one and repeat this',
-  );
+  refused('promotionRefused', {
+    problem: `${alive} of ${all} nodes are up, which is a majority. The cluster is accepting mail or will be shortly, so it needs no recovery.`,
+    fix:
+      'run "ringpost cluster status". If shards stay unavailable, a node with a corrupt log may be unable to vote: stop that node ' +
+      'and try again.',
+  });
 
 export const majorityByWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>
-  refused(
-    'promotionRefused',
-    `${alive} of ${all} nodes are alive, which is a majority with the witness: mail goes on, except in shards whose newest changes ` +
-      'only the missing node has. Cure: bring that node back. If it is gone for good, and ringpost cluster status keeps showing ' +
-      `shards that are not served: stop the witness (${list(witnesses)}) and repeat this, which gives those changes up`,
-  );
+  refused('promotionRefused', {
+    problem:
+      `${alive} of ${all} nodes are up, which is a majority with the witness. All shards accept mail, except those whose newest ` +
+      'changes exist only on the missing node.',
+    fix:
+      'start the missing node. If it is permanently lost and "ringpost cluster status" keeps showing unavailable shards, ' +
+      `stop the witness (${list(witnesses)}) and try again. This discards those changes.`,
+  });
 
 export const fellowsMissing = (nodes: readonly NodeId[]): OperationError =>
-  refused(
-    'promotionRefused',
-    `not heard here: ${list(nodes)}, which another node hears, or with which a promotion was begun. Cure: start what is down, and ` +
-      'repeat this. If it is gone for good, too: stop the nodes that are left, delete promotion.json in their data directories, and start them',
-  );
+  refused('promotionRefused', {
+    problem: `This node cannot reach ${list(nodes)}, which another node can reach or which took part in an unfinished promotion.`,
+    fix:
+      'start the nodes that are down and try again. If they are also permanently lost, stop the surviving nodes, delete ' +
+      'promotion.json from their data directories, and start them again.',
+  });
 
 export const notWhole = (count: number, shards: string): OperationError =>
-  refused(
-    'promotionRefused',
-    `no node that lives has a whole copy of ${count} shards (${shards}). Cure: start a node that has them. If there is none, ` +
-      `--accept-loss ${count} gives up for ever the mail, accounts, addresses, domains and settings that are missing of them`,
-  );
+  refused('promotionRefused', {
+    problem: `No running node has a complete replica of ${formatPlural(count, 'shard')} (${shards}).`,
+    fix:
+      `start a node that has one. If there is none, --accept-loss ${count} permanently discards the missing mail, accounts, ` +
+      'addresses, domains and settings.',
+  });
 
 export const nothingLacks = (): OperationError =>
-  refused(
-    'promotionRefused',
-    'every shard has a whole copy, so this is not the loss that was accepted. Cure: see who would be given up, and leave out --accept-loss',
-  );
+  refused('promotionRefused', {
+    problem: 'Every shard has a complete replica, which does not match --accept-loss.',
+    fix: 'check which nodes would be removed, and omit --accept-loss.',
+  });
 
 export const planChanged = (): OperationError =>
-  tryLater('promotionCutOff', 'a node has come or gone since the plan was shown. Cure: repeat the command');
+  tryLater('promotionCutOff', {
+    problem: 'The set of running nodes has changed since the plan was shown.',
+    fix: 'run the command again.',
+  });
 
 export const noAnswer = (node: NodeId): OperationError =>
-  tryLater(
-    'promotionCutOff',
-    `${node} did not answer. Cure: see that it runs, with the version of this node, and repeat the command`,
-  );
+  tryLater('promotionCutOff', {
+    problem: `${node} did not answer.`,
+    fix: 'check that it is running the same version as this node, then run the command again.',
+  });
 
 export const isOvertaken = (node: NodeId): OperationError =>
-  tryLater(
-    'promotionCutOff',
-    `${node} has started anew meanwhile, or follows another ringpost promote. Cure: repeat the command, on one node only`,
-  );
+  tryLater('promotionCutOff', {
+    problem: `${node} has restarted or is taking part in another promotion.`,
+    fix: 'run the command again, on one node only.',
+  });
 
 export const notWholeAnyMore = (count: number, shards: string): OperationError =>
-  refused(
-    'promotionRefused',
-    `since the promotion was ordered, the copy of ${count} shards (${shards}) on this disk was found damaged, so it was not done and the ` +
-      'order is withdrawn. Cure: start this node again, which changes nothing; then bring back a node that has them, or promote that one',
-  );
+  refused('promotionRefused', {
+    problem: `The promotion was cancelled: this node's replica of ${formatPlural(count, 'shard')} (${shards}) was found to be corrupt.`,
+    fix: 'start this node again, which changes nothing. Then start a node that has an intact replica, or promote that node.',
+  });
 
 export const generationOver = (node: NodeId, by: string): OperationError =>
-  refused(
-    'generationOver',
-    `${by} belongs to a newer generation of this cluster: it was promoted when most nodes were thought to be gone for good, and ${node} ` +
-      'was left behind, or promoted as well. Its mail would be doubled or missing there, so it stops. Cure: keep its data directory if it may have mail ' +
-      'that the others lack; join with an empty one under another name: ringpost join <host:port> --token <token>',
-  );
+  refused('generationOver', {
+    problem:
+      `${by} belongs to a newer generation of this cluster, created by "ringpost promote" without ${node}. ${node} is stopping, ` +
+      'because continuing would duplicate or lose mail.',
+    fix:
+      'keep its data directory if it may contain mail that the other nodes lack. Join with an empty directory and a new name: ' +
+      '"ringpost join <host:port> --token <token>".',
+  });

@@ -1,10 +1,9 @@
 /**
- * What a promotion would keep and what it may lose, and why it is refused: seen from the node that the operator asks.
+ * Computes what a promotion would keep, what it may lose, and whether it is refused. Pure.
  *
- * Promises: pure; nothing that may be lost is left out, as far as this node can know.
- * Leaves to others: asking the operator (`cluster/admin/cli/promote-row.ts`), doing it (`apply-promotion.ts`).
+ * The plan lists every possible loss that this node can know of. `cluster/admin/cli/promote-row.ts` shows it to the operator.
  */
-import type { OperationError } from '../../../runtime/base/errors.ts';
+import type { ErrorData, OperationError } from '../../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import { type ClusterMap, isWitness } from '../../membership/metadata/protocol.ts';
 import type { PromotionWish } from '../status/report.ts';
@@ -32,6 +31,18 @@ export interface PromotedShard {
   readonly kept: Kept;
 }
 
+export type RefusalReason =
+  | 'mapUnknown'
+  | 'witness'
+  | 'singleNode'
+  | 'hasQuorum'
+  | 'hasQuorumWithWitness'
+  | 'survivorsMissing'
+  | 'lossNotAccepted'
+  | 'noLoss';
+
+type Refusal = readonly [RefusalReason, OperationError];
+
 export interface PromotionPlan {
   readonly node: NodeId;
   /** Of the cluster, now. */
@@ -42,8 +53,10 @@ export interface PromotionPlan {
   readonly others: readonly { readonly id: NodeId; readonly isWitness: boolean; readonly lostMs: number | null }[];
   /** The metadata's last. */
   readonly shards: readonly PromotedShard[];
-  /** Null: it may be done. */
-  readonly refusal: { readonly code: string; readonly text: string } | null;
+  /** Null if the promotion may proceed. */
+  readonly refusal: Omit<ErrorData, 'transient'> | null;
+  /** Distinguishes the refusals, which share one error code. Absent without a refusal, and from nodes of the first release. */
+  readonly refusalReason?: RefusalReason;
 }
 
 /** In place of a plan: it was ordered already, and only has to be waited for. */
@@ -75,46 +88,51 @@ export function planOf(view: PromotionView): PromotionPlan {
     const kept = isWholeElsewhere ? 'newest' : copy.kept;
     return { shard: shardId(shard), node, lastIndex: last.index, lastTerm: last.term, newestMs, kept };
   });
-  const refusal = refusalOf(view, shards);
-  return {
+  const plan = {
     node: self,
     generation: map?.generation ?? 1,
     fellows: survivors.slice(1),
     others: others.map((node) => ({ id: node.id, isWitness: isWitness(node), lostMs: lostMs(node.id) })),
     shards,
-    refusal: refusal === null ? null : { code: refusal.code, text: refusal.data.text },
   };
+  const found = refusalOf(view, shards);
+  if (found === null) return { ...plan, refusal: null };
+  const [refusalReason, { code, message: text, fix }] = found;
+  return { ...plan, refusal: fix === undefined ? { code, text } : { code, text, fix }, refusalReason };
 }
 
-function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): OperationError | null {
+function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Refusal | null {
   const { self, map, holdings, wish, isAlive } = view;
-  if (map === null) return noMapYet();
+  if (map === null) return ['mapUnknown', noMapYet()];
   const members = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
   const own = members.find(({ id }) => id === self);
-  if (own !== undefined && isWitness(own)) return isWitnessHere(self);
+  if (own !== undefined && isWitness(own)) return ['witness', isWitnessHere(self)];
   const others = members.filter(({ id }) => id !== self);
   const alive = others.filter(({ id }) => isAlive(id)).length + 1;
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||
     shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
-  // A node may have been removed that shards still count on: an heir before they were copied, or one that died as it left.
-  if (others.length === 0 && !isAnyStopped) return isLone(self);
+  // A node may have been removed that shards still count on: a recovery source before they were replicated, or one that died as it left.
+  if (others.length === 0 && !isAnyStopped) return ['singleNode', isLone(self)];
   if (alive * 2 > members.length && !isAnyStopped) {
-    // A witness that is ahead refuses its vote for ever. From here that looks the same as a cut behind which the missing node serves
+    // A witness that is ahead refuses its vote indefinitely. From here that looks the same as a cut behind which the missing node serves
     // with it, so it has to be stopped: that ends both.
     const witnesses = others.filter((node) => isWitness(node) && isAlive(node.id)).map(({ id }) => id);
     const restsOnWitness = (alive - witnesses.length) * 2 <= members.length;
-    return restsOnWitness ? majorityByWitness(alive, members.length, witnesses) : majorityLives(alive, members.length);
+    return restsOnWitness
+      ? ['hasQuorumWithWitness', majorityByWitness(alive, members.length, witnesses)]
+      : ['hasQuorum', majorityLives(alive, members.length)];
   }
   const missing = new Set(holdings.flatMap(({ fellows }) => fellows));
   for (const { node } of holdings) missing.delete(node);
-  if (missing.size > 0) return fellowsMissing([...missing]);
+  if (missing.size > 0) return ['survivorsMissing', fellowsMissing([...missing])];
   const lacking = shards.filter(isLacking).map(({ shard }) => shard);
-  // The map in memory may have outlived its copy, and nobody could make it anew.
-  if (shards[map.shardCount]?.kept === 'none') return noMapYet();
+  // The map in memory may have outlived its copy, and no node could recreate it.
+  if (shards[map.shardCount]?.kept === 'none') return ['mapUnknown', noMapYet()];
   // By their number: the same command, repeated while one more node is down, must not give up more.
   if (lacking.length === (wish.lacking ?? 0)) return null;
-  return lacking.length === 0 ? nothingLacks() : notWhole(lacking.length, namedShards(lacking));
+  if (lacking.length === 0) return ['noLoss', nothingLacks()];
+  return ['lossNotAccepted', notWhole(lacking.length, namedShards(lacking))];
 }
 
 /** The first dozen. */

@@ -1,8 +1,8 @@
 /**
- * Promotion as a running node has it: says what would be kept, takes the order, begins anew by it, and closes it when the map has it.
+ * Drives a promotion on a running node: reports the plan, takes the order, applies it after the restart, and closes it once the
+ * cluster map records it.
  *
- * Leaves to others: what is refused (`plan.ts`), the other nodes (`agreement.ts`), the steps (`apply-promotion.ts`),
- * the new beginning (the program).
+ * Refusals are in `plan.ts`, the exchange with other nodes in `agreement.ts`, and the changes to the logs in `apply-promotion.ts`.
  */
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import type { LogParts } from '../../../runtime/actor/log.ts';
@@ -69,7 +69,10 @@ export class PromotionCoordinator {
         return files.writeOrder(written);
       },
       halted: () =>
-        log.warn({}, 'no shard is served here until ringpost promote is done; if it was cut off, repeat it'),
+        log.warn(
+          {},
+          'this node serves no shards until "ringpost promote" finishes; if it was interrupted, run it again',
+        ),
       restart: () => {
         if (!this.#isStopped) this.#cancel = parts.clock.after(restartAfterMs, restart);
       },
@@ -113,13 +116,16 @@ export class PromotionCoordinator {
     const standing = { ...parts, host: cluster.host, kinds };
     if (order.division === undefined) {
       await this.#requireWhole();
-      log.warn({ generation }, 'this node goes on alone: the others were given up by ringpost promote');
+      log.warn({ generation }, 'promotion: this node continues alone, and the other nodes are removed');
       await standAlone(standing);
     } else {
       const division = decodeDivision(order.division, parts.shardCount);
       const { survivors, heirs } = division;
       const empty = heirs.flatMap(({ isEmpty }, shard) => (isEmpty ? [shard] : []));
-      log.warn({ generation, survivors, empty }, 'these nodes go on: the others were given up by ringpost promote');
+      log.warn(
+        { generation, survivors, empty },
+        'promotion: the surviving nodes continue, and the other nodes are removed',
+      );
       await takeShare(standing, parts.self, division);
     }
     await files.writeMembers(identity());
@@ -137,7 +143,7 @@ export class PromotionCoordinator {
       if (!isTold) await commands.ask(theCluster, { kind: 'promote', generation, survivors });
       isTold = true;
     } catch (err) {
-      log.warn({ err }, 'the map does not say yet who goes on; it is tried again');
+      log.warn({ err }, 'could not record the promotion in the cluster map; retrying');
     }
     if (this.#isStopped || this.#order === null) return;
     const isRemoved = (node: NodeId): boolean =>
@@ -150,7 +156,7 @@ export class PromotionCoordinator {
       // The next start sees that it is carried out, and tries again.
       log.warn(
         { err },
-        'promotion.json is carried out and could not be deleted: look at the rights of the data directory',
+        'could not delete promotion.json after the promotion; check the permissions of the data directory',
       );
     });
     this.#order = null;
@@ -180,7 +186,7 @@ export class PromotionCoordinator {
     return division === undefined ? [] : decodeDivision(division, shardCount).survivors.filter((node) => node !== self);
   }
 
-  /** What was whole when the operator asked may be found rotten by this start. */
+  /** What was whole when the operator asked may be found corrupt by this start. */
   async #requireWhole(): Promise<void> {
     const { self } = this.#o.parts;
     const lacking = this.#o.cluster.host.status().filter((group) => isLacking({ kept: keptOf(group, self) }));

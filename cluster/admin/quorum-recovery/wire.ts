@@ -61,7 +61,7 @@ export function decodeNodes(fields: FrameFields): readonly NodeId[] {
 
 function ofEachGroup(fields: FrameFields, shardCount: number): readonly FrameFields[] {
   const all = fields.list('shards', groupCount(shardCount));
-  if (all.length < groupCount(shardCount)) throw frameRefused('some shards are left out');
+  if (all.length < groupCount(shardCount)) throw frameRefused('the shard list is incomplete');
   return all.map((each) => new FrameFields(each));
 }
 

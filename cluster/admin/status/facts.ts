@@ -1,9 +1,8 @@
 /**
- * From a node's report to what the screens show: one row a shard, one row a node, and what they sum up to.
+ * Turns a node's report into one row per shard, one row per node, and their totals.
  *
- * Promises: of several views of one shard the newest term's leader counts, since only it knows what is committed; a shard
- * that nobody here has a replica of is shown by what its leader claims.
- * Leaves to others: what is wrong with it (`problems.ts`), how it looks (`screens.ts`).
+ * If there are several views of a shard, the leader of the newest term wins, because only it knows what is committed. A shard with no
+ * view at all is described by its leader's claim.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { keepsMail } from '../../membership/metadata/duties.ts';
@@ -11,9 +10,8 @@ import { isWitness } from '../../membership/metadata/protocol.ts';
 import type { ClusterReport, GroupReport, PeerReport } from './report.ts';
 
 /**
- * `ok`: led, and every copy that should be there is there and lives. `moving`: on its way to the copies that it should
- * have. `degraded`: all of them are there, and one is on a node that is dead. `leaderless`: nobody leads it now.
- * `stopped`: nobody can, since too few of its copies are reached. `damaged`: a copy here is.
+ * `ok`: has a leader, and all desired replicas are up. `moving`: replicas are being added, removed or caught up. `degraded`: a replica
+ * is on a node that is down. `leaderless`: an election is pending. `stopped`: no quorum. `damaged`: the local replica is corrupt.
  */
 export type ShardState = 'ok' | 'moving' | 'degraded' | 'leaderless' | 'stopped' | 'damaged';
 
@@ -249,9 +247,15 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
   });
 }
 
-/** Copies of the mail that are there, dead or alive. */
-export const copiesThere = ({ voters, witness }: ShardFact): number =>
+/** Voters that store mail, whether up or down. */
+export const replicaCount = ({ voters, witness }: ShardFact): number =>
   voters?.filter((node) => node !== witness).length ?? 0;
 
-/** Who should be there: neither removed nor a stranger. */
-export const livesHere = ({ state }: MemberFact): boolean => state !== 'removed' && state !== 'unknown';
+/** True for nodes that are in the cluster map and not removed. */
+export const isInCluster = ({ state }: MemberFact): boolean => state !== 'removed' && state !== 'unknown';
+
+/** True for started members that count towards a quorum. Edge nodes do not. */
+export const isVoter = ({ state, keepsMail }: MemberFact): boolean =>
+  keepsMail && (state === 'member' || state === 'leaving');
+
+export const holdsMail = (member: MemberFact): boolean => isVoter(member) && !member.isWitness;

@@ -4,7 +4,7 @@
  *
  * Promises: plain data (it crosses a thread and travels as JSON), bounded by nodes and shards; times are this node's wall
  * clock in milliseconds. It is one node's view: what others do is told by their claims and by the logs that this node has.
- * Leaves to others: what of it is wrong and what cures that (`problems.ts`).
+ * Leaves to others: finding problems and their fixes (`problems.ts`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
@@ -36,7 +36,7 @@ export interface ClusterReport {
   readonly placement: PlacementReport | null;
   /** Newest first, at most some dozens. */
   readonly takeovers: readonly TakeoverReport[];
-  /** Whose frames were refused, then who was turned away at the mesh's door; newest first, at most some dozens; repeats are counted. */
+  /** Rejected frames, then rejected mesh connections; newest first, at most some dozens; repeats are counted. */
   readonly refusals: readonly RefusalReport[];
 }
 
@@ -50,8 +50,12 @@ export interface SelfReport {
   readonly meshAddress: string | null;
   /** Null: it listens where it should. Else why it does not, e.g. that the port is taken. */
   readonly meshProblem: string | null;
-  /** Null: it may lead. Else what liveness says why not, e.g. "the disk hangs: …; look at …". */
+  /** The remedy for `meshProblem`. Nodes of the first release omit it. */
+  readonly meshFix?: string;
+  /** Why this node must not lead shards, such as a stalled disk. Null if it may lead. */
   readonly unfitReason: string | null;
+  /** The remedy for `unfitReason`. Nodes of the first release omit it. */
+  readonly unfitFix?: string;
 }
 
 export interface PeerReport {
@@ -72,7 +76,7 @@ export interface PeerReport {
   /** Of a dead one: when its copies are made on others; null: it lives, or is waited for. 0: they are. Left out: not known. */
   readonly repairInMs?: number | null;
   /** The last time a link with it was refused, by either side; gone once a link is up. */
-  readonly refusal: { readonly atMs: number; readonly code: string; readonly text: string } | null;
+  readonly refusal: Pick<RefusalReport, 'atMs' | 'code' | 'text' | 'fix'> | null;
 }
 
 export interface GroupReport {
@@ -137,8 +141,10 @@ export interface RefusalReport {
   readonly from: string;
   /** Stable, e.g. `otherCluster`. */
   readonly code: string;
-  /** With its cure, as `… Cure: …`. */
+  /** The complete message, including the fix. */
   readonly text: string;
+  /** The remedy alone. Absent if there is none, and in rejections by nodes of the first release. */
+  readonly fix?: string;
   readonly count: number;
 }
 

@@ -1,42 +1,60 @@
 /**
- * The screens of `ringpost cluster …`, and what they are for scripts.
+ * Renders the `ringpost cluster …` screens and their JSON. All functions are pure.
  *
- * Promises: pure; text of other nodes is made safe for a terminal; a screen of a large cluster is still one screen.
+ * Text from other nodes is escaped for the terminal. The output for a large cluster still fits one screen.
  */
-import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import type { ClusterHealth } from '../../../runtime/node/cluster-port.ts';
 import type { ClusterReport } from './report.ts';
-import { type ClusterFacts, factsOf, livesHere, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
+import { type ClusterFacts, factsOf, isInCluster, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
 import { ordinalOf } from '../../mesh/generation.ts';
-import {
-  formatMoment,
-  formatSpan,
-  growthOf,
-  inWords,
-  plainWords,
-  type Problem,
-  problemsOf,
-  rangesOf,
-} from './problems.ts';
+import { faultToleranceOf, replicationProgress, toleranceLines } from './fault-tolerance.ts';
+import { formatMoment, formatSpan, rangesOf } from './format.ts';
+import { type Problem, problemsOf } from './problems.ts';
 
 /** Rows of shards that are not as they should be; all of them with --all. */
 const oddShardsShownMax = 20;
 
 // ---- for scripts ---------------------------------------------------------------------------------------------------
 
+function healthOf(facts: ClusterFacts, problems: readonly Problem[]): ClusterHealth {
+  const { shards, sum, goal } = facts;
+  const byState = { ok: 0, moving: 0, degraded: 0, leaderless: 0, stopped: 0, damaged: 0 };
+  for (const { state } of shards) byState[state]++;
+  return {
+    isHealthy: problems.length === 0,
+    faultTolerance: faultToleranceOf(facts),
+    nodeCounts: nodeCountsOf(facts),
+    goal,
+    shards: {
+      ...sum,
+      byReplicas: sum.copies,
+      byState,
+      fullyReplicated: shards.filter(({ copies }) => goal !== null && copies !== null && copies >= goal).length,
+      onOneDisk: shards.filter(({ isOnOneDisk }) => isOnOneDisk).length,
+    },
+  };
+}
+
+function nodeCountsOf({ members }: ClusterFacts): ClusterHealth['nodeCounts'] {
+  const nodes = members.filter(isInCluster);
+  return { total: nodes.length, alive: nodes.filter(({ alive }) => alive).length };
+}
+
 export function statusJson(report: ClusterReport) {
   const facts = factsOf(report);
+  const problems = problemsOf(facts);
   return {
     clusterId: report.clusterId,
     generation: ordinalOf(report.generation),
     self: report.self.id,
     version: report.map?.version ?? null,
     nodes: membersJson(facts),
-    shards: facts.sum,
-    goal: facts.goal,
+    ...healthOf(facts, problems),
     metadata: shardJson(facts.metadata),
     takeovers: report.takeovers.map(({ atMs, ...rest }) => ({ ...rest, at: formatTime(atMs) })),
-    problems: problemsOf(facts),
-    says: plainWords(facts),
+    problems,
+    says: toleranceLines(facts),
   };
 }
 
@@ -71,46 +89,48 @@ export function statusScreen(report: ClusterReport): string {
   const facts = factsOf(report);
   const problems = problemsOf(facts);
   const { metadata } = facts;
-  const growth = growthOf(facts);
+  const growth = replicationProgress(facts);
   return [
     `cluster ${report.clusterId} · ${aliveOf(facts)} · ${verdict(problems)}`,
     ...memberLines(facts),
     `  shards    ${shardsLine(facts)}`,
-    ...(growth === null ? [] : [`  growing   ${growth}`]),
-    `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · votes ${listOf(metadata.voters)}`,
-    ...plainWords(facts).map((line) => `  ${line}`),
+    ...(growth === null ? [] : [`  progress  ${growth}`]),
+    `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
+    ...toleranceLines(facts).map((line) => `  ${line}`),
     ...problemLines(problems),
   ]
     .map((line) => safeText(line))
     .join('\n');
 }
 
-/** The cluster in `ringpost status`: one or two lines, and what is wrong with it, in the words of that screen. */
+/** The cluster's part of `ringpost status`: a few lines, the problems, and the numbers for scripts. */
 export function clusterSummary(report: ClusterReport) {
   const facts = factsOf(report);
-  const growth = growthOf(facts);
+  const growth = replicationProgress(facts);
   const lines = [
     `${aliveOf(facts)} · ${shardsLine(facts)}`,
     ...(growth === null ? [] : [growth]),
-    ...(facts.members.filter(livesHere).length > 2 ? [] : plainWords(facts).slice(0, 1)),
+    ...(facts.members.filter(isInCluster).length > 2 ? [] : toleranceLines(facts).slice(0, 1)),
   ];
+  const problems = problemsOf(facts);
   return {
     lines: lines.map((line) => safeText(line)),
-    problems: problemsOf(facts).map(({ text, cure }) => ({ what: safeText(text), cure: safeText(cure) })),
+    problems: problems.map(({ text, cure, ...rest }) => ({ ...rest, what: safeText(text), cure: safeText(cure) })),
+    health: healthOf(facts, problems),
   };
 }
 
 export function leadersScreen(facts: ClusterFacts): string {
   const { members, shards, metadata, sum } = facts;
   const none = shards.filter(({ leader }) => leader === null);
-  const led = members.filter(livesHere).map(({ id, leads }): string[] => {
+  const led = members.filter(isInCluster).map(({ id, leads }): string[] => {
     const theirs = shards.filter(({ leader }) => leader === id).map(({ shard }) => shard);
     return [id, formatCount(leads), rangesOf(theirs)];
   });
   const rest =
-    none.length === 0 ? [] : [['(nobody)', formatCount(none.length), rangesOf(none.map(({ shard }) => shard))]];
+    none.length === 0 ? [] : [['(none)', formatCount(none.length), rangesOf(none.map(({ shard }) => shard))]];
   return [
-    `${formatCount(sum.served)} of ${formatCount(sum.total)} shards are led; the metadata by ${metadata.leader ?? 'nobody'}`,
+    `${formatCount(sum.served)} of ${formatCount(sum.total)} shards are served · metadata leader: ${metadata.leader ?? 'none'}`,
     ...tableOf(['NODE', 'LEADS', 'SHARDS'], [...led, ...rest], ['left', 'right', 'left']),
   ].join('\n');
 }
@@ -126,11 +146,11 @@ export function shardsScreen(facts: ClusterFacts, isAll: boolean): string {
   const left = odd.length - shown.length;
   return [
     `${formatCount(facts.sum.total)} shards: ${summary}`,
-    ...(rows.length === 0 ? ['Each has its leader and its copies. All of them: ringpost cluster shards --all'] : []),
+    ...(rows.length === 0 ? ['Every shard has a leader and all its replicas. Use --all to list them.'] : []),
     ...(rows.length === 0
       ? []
       : tableOf(shardTitles, rows, ['left', 'left', 'right', 'left', 'left', 'left', 'right', 'left'])),
-    ...(isAll || left <= 0 ? [] : [`${formatCount(left)} more: ringpost cluster shards --all`]),
+    ...(isAll || left <= 0 ? [] : [`${formatCount(left)} more not shown. Use --all to list them.`]),
   ].join('\n');
 }
 
@@ -157,7 +177,7 @@ export function membersScreen(facts: ClusterFacts): string {
   const rows = facts.members.map((member): string[] => [
     member.id,
     member.state,
-    lifeOf(member, nowMs),
+    statusCell(member, nowMs),
     member.address ?? '-',
     member.zone || '-',
     member.host || '-',
@@ -168,62 +188,63 @@ export function membersScreen(facts: ClusterFacts): string {
     member.load === null ? '-' : `${member.load} %`,
     clockOf(member),
   ]);
-  const right = new Set(['STARTS', 'LEADS', 'COPIES', 'LOAD', 'CLOCK']);
-  const titles = ['NODE', 'STATE', 'LIFE', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', ...right];
+  const right = new Set(['STARTS', 'LEADS', 'REPLICAS', 'LOAD', 'CLOCK']);
+  const titles = ['NODE', 'STATE', 'STATUS', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', ...right];
   const aligns = titles.map((title) => (right.has(title) ? ('right' as const) : ('left' as const)));
   const refusals = facts.members.flatMap(({ id, lastRefusal }) =>
-    lastRefusal === null ? [] : [`! ${id} turned away ${formatMoment(lastRefusal.atMs, nowMs)}: ${lastRefusal.text}`],
+    lastRefusal === null
+      ? []
+      : [`! ${id} was rejected at ${formatMoment(lastRefusal.atMs, nowMs)}: ${lastRefusal.text}`],
   );
   return [...tableOf(titles, rows, aligns), ...refusals].map((line) => safeText(line)).join('\n');
 }
 
 // ---- lines ---------------------------------------------------------------------------------------------------------
 
-function aliveOf({ members }: ClusterFacts): string {
-  const nodes = members.filter(livesHere);
-  const alive = nodes.filter((member) => member.alive).length;
-  return `${alive} of ${nodes.length} ${nodes.length === 1 ? 'node' : 'nodes'} alive`;
+function aliveOf(facts: ClusterFacts): string {
+  const { alive, total } = nodeCountsOf(facts);
+  return `${alive} of ${formatPlural(total, 'node')} up`;
 }
 
 const verdict = (problems: readonly Problem[]): string =>
-  problems.length === 0 ? 'all is well' : problems.length === 1 ? '1 problem' : `${problems.length} problems`;
+  problems.length === 0 ? 'healthy' : problems.length === 1 ? '1 problem' : `${problems.length} problems`;
 
 function shardsLine({ sum }: ClusterFacts): string {
   const copies = Object.entries(sum.copies)
     .sort(([a], [b]) => b.localeCompare(a, 'en', { numeric: true }))
-    .map(([count, shards]) => `${formatCount(shards)} with ${copiesWord(count)}`);
+    .map(([count, shards]) => `${formatCount(shards)} with ${replicasText(count)}`);
   return `${formatCount(sum.served)} of ${formatCount(sum.total)} served · ${copies.join(' · ')}`;
 }
 
-const copiesWord = (count: string): string =>
-  count === '?' ? 'copies elsewhere' : `${inWords(Number(count))} ${count === '1' ? 'copy' : 'copies'}`;
+const replicasText = (count: string): string =>
+  count === '?' ? 'unknown replicas' : formatPlural(Number(count), 'replica');
 
-function copiesOf({ isWitness, keepsMail, replicas, catchingUp }: MemberFact): string {
+function replicasCell({ isWitness, keepsMail, replicas, catchingUp }: MemberFact): string {
   if (isWitness) return 'witness, no mail';
-  if (!keepsMail) return 'keeps no mail';
-  const whole = `copies ${formatCount(replicas - catchingUp)}`;
-  return catchingUp === 0 ? whole : `${whole} · catching up ${formatCount(catchingUp)}`;
+  if (!keepsMail) return 'edge, no mail';
+  const current = `replicas ${formatCount(replicas - catchingUp)}`;
+  return catchingUp === 0 ? current : `${current} · catching up ${formatCount(catchingUp)}`;
 }
 
 function memberLines({ members, report }: ClusterFacts): string[] {
   const rows = members
-    .filter(livesHere)
+    .filter(isInCluster)
     .map((member) => [
       member.id,
-      member.isSelf ? 'this node' : lifeOf(member, report.nowMs),
+      member.isSelf ? 'this node' : statusCell(member, report.nowMs),
       member.address ?? '-',
       `leads ${formatCount(member.leads)}`,
-      copiesOf(member),
+      replicasCell(member),
     ]);
   return tableOf(null, rows, ['left', 'left', 'left', 'left', 'left']).map((line) => `  ${line}`);
 }
 
-function lifeOf({ alive, state, sinceMs, isSelf }: MemberFact, nowMs: number): string {
-  if (isSelf) return 'alive';
+function statusCell({ alive, state, sinceMs, isSelf }: MemberFact, nowMs: number): string {
+  if (isSelf) return 'up';
   if (state === 'admitted') return 'not started yet';
   if (state === 'removed') return '-';
   const since = sinceMs === null ? '' : ` since ${formatMoment(sinceMs, nowMs)}`;
-  return alive ? `alive${since}` : sinceMs === null ? 'not heard' : `dead${since}`;
+  return alive ? `up${since}` : sinceMs === null ? 'not seen' : `down${since}`;
 }
 
 function clockOf({ clockAheadMs, isSelf }: MemberFact): string {
@@ -233,7 +254,7 @@ function clockOf({ clockAheadMs, isSelf }: MemberFact): string {
 }
 
 const problemLines = (problems: readonly Problem[]): string[] =>
-  problems.flatMap(({ text, cure }) => ['', `! ${text}`, `  cure: ${cure}`]);
+  problems.flatMap(({ text, cure }) => ['', `! ${text}`, `  fix: ${cure}`]);
 
 const listOf = (nodes: readonly string[] | null): string => (nodes === null ? '?' : nodes.join(' ') || '-');
 

@@ -1,7 +1,6 @@
 /**
- * Shards that would stop with the next node that dies, though they are meant to survive one: counted for the metrics, and said in
- * the log when it begins and when it is over. Leaders move when a node dies, and only they know who has copies: so it is looked at now
- * and then, not at each change.
+ * Counts the shards that should survive a node failure but currently would not, for the metrics, and logs when that starts and ends.
+ * Only leaders know the state of their replicas, and leadership moves when a node fails, so this polls instead of reacting to changes.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -58,9 +57,9 @@ export class SpareCopies {
     if (shards > 0 && !this.#isLacking) {
       log.warn(
         { shards },
-        `no copy to spare of ${formatPlural(shards, 'shard')} led here: the next node that dies stops them`,
+        `no spare replica for ${formatPlural(shards, 'shard')} led by this node: another node failure will cause an outage`,
       );
-    } else if (shards === 0 && this.#isLacking) log.info({}, 'all shards led here have a copy to spare again');
+    } else if (shards === 0 && this.#isLacking) log.info({}, 'all shards led by this node have a spare replica again');
     this.#isLacking = shards > 0;
   }
 }

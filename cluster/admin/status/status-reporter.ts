@@ -3,6 +3,7 @@
  * no part keeps: when a peer was lost, when what it led was led again, and which of its frames were refused.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import type { ErrorData } from '../../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { ClusterParts } from '../cluster-parts.ts';
 import { frameRefused } from '../../membership/codes.ts';
@@ -28,6 +29,8 @@ export interface ReportingOptions {
   readonly shardCount: number;
 }
 
+type Message = Pick<ErrorData, 'text' | 'fix'>;
+
 interface Takeover {
   readonly node: NodeId;
   readonly atMs: number;
@@ -40,13 +43,17 @@ const takeoversKept = 32;
 const refusalsShown = 32;
 
 export class StatusReporter {
-  meshProblem: string | null = null;
-  unfitReason: string | null = null;
+  /** Why the mesh listener could not be opened. */
+  meshProblem: Message | null = null;
+  /** Why this node must not lead shards. */
+  unfitReason: Message | null = null;
+  /** Why the node was last drained. Liveness passes on only the text, so the fix is kept here. */
+  drainReason: Message | null = null;
   readonly #o: ReportingOptions;
   readonly #startedMs: number;
   readonly #sinceMs = new Map<NodeId, number>();
   readonly #oneDisk = new SingleCopyTracker();
-  /** Apart from the door's book, which forgets a peer once it is linked. */
+  /** Separate from the transport's log, which forgets a peer once it is linked. */
   readonly #frames = new RefusalLog(meshSettings.refusalLogMs);
   #takeovers: Takeover[] = [];
   #placement: PlacementReport | null = null;
@@ -116,11 +123,12 @@ export class StatusReporter {
   report(map: ClusterMap | null): ClusterReport {
     const { clock, self, version, incarnation, meshAddress, clusterId, shardCount } = this.#o;
     const { cluster, transport, gossip } = this.#parts!;
-    const { meshProblem, unfitReason } = this;
+    const { meshProblem, drainReason } = this;
+    const unfitReason = this.unfitReason?.text === drainReason?.text ? drainReason : this.unfitReason;
     // The last pings of a node that has left are refused too, and are no trouble.
     const removed = new Set<string>(map?.nodes.filter(({ state }) => state === 'removed').map(({ id }) => id));
     const frames = this.#frames.list().filter(({ of }) => !removed.has(of));
-    // Those of members first: strangers at the door must not push them off the screen.
+    // Members first, so that rejected outside connections cannot push them off the screen.
     const refusals = [...transport.refusals(), ...frames].reverse().slice(0, refusalsShown);
     return {
       nowMs: clock.nowMs(),
@@ -134,8 +142,10 @@ export class StatusReporter {
         incarnation,
         startedMs: this.#startedMs,
         meshAddress: meshAddress(),
-        meshProblem,
-        unfitReason,
+        meshProblem: meshProblem?.text ?? null,
+        ...(meshProblem?.fix === undefined ? {} : { meshFix: meshProblem.fix }),
+        unfitReason: unfitReason?.text ?? null,
+        ...(unfitReason?.fix === undefined ? {} : { unfitFix: unfitReason.fix }),
       },
       peers: this.#peers(),
       groups: heldBy(cluster).map((group) => this.#groupReport(group)),
@@ -143,7 +153,13 @@ export class StatusReporter {
       loads: gossip.table().map(({ node, load }) => ({ node, load })),
       placement: this.#placement,
       takeovers: this.#takeovers.map(takeoverReport),
-      refusals: refusals.map(({ of, code, text, atMs, times }) => ({ atMs, from: of, code, text, count: times })),
+      refusals: refusals.map((each) => ({
+        atMs: each.atMs,
+        from: each.of,
+        code: each.code,
+        ...messageOf(each),
+        count: each.times,
+      })),
     };
   }
 
@@ -164,7 +180,7 @@ export class StatusReporter {
         repairInMs: cluster.absence.dueInMs(peer.node),
         isLinked: link?.isLinked ?? false,
         address: link?.address ?? null,
-        refusal: refusal === null ? null : { atMs: refusal.atMs, code: refusal.code, text: refusal.text },
+        refusal: refusal === null ? null : { atMs: refusal.atMs, code: refusal.code, ...messageOf(refusal) },
       };
     });
   }
@@ -200,6 +216,8 @@ export class StatusReporter {
     );
   }
 }
+
+const messageOf = ({ text, fix }: Message): Message => (fix === undefined ? { text } : { text, fix });
 
 function catchingUp(group: GroupStatus): NodeId[] {
   const { voters, witness } = group.configuration;

@@ -31,12 +31,12 @@ void test('a flood of refused frames is a line in the log now and then for each 
   for (let i = 0; i < 500; i++) events.refused(id('n2'), `call ${i}`, null);
   events.refused(id('n3'), 'a notice', null);
   assert.equal(lines.length, 2);
-  assert.match(status(), /^! .*n2: .*call 499.*\[frameRefused\] · 500 times.*\n {2}cure: compare the versions/m);
+  assert.match(status(), /^! .*n2: .*call 499.*\[frameRefused\] · 500 times.*\n {2}fix: /m);
   clock.advance(meshSettings.refusalLogMs);
   events.refused(id('n2'), 'a call', null);
   assert.equal(lines.length, 3);
   clock.advance(3_600_000);
-  assert.match(status(), /all is well/);
+  assert.match(status(), /· healthy$/m);
 });
 
 void test('a frame for an unknown channel is refused by its number, and the known ones go on', () => {
@@ -50,6 +50,6 @@ void test('a frame for an unknown channel is refused by its number, and the know
     .listen({ received: (_from, _lane, frame) => heard.push(frame), linked: ignore, unlinked: ignore });
   for (const to of [99, channel.calls]) wires[0]!.received(id('n2'), 'control', [to, ['hello']]);
   assert.deepEqual(heard, [['hello']]);
-  assert.match(lines.join(), /^n2 sent a frame for channel 99/);
-  assert.match(status(), /n2: .*a frame for channel 99/);
+  assert.match(lines.join(), /from n2 .*channel 99/);
+  assert.match(status(), /n2: .*channel 99/);
 });

@@ -63,7 +63,7 @@ void test('cut off: told after some seconds without any leader, never of a node 
   assert.deepEqual(toldIn(1, { status: 'alive' }), []);
   assert.deepEqual(toldIn(2, { status: 'dead' }), [], 'an election is no reason');
   assert.deepEqual(toldIn(10, { serves: true }), [], 'nor are some shards without a leader');
-  assert.match(toldIn(10, { serves: false }).join('|'), /^this node reaches the leader of no shard[^|]*$/);
+  assert.match(toldIn(10, { serves: false }).join('|'), /^this node cannot reach any shard leader[^|]*$/);
   assert.deepEqual(toldIn(10, { status: 'alive' }), [null]);
   end();
   assert.deepEqual(toldIn(10, { status: 'dead' }), []);

@@ -5,7 +5,7 @@ import { newCa } from '../../../../cluster/identity/certificates.ts';
 import { emptyDirectory, say, serveInspections } from './cli-world.ts';
 import { ms, sample } from './sample-report.ts';
 
-void test('ca status: a dead node holds a change up, and both cures are said', async (t) => {
+void test('ca status: a dead node holds a change up, and both fixes are shown', async (t) => {
   const [now, next] = [await newCa('cl1', ms('14:00:00')), await newCa('cl1', ms('14:00:01'))];
   const report = sample({ nodes: 'n1 n2 n3', dead: 'n3' });
   const map = { ...report.map!, caCertificate: now.certificate, nextCa: next.certificate };
@@ -13,8 +13,5 @@ void test('ca status: a dead node holds a change up, and both cures are said', a
   const data = emptyDirectory(t);
   await serveInspections(t, data, () => ({ ...report, map: { ...map, nodes } }));
   const { out } = await say(['ca', 'status', '--data', data]);
-  assert.match(
-    out,
-    /waits for n3, which does not answer: start it, and it goes on; or, if gone for good: ringpost remove n3$/m,
-  );
+  assert.match(out, /waiting for n3, which is down: start it or.*"ringpost remove n3"$/m);
 });

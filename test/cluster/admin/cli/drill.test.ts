@@ -16,5 +16,5 @@ void test('drill hands its words to the drill, of three nodes unless it is told 
 void test('a drill that finds something fails the command, and says where to look', async () => {
   const said = await say(['drill', '--seed', '13']);
   assert.equal(said.status, 1);
-  assert.match(said.err, /the drill did not pass\. Cure: .*--keep/);
+  assert.match(said.err, /--keep.*\[drillFailed\]/);
 });

@@ -28,7 +28,7 @@ void test('init makes a directory that is node n1 of a new cluster, with its key
   const said = await say(['init', '--data', data, '--node', 'n1', ...sets]);
   assert.deepEqual([said.status, said.err], [0, '']);
   assert.match(said.out, /^n1 is the first node of a new cluster, \w{26}\.\n/);
-  assert.match(said.out, /Others reach it at 127\.0\.0\.1:4580\.\nStart it: ringpost start --data /);
+  assert.match(said.out, /Mesh address: 127\.0\.0\.1:4580\nStart it with: ringpost start --data /);
 
   const header = headerOf(data);
   assert.deepEqual([header.nodeId, header.shardCount], ['n1', 256]);
@@ -47,7 +47,7 @@ void test('init changes nothing where a node is, where a join was begun, or when
   const before = headerOf(data).clusterId;
   const again = await say(['init', '--data', data, '--node', 'n5']);
   assert.equal(again.status, 1);
-  assert.match(again.err, /holds node n1 already.*\[nodeExists\]/);
+  assert.match(again.err, /node n1.*\[nodeExists\]/);
   assert.equal(headerOf(data).clusterId, before);
   assert.ok(!readFileSync(join(data, 'ringpost.toml'), 'utf8').includes('n5'));
 
@@ -73,7 +73,7 @@ void test('init that was cut off behind the header is gone on with by start, and
   const data = emptyDirectory(t);
   const create = () => ({ clusterId: 'c', nodeId: nodeId('n1'), shardCount: 256 });
   openDataDirectory({ path: data, clock: systemClock, create }).close();
-  assert.match((await say(['init', '--data', data])).err, /Cure: ringpost start --data/);
+  assert.match((await say(['init', '--data', data])).err, /ringpost start --data.*\[nodeExists\]/);
 });
 
 void test('with --config nothing is kept in the directory, and the file has to name the node', async (t) => {
@@ -81,9 +81,9 @@ void test('with --config nothing is kept in the directory, and the file has to n
   const file = join(place, 'node.toml');
   writeFileSync(file, `data = "${join(place, 'n7')}"\n[node]\nid = "n7"\n`);
   const other = await say(['init', '--config', file, '--node', 'n8']);
-  assert.match(other.err, /does not say that this node is n8.*\[nodeIdNotInFile\]/);
+  assert.match(other.err, /n8.*\[nodeIdNotInFile\]/);
   const said = await say(['init', '--config', file]);
-  assert.match(said.out, new RegExp(`Start it: ringpost start --config ${file}`));
+  assert.match(said.out, new RegExp(`Start it with: ringpost start --config ${file}`));
   assert.ok(!existsSync(join(place, 'n7', 'ringpost.toml')));
   assert.equal(headerOf(join(place, 'n7')).nodeId, 'n7');
 });

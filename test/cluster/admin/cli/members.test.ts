@@ -45,11 +45,11 @@ void test('an order shows its plan and its warnings, and ends when all copies ar
   assert.deepEqual([planned.status, planned.out], [0, 'Nothing was changed.\n']);
   assert.equal(
     planned.err,
-    '! two nodes will be left\nn3 is removed: 3 copies to make (about 2.9 KiB, 1.5 s), 2 shards to get another leader.\n',
+    '! two nodes will be left\nRemoving n3: 3 replicas to create (about 2.9 KiB, 1.5 s), 2 leaders to move.\n',
   );
   assert.equal(reports.length, 3);
   const done = await say(['remove', 'n3', '--data', data]);
-  assert.deepEqual([done.status, done.out], [0, 'n3 is removed, and all shards have their copies.\n']);
+  assert.deepEqual([done.status, done.out], [0, 'n3 was removed. All shards have their replicas.\n']);
   assert.equal(reports.length, 1);
   const json = await say(['move', '0', '--from', 'n1', '--to', 'n3', '--json', '--detach', '--data', data]);
   assert.deepEqual(JSON.parse(json.out), { ...answer(false), isDone: false });
@@ -72,7 +72,7 @@ void test('a forced removal ends when only shards are left that cannot go on, an
     return topic === 'cluster' ? stuck : answer(false);
   });
   const { out, err } = await say(['remove', 'n3', '--force', '--data', data], { clock: hastyClock() });
-  assert.match(out, /^n3 is removed, and 2 shards cannot go on.*ringpost promote/, err);
+  assert.match(out, /^n3 was removed, but 2 shards cannot be served.*ringpost promote/, err);
 });
 
 void test('leave ends when the node has gone and its directory says so; else it names the cure', async (t) => {
@@ -86,7 +86,7 @@ void test('leave ends when the node has gone and its directory says so; else it 
   });
   await writeFile(join(data, 'left.json'), '{"node":"n4","atMs":1}');
   const left = await say(['leave', '--data', data]);
-  assert.deepEqual([left.status, left.out], [0, `n4 has left the cluster. Nothing needs ${data} any more.\n`]);
+  assert.deepEqual([left.status, left.out], [0, `n4 has left the cluster. ${data} is no longer needed.\n`]);
   assert.equal(looks, 2);
   const repeated = await say(['leave', '--data', data]);
   assert.deepEqual([repeated.status, repeated.out], [0, left.out], repeated.err);
@@ -150,7 +150,7 @@ void test('replace and move wait for a node that lives until the map has its sta
     };
     const late = await given(unheard, ...Array.from({ length: 10 }, () => heard), started);
     assert.equal(late.status, 0, late.err);
-    assert.match((await given(heard)).err, /n4 runs.*\[nodeStarting\]/);
+    assert.match((await given(heard)).err, /n4 .*\[nodeStarting\]/);
     assert.match((await given(unheard)).err, /ringpost start.*\[notStarted\]/);
   }
 });

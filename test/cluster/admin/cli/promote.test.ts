@@ -41,16 +41,16 @@ void test('promote --dry-run: who is given up, what may be lost, and where each 
   assert.deepEqual(asked, [['promote', { isDryRun: true }]]);
   assert.match(
     out,
-    /^n1 would go on alone, as generation 2 of the cluster\. Given up for ever:\n {2}n2 {2}dead since 2026-11-28T14:00/,
+    /^n1 would continue alone as generation 2 of the cluster\. .* removed permanently:\n {2}n2 {2}down since 2026-11-28T14:00/,
   );
-  assert.match(out, /w1 {2}not heard since this node started \(witness\)/);
-  assert.match(out, /2 shards may lack the newest.* \(0-1\)\n {2}the furthest is shard 0, at entry 40 of term 2/);
+  assert.match(out, /w1 {2}not seen since this node started \(witness\)/);
+  assert.match(out, /2 shards: may be missing the newest.* \(0-1\)\n.* shard 0, entry 40 of term 2/);
   assert.match(out, /^ {2}0: 40\/2 {2}1: 41\/2 {2}2: 42\/2 {2}3: 43\/2$/m);
 });
 
 void test('promote: the plan says beforehand what senders will be told, and the cure', () => {
   const shards = plan.shards.with(0, { ...plan.shards[0]!, kept: 'none' });
-  assert.match(planScreen({ ...plan, shards }), /\(5xx\).*\nCure: .*account add/);
+  assert.match(planScreen({ ...plan, shards }), /\(5xx\).*\nBlock port 25.*account add/);
   assert.match(planScreen({ ...plan, fellows: [nodeId('n3')] }), /on one disk/);
   assert.doesNotMatch(planScreen(plan), /5xx|on one disk/);
 });
@@ -64,11 +64,29 @@ void test('promote: nothing is done without a word, nor where it is refused', as
     return { ...plan, refusal };
   });
   const unasked = await say(['promote', '--data', data]);
-  assert.deepEqual([unasked.status, /add --yes/.test(unasked.err)], [2, true]);
+  assert.deepEqual([unasked.status, /--yes/.test(unasked.err)], [2, true]);
   refusal = { code: 'promotionRefused', text: '2 of 3 nodes are alive' };
   const refused = await say(['promote', '--yes', '--data', data]);
   assert.deepEqual([refused.status, /2 of 3 nodes are alive/.test(refused.err)], [1, true]);
   assert.deepEqual(asked, [{ isDryRun: true }, { isDryRun: true }]);
+});
+
+void test('promote shows the plan with a refusal about --accept-loss, also from a node that sends no reason', async (t) => {
+  const data = emptyDirectory(t);
+  const shards = plan.shards.with(0, { ...plan.shards[0]!, kept: 'none' });
+  let answer: Partial<PromotionPlan> = {};
+  await serveInspections(t, data, () => ({ ...plan, refusal: { code: 'promotionRefused', text: 'no' }, ...answer }));
+  for (const [change, isShown] of [
+    [{ shards, refusalReason: 'lossNotAccepted' }, true],
+    [{ refusalReason: 'noLoss' }, true],
+    [{ shards, refusalReason: 'survivorsMissing' }, false],
+    [{ shards }, true],
+    [{}, false],
+  ] as const) {
+    answer = change;
+    const { status, out } = await say(['promote', '--yes', '--data', data]);
+    assert.deepEqual([status, out !== ''], [1, isShown], JSON.stringify(change));
+  }
 });
 
 void test('promote --yes: it waits until the node serves all shards in the next generation', async (t) => {
@@ -84,7 +102,7 @@ void test('promote --yes: it waits until the node serves all shards in the next 
   const { status, out } = await say(['promote', '--yes', '--data', data]);
   assert.equal(status, 0);
   assert.equal(looks, 2);
-  assert.match(out, /n1 goes on alone, as generation 2 of the cluster: 6 shards served\./);
+  assert.match(out, /n1 now runs alone as generation 2 of the cluster\. 6 shards are served\./);
 });
 
 void test('promote, repeated after its end: it is done, unless that is long ago or the cluster has changed since', async (t) => {
@@ -102,7 +120,7 @@ void test('promote, repeated after its end: it is done, unless that is long ago 
   for (const words of [[], ['--yes', '--accept-loss', '3'], ['--dry-run']]) {
     const { status, out, err } = await say(['promote', ...words, '--data', data]);
     assert.equal(status, 0, err);
-    assert.match(`${err}${out}`, /^The promotion of n1, n3 was done at 2026-11-28T14:00/);
+    assert.match(`${err}${out}`, /^The promotion of n1, n3 finished at 2026-11-28T14:00/);
   }
   const changes = {
     'never promoted': { map: whole.map! },

@@ -23,10 +23,10 @@ void test('each screen of the cluster is printed for people and as JSON', async 
   const data = emptyDirectory(t);
   await serveInspections(t, data, (topic) => (topic === 'cluster' ? sample({ nodes: 'n1 n2 n3' }) : null));
   for (const [screen, first] of [
-    ['status', /^cluster cl1 · 3 of 3 nodes alive · all is well\n/],
+    ['status', /^cluster cl1 · 3 of 3 nodes up · healthy\n/],
     ['members', /^NODE +STATE/],
     ['shards', /^6 shards: 6 ok\n/],
-    ['leaders', /^6 of 6 shards are led/],
+    ['leaders', /^6 of 6 shards are served/],
   ] as const) {
     const said = await say(['cluster', screen, '--data', data]);
     assert.deepEqual([said.status, said.err], [0, '']);
@@ -41,7 +41,7 @@ void test('without a node the screens say so, with the cure', async (t) => {
   const data = emptyDirectory(t);
   const said = await say(['cluster', 'status', '--data', data]);
   assert.equal(said.status, 1);
-  assert.match(said.err, /there is no node in .* --data DIR.*\[notRunning\]/);
+  assert.match(said.err, /--data DIR.*\[notRunning\]/);
 });
 
 void test('watch draws the status again each second, also while the node is away', async (t) => {

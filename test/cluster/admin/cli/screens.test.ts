@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { factsOf } from '../../../../cluster/admin/status/facts.ts';
-import { rangesOf } from '../../../../cluster/admin/status/problems.ts';
+import { rangesOf } from '../../../../cluster/admin/status/format.ts';
 import {
   clusterSummary,
   leadersJson,
@@ -20,25 +20,25 @@ const lines = (text: string): string[] => text.split('\n');
 
 void test('status: a healthy cluster is a dozen lines', () => {
   assert.deepEqual(lines(statusScreen(sample({ nodes: 'n1 n2 n3' }))), [
-    'cluster cl1 · 3 of 3 nodes alive · all is well',
-    '  n1  this node              n1.example.net:2580  leads 2  copies 6',
-    '  n2  alive since 13:00:01Z  n2.example.net:2580  leads 2  copies 6',
-    '  n3  alive since 13:00:01Z  n3.example.net:2580  leads 2  copies 6',
-    '  shards    6 of 6 served · 6 with three copies',
-    '  metadata  led by n1 · votes n1 n2 n3',
-    '  Three nodes: any one may die.',
+    'cluster cl1 · 3 of 3 nodes up · healthy',
+    '  n1  this node           n1.example.net:2580  leads 2  replicas 6',
+    '  n2  up since 13:00:01Z  n2.example.net:2580  leads 2  replicas 6',
+    '  n3  up since 13:00:01Z  n3.example.net:2580  leads 2  replicas 6',
+    '  shards    6 of 6 served · 6 with 3 replicas',
+    '  metadata  led by n1 · voters n1 n2 n3',
+    '  The cluster tolerates the failure of one node.',
   ]);
 });
 
 void test('status: a dead node is a problem with its cure, below everything else', () => {
   const takeover = { node: id('n2'), atMs: ms('14:03:07'), shards: 2, shardsBack: 2, backMs: 430 };
   const text = statusScreen(sample({ nodes: 'n1 n2 n3', dead: 'n2', rest: { takeovers: [takeover] } }));
-  assert.match(text, /^cluster cl1 · 2 of 3 nodes alive · 1 problem$/m);
-  assert.match(text, /^ {2}n2 {2}dead since 14:03:07Z .* leads 0 {2}copies 6$/m);
-  assert.match(text, /^ {2}shards {4}6 of 6 served · 6 with two copies$/m);
+  assert.match(text, /^cluster cl1 · 2 of 3 nodes up · 1 problem$/m);
+  assert.match(text, /^ {2}n2 {2}down since 14:03:07Z .* leads 0 {2}replicas 6$/m);
+  assert.match(text, /^ {2}shards {4}6 of 6 served · 6 with 2 replicas$/m);
   assert.match(
     text,
-    /\n\n! n2 dead since 14:03:07Z · 2 shards back in 0\.4 s · copies 2 of 3\n {2}cure: start it again/,
+    /\n\n! n2 down since 14:03:07Z · 2 shards failed over in 0\.4 s · 2 of 3 replicas\n {2}fix: run "ringpost start/,
   );
 });
 
@@ -48,15 +48,25 @@ void test('status: growth has a line of its own', () => {
     voters: (shard) => (shard < 4 ? 'n1 n2 n3' : 'n1 n2'),
     leader: () => 'n1',
   });
-  assert.match(statusScreen(growing), /^ {2}growing {3}shards with three copies: 4 of 6$/m);
+  assert.match(statusScreen(growing), /^ {2}progress {2}shards with 3 replicas: 4 of 6$/m);
   const moving = sample({ nodes: 'n1 n2 n3 n4', voters: (shard) => (shard < 5 ? 'n1 n2 n3' : 'n1 n2 n4') });
-  assert.match(statusScreen(moving), /^ {2}growing {3}shards with their copies in place: 5 of 6$/m);
+  assert.match(statusScreen(moving), /^ {2}progress {2}shards with all replicas in place: 5 of 6$/m);
 });
 
 void test('status --json: what a script waits for', () => {
   const json = JSON.parse(JSON.stringify(statusJson(sample({ nodes: 'n1 n2 n3', dead: 'n3' }))));
   assert.deepEqual([json.clusterId, json.generation, json.self, json.goal], ['cl1', 1, 'n1', 3]);
-  assert.deepEqual(json.shards, { total: 6, served: 6, atGoal: 6, copies: { 2: 6 } });
+  assert.deepEqual(json.shards, {
+    total: 6,
+    served: 6,
+    atGoal: 6,
+    copies: { 2: 6 },
+    byReplicas: { 2: 6 },
+    byState: { ok: 0, moving: 0, degraded: 6, leaderless: 0, stopped: 0, damaged: 0 },
+    fullyReplicated: 0,
+    onOneDisk: 0,
+  });
+  assert.deepEqual([json.isHealthy, json.faultTolerance, json.nodeCounts], [false, 0, { total: 3, alive: 2 }]);
   assert.deepEqual(
     json.nodes.map((node: { id: string; alive: boolean }) => [node.id, node.alive]),
     [
@@ -65,16 +75,16 @@ void test('status --json: what a script waits for', () => {
       ['n3', false],
     ],
   );
-  assert.deepEqual(Object.keys(json.problems[0]), ['text', 'cure']);
+  assert.deepEqual(Object.keys(json.problems[0]), ['code', 'nodes', 'shards', 'text', 'cure']);
 });
 
-void test('members: one row a node; a stranger’s text moves no cursor', () => {
+void test('members: one row a node; text from a peer moves no cursor', () => {
   const refusal = { atMs: nowMs, code: 'x', text: 'bad\x1b[2J' };
   const report = sample({ nodes: 'n1 n2 n3', peer: (node) => (node === 'n2' ? { wallAheadMs: -1_500, refusal } : {}) });
   const text = membersScreen(factsOf({ ...report, loads: [{ node: id('n2'), load: 40 }] }));
-  assert.match(text, /^NODE {2}STATE .* STARTS {2}LEADS {2}COPIES {2}LOAD {3}CLOCK$/m);
-  assert.match(text, /^n2 {4}member {2}alive since 13:00:01Z .* 40 % {2}-1\.5 s$/m);
-  assert.match(text, /^! n2 turned away 14:03:20Z: bad\\u001b\[2J$/m);
+  assert.match(text, /^NODE {2}STATE .* STARTS {2}LEADS {2}REPLICAS {2}LOAD {3}CLOCK$/m);
+  assert.match(text, /^n2 {4}member {2}up since 13:00:01Z .* 40 % {2}-1\.5 s$/m);
+  assert.match(text, /^! n2 was rejected at 14:03:20Z: bad\\u001b\[2J$/m);
   const [, second] = JSON.parse(JSON.stringify(membersJson(factsOf(report))));
   assert.deepEqual(second.lastRefusal, { at: '2026-11-28T14:03:20.000Z', code: 'x', text: 'bad\x1b[2J' });
   for (const key of [
@@ -103,10 +113,10 @@ void test('leaders: how many each node leads, and which', () => {
   const text = leadersScreen(
     factsOf(sample({ nodes: 'n1 n2 n3', leader: (shard) => (shard === 5 ? null : shard < 3 ? 'n1' : 'n2') })),
   );
-  assert.match(text, /^n1 {12}3 {2}0-2$/m);
-  assert.match(text, /^n2 {12}2 {2}3-4$/m);
-  assert.match(text, /^n3 {12}0 {2}-$/m);
-  assert.match(text, /^\(nobody\) {6}1 {2}5$/m);
+  assert.match(text, /^n1 {10}3 {2}0-2$/m);
+  assert.match(text, /^n2 {10}2 {2}3-4$/m);
+  assert.match(text, /^n3 {10}0 {2}-$/m);
+  assert.match(text, /^\(none\) {6}1 {2}5$/m);
 });
 
 void test('leaders --json and shards --json: every shard, the metadata last', () => {
@@ -142,7 +152,7 @@ void test('shards: those that are not as they should be, or all', () => {
   assert.equal(odd.length, 3);
   assert.match(shardsScreen(growing, true), /^6 \(metadata\) {2}n1/m);
   const well = shardsScreen(factsOf(sample({ nodes: 'n1 n2 n3' })), false);
-  assert.match(well, /Each has its leader and its copies/);
+  assert.match(well, /Every shard has a leader and all its replicas/);
   const large = sample({ nodes: 'n1 n2 n3', shards: 256, voters: () => 'n1', leader: () => 'n1' });
   assert.ok(lines(shardsScreen(factsOf(large), false)).length <= 24, 'one screen');
 });
@@ -179,15 +189,15 @@ void test('of two views of a shard the newer term counts, and in one term the le
 });
 
 void test('ringpost status gets one line of a healthy cluster, what a small one means, and the problems', () => {
-  assert.deepEqual(clusterSummary(sample({ nodes: 'n1 n2 n3' })), {
-    lines: ['3 of 3 nodes alive · 6 of 6 served · 6 with three copies'],
-    problems: [],
-  });
-  const lone = clusterSummary(sample({ nodes: 'n1' }));
-  assert.equal(lone.lines[0], '1 of 1 node alive · 6 of 6 served · 6 with one copy');
-  assert.match(lone.lines[1] ?? '', /^One node/);
+  const { health, ...healthy } = clusterSummary(sample({ nodes: 'n1 n2 n3' }));
+  assert.deepEqual(healthy, { lines: ['3 of 3 nodes up · 6 of 6 served · 6 with 3 replicas'], problems: [] });
+  assert.deepEqual([health.isHealthy, health.faultTolerance, health.shards.fullyReplicated], [true, 1, 6]);
+  const single = clusterSummary(sample({ nodes: 'n1' }));
+  assert.equal(single.lines[0], '1 of 1 node up · 6 of 6 served · 6 with 1 replica');
+  assert.match(single.lines[1] ?? '', /^Single node/);
   const [problem] = clusterSummary(sample({ nodes: 'n1 n2 n3', dead: 'n3' })).problems;
-  assert.match(problem?.what ?? '', /^n3 dead since/);
+  assert.deepEqual([problem?.code, problem?.nodes], ['nodeDown', ['n3']]);
+  assert.match(problem?.what ?? '', /^n3 down since/);
   assert.match(problem?.cure ?? '', /ringpost start/);
 });
 

@@ -28,7 +28,7 @@ void test('token create without an address prints a token of the running node, a
   });
   const said = await say(['token', 'create', '--expires', '2h', '--data', data]);
   assert.deepEqual([said.status, said.out], [0, 'rp1.x\n']);
-  assert.match(said.err, /Good for one node, for 2 h\.[^]*ringpost join 192\.0\.2\.1:2580 --token TOKEN/);
+  assert.match(said.err, /one node and expires in 2 h\.[^]*ringpost join 192\.0\.2\.1:2580 --token TOKEN/);
   await say(['token', 'create', '--data', data]);
   assert.deepEqual(orders, [
     ['createJoinToken', { expiresInMs: 7_200_000 }],
@@ -62,7 +62,7 @@ void test('where no node runs, a token is kept in the directory as a hash, and p
   const data = await initialised(t);
   const said = await say(['token', 'create', '--data', data]);
   assert.equal(said.status, 0);
-  assert.match(said.err, /good from the next start/);
+  assert.match(said.err, /valid when the node starts/);
   const { caHash: pinned, secret } = parseToken(said.out);
   const identity = await readIdentity(data);
   assert.ok(identity);

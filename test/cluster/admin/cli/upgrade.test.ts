@@ -12,26 +12,23 @@ const judge = (others: readonly OtherNode[] | null, features: readonly string[] 
 void test('what is switched on by the last node is no reason against it, and is told', () => {
   const { refusals, changes } = judge([other({ features: ['a'] })], ['a']);
   assert.deepEqual(refusals, []);
-  assert.match(changes.join(), /once all nodes can do it, b is switched on/);
+  assert.match(changes.join(), /once all nodes support them: b;/);
   assert.deepEqual(judge([other()], ['a', 'b']), { refusals: [], changes: [] });
   assert.deepEqual(judge(null, ['a', 'b']), { refusals: [], changes: [] });
 });
 
 void test('data of an older format are taken over, which the version before does not survive', () => {
   const place = { dataFormat: dataFormatVersion - 1, features: own.features, others: [] };
-  assert.match(judgeUpgrade(own, place).changes.join(), /the version before cannot read them any more/);
+  assert.match(judgeUpgrade(own, place).changes.join(), /the previous version cannot read/);
 });
 
 void test('a downgrade below what the cluster does is refused, and so are nodes that have no wire in common', () => {
-  assert.match(
-    judge([], ['a', 'c']).refusals.join(),
-    /cannot do what the cluster does by now \(c\). Cure: take the version/,
-  );
+  assert.match(judge([], ['a', 'c']).refusals.join(), /lacks features .*\(c\)\. Fix: use the version/);
   assert.match(
     judge([other({ protocol: [1, 1] })]).refusals.join(),
-    /n2 runs version 2.0.0, too old .* a version between/,
+    /n2 runs version 2.0.0, which is too old .* an intermediate version/,
   );
-  assert.match(judge([other({ protocol: [4, 4] })]).refusals.join(), /n2 runs version 2.0.0, too new/);
+  assert.match(judge([other({ protocol: [4, 4] })]).refusals.join(), /n2 runs version 2.0.0, which is too new/);
 });
 
 void test('rows of a new version are a feature by themselves, and a node that could not read them a reason against it', () => {

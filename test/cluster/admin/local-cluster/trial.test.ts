@@ -57,24 +57,24 @@ void test('it waits for all nodes, all leaders and all copies', () => {
   ]) {
     assert.ok(!isWhole(status(not), 3), JSON.stringify(not));
   }
-  assert.match(progressOf(status({ goal: 1 }), 3), /· 0 of 256 with 3 copies$/);
+  assert.match(progressOf(status({ goal: 1 }), 3), /· 0 of 256 with 3 replicas$/);
   assert.equal(
     progressOf(status({ shards: { ...shards, atGoal: 180 } }), 3),
-    '3 of 3 nodes alive · 256 of 256 shards led · 180 of 256 with 3 copies',
+    '3 of 3 nodes up · 256 of 256 shards served · 180 of 256 with 3 replicas',
   );
 });
 
 void test('it says how to send, where the leaders are, and which process to kill: one that the commands do not ask', () => {
   const text = instructions(running, { status: status(), password: 'aaaaa-bbbbb', leader: 'n3' });
   assert.match(text, /^The mailbox of you@localhost\.localdomain is led by n3\.$/m);
-  assert.match(text, /shown only now: aaaaa-bbbbb/);
+  assert.match(text, /shown only once\): aaaaa-bbbbb/);
   assert.match(text, /swaks --server 127\.0\.0\.1:2525 --to you@localhost\.localdomain/);
   assert.match(text, /kill n3, which leads that mailbox[^]*kill -9 102\n[^]*start --data data\/n3$/m);
   assert.match(text, /mailbox list you@localhost\.localdomain --data data\/n2/);
   assert.match(text, /n2 {2}process 101 {2}SMTP 2526 .* leads 85/);
   const again = instructions(running, { status: status(), password: null, leader: 'n1' });
   assert.match(again, /account passwd/);
-  assert.match(again, /kill n2, send again[^]*kill -9 101/);
+  assert.match(again, /kill n2, then send[^]*kill -9 101/);
 });
 
 void test('a node that is gone is named with how it ended and how to start it again', () => {
@@ -82,7 +82,10 @@ void test('a node that is gone is named with how it ended and how to start it ag
   assert.ok(second);
   assert.equal(
     goneText(second, formatEnd({ code: null, signal: 'SIGKILL' }), 2),
-    'n2 (process 101) was ended by SIGKILL. The others go on. Start it again: npx ringpost start --data data/n2',
+    'n2 (process 101) was killed by SIGKILL. 2 nodes are still running. Restart it with: npx ringpost start --data data/n2',
   );
-  assert.match(goneText(second, formatEnd({ code: 1, signal: null }), 0), /ended with status 1\. No other is left\./);
+  assert.match(
+    goneText(second, formatEnd({ code: 1, signal: null }), 0),
+    /exited with status 1\. No nodes are running\./,
+  );
 });

@@ -46,16 +46,15 @@ void test('a plan changes nothing; an order answers which map to wait for, and a
     clock: new FakeClock(),
     commands,
     measures: () => ({ shardBytes: 1_000, copyBytesPerSecond: 100 }),
-    stepAside: (reason) => asides.push(reason),
+    stepAside: (reason) => asides.push(reason?.fix ?? null),
   });
   const take = (order: MemberOrder, isPlan = false) => operating.take({ order, isPlan, report });
   const remove = { kind: 'remove', node: nodeId('n4'), isForced: false } as const;
   const planned = await take(remove, true);
   assert.deepEqual([planned.isOrdered, planned.mapVersion, state.asked.length], [false, null, 0]);
-  const moved = await take({ kind: 'move', shard: shardId(0), from: n1, to: nodeId('n4') }, true).catch(
-    (error: unknown) => error,
-  );
-  assert.match(String(moved), /n4 does not answer/);
+  await assert.rejects(take({ kind: 'move', shard: shardId(0), from: n1, to: nodeId('n4') }, true), {
+    code: 'nodeDead',
+  });
   const ordered = await take(remove);
   assert.deepEqual([ordered.isOrdered, ordered.mapVersion], [true, report.map!.version + 1]);
   assert.equal((await take(remove)).mapVersion, ordered.mapVersion);
@@ -66,7 +65,7 @@ void test('a plan changes nothing; an order answers which map to wait for, and a
   const drained = await take({ kind: 'drain' });
   assert.ok(drained.plan.leaders > 0 && drained.mapVersion === null);
   await take({ kind: 'undrain' });
-  assert.deepEqual(asides, ['it is drained; ringpost undrain', null]);
+  assert.deepEqual(asides, ['run "ringpost undrain".', null]);
 });
 
 void test('a plan tells copies, their bytes and the time at the throttle', async () => {
@@ -258,13 +257,13 @@ void test('when the last spare copy is gone the log says so once, and once when 
   dead.add('n3');
   clock.advance(5_000);
   assert.equal(spares.shardsWithout, 1);
-  assert.match(told.splice(0).join(), /^no copy to spare of 1 shard led here/);
+  assert.match(told.splice(0).join(), /^no spare replica for 1 shard/);
   dead.clear();
   copied.add('n3');
   clock.advance(5_000);
   assert.deepEqual([spares.shardsWithout, told], [1, []], 'it is back, and its copy is not');
   copied.clear();
   clock.advance(5_000);
-  assert.deepEqual(told, ['all shards led here have a copy to spare again']);
+  assert.deepEqual(told, ['all shards led by this node have a spare replica again']);
   spares.stop();
 });

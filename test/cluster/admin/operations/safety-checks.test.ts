@@ -42,13 +42,13 @@ void test('what would be lost with a node is named, and needs --force', () => {
     remove('n4'),
     halfDead,
     'majorityLost',
-    /1 shard \(0\) would have no majority of copies without n4. Cure: start n4, n5.*ringpost promote/,
+    /remove n4: 1 shard \(0\) would have no quorum. Fix: start n4, n5.*ringpost promote/,
   );
   assert.deepEqual(judge(remove('n4', true), halfDead), [
-    '1 shard (0) would have no majority of copies: they stay stopped until n5 is back, or until ringpost promote',
+    '1 shard (0) would have no quorum. They stay stopped until n5 returns or you run "ringpost promote".',
   ]);
   const last = { ...halfDead, voters: (shard: number) => (shard === 0 ? 'n4' : 'n1 n2 n3') };
-  refusal(remove('n4'), last, 'majorityLost', /1 shard \(0\) would have no living copy without n4/);
+  refusal(remove('n4'), last, 'majorityLost', /1 shard \(0\) would have no available replica/);
 });
 
 void test('a living node is judged as if it were cut off: never where all would stop, and what stops is named', () => {
@@ -58,23 +58,23 @@ void test('a living node is judged as if it were cut off: never where all would 
       remove('n2', isForced),
       { nodes: 'n1 n2 n3', dead: 'n3' },
       'neededForMajority',
-      /start those that are dead/,
+      /start the nodes that are down/,
     );
   }
   const oneDead = { ...halfDead, dead: 'n5', leader: () => 'n1' };
-  assert.match(judge(remove('n4', true), oneDead)[0]!, /^1 shard \(0\) would have no majority.*until n5 is back/);
+  assert.match(judge(remove('n4', true), oneDead)[0]!, /^1 shard \(0\) would have no quorum.*until n5 returns/);
   const behind: SampleOptions = {
     nodes: 'n1 n2 w1',
     witness: 'w1',
     leader: () => 'n2',
     group: (shard) => (shard === 3 ? { node: id('n2'), role: 'leader', isServed: true, catchingUp: [id('n1')] } : {}),
   };
-  assert.match(judge(remove('n2', true), behind).at(-1)!, /^1 shard \(3\) would have no living copy/);
+  assert.match(judge(remove('n2', true), behind).at(-1)!, /^1 shard \(3\) would have no available replica/);
 });
 
 void test('an edge is none of the nodes that are left, and nobody misses it', () => {
-  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3 e1', edge: 'e1' })[0]!, /two nodes will be left/);
-  assert.match(judge(remove('n3'), { nodes: 'n1 n2 n3 e1', edge: 'e1', dead: 'n3' })[0]!, /two nodes will be left/);
+  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3 e1', edge: 'e1' })[0]!, /two nodes will remain/);
+  assert.match(judge(remove('n3'), { nodes: 'n1 n2 n3 e1', edge: 'e1', dead: 'n3' })[0]!, /two nodes will remain/);
   const two = { edge: 'e1', voters: () => 'n1 n2', leader: () => 'n1' };
   assert.deepEqual(judge({ kind: 'leave' }, { ...two, nodes: 'e1 n1 n2' }), []);
   assert.deepEqual(judge(remove('e1'), { ...two, nodes: 'n1 n2 e1', dead: 'e1' }), []);
@@ -83,16 +83,16 @@ void test('an edge is none of the nodes that are left, and nobody misses it', ()
 void test('without a leader of the metadata nothing is ordered of the members, and a node can be drained', () => {
   const stopped = { nodes: 'n1 n2', dead: 'n2', leader: () => null };
   for (const order of [remove('n2'), { kind: 'leave' }, { kind: 'rebalance' }, { kind: 'stay' }] as const) {
-    refusal(order, stopped, 'metadataStopped', /bring back enough of n1, n2.*ringpost promote/);
+    refusal(order, stopped, 'metadataStopped', /start enough of n1, n2.*ringpost promote/);
   }
-  assert.match(judge({ kind: 'drain' }, stopped)[0]!, /nobody else lives/);
+  assert.match(judge({ kind: 'drain' }, stopped)[0]!, /No other node is up/);
   assert.deepEqual(judge({ kind: 'drain' }, { nodes: 'n1 n2' }), []);
   assert.deepEqual(judge({ kind: 'undrain' }, stopped), []);
 });
 
 void test('below quorum nothing leaves and nothing moves', () => {
   for (const order of [{ kind: 'leave' }, { kind: 'rebalance' }, move(0, 'n1', 'n2')] as const) {
-    refusal(order, halfDead, 'belowQuorum', /1 shard has no majority of copies.*bring back enough of n1, n4, n5/);
+    refusal(order, halfDead, 'belowQuorum', /1 shard has no quorum.*start enough of n1, n4, n5/);
   }
   assert.deepEqual(judge(move(1, 'n1', 'n2'), { ...halfDead, voters: () => 'n1 n3 n4', leader: () => 'n1' }), []);
 });
@@ -102,26 +102,26 @@ void test('shards and metadata that are between two leaders are not taken for st
   for (const order of [remove('n4'), { kind: 'rebalance' }, move(0, 'n1', 'n3')] as const) {
     assert.deepEqual(judge(order, between), [], order.kind);
   }
-  assert.match(judge({ kind: 'leave' }, between)[0]!, /n4 is dead/);
+  assert.match(judge({ kind: 'leave' }, between)[0]!, /n4 is down/);
 });
 
 void test('who leaves hears how many are left, and who is dead and would be waited for', () => {
   assert.deepEqual(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3 n4' }), []);
-  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3' })[0]!, /two nodes will be left/);
+  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2 n3' })[0]!, /two nodes will remain/);
   assert.deepEqual(
     judge({ kind: 'leave' }, { nodes: 'n1 n2 n3 w1', witness: 'w1' }),
     [],
     'the witness votes beside two',
   );
-  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2' })[0]!, /one node will be left/);
-  assert.match(judge({ kind: 'leave' }, { nodes: five, dead: 'n3' })[0]!, /n3 is dead.*ringpost remove n3/);
-  assert.match(judge(remove('n3'), { nodes: 'n1 n2 n3', dead: 'n3' })[0]!, /two nodes will be left/);
+  assert.match(judge({ kind: 'leave' }, { nodes: 'n1 n2' })[0]!, /one node will remain/);
+  assert.match(judge({ kind: 'leave' }, { nodes: five, dead: 'n3' })[0]!, /n3 is down.*ringpost remove n3/);
+  assert.match(judge(remove('n3'), { nodes: 'n1 n2 n3', dead: 'n3' })[0]!, /two nodes will remain/);
 });
 
 void test('a copy moves from who has it to a living node that has none', () => {
   const four = { nodes: 'n1 n2 n3 n4' };
   assert.deepEqual(judge(move(2, 'n1', 'n4'), four), []);
-  refusal(move(2, 'n4', 'n1'), four, 'noSuchCopy', /at n1, n2, n3/);
+  refusal(move(2, 'n4', 'n1'), four, 'noSuchCopy', /on n1, n2, n3/);
   refusal(move(2, 'n1', 'n2'), four, 'copyThere', /--to/);
   refusal(move(2, 'n1', 'n4'), { ...four, dead: 'n4' }, 'nodeDead', /n4/);
   const map = { ...sample(four).map!, moves: [{ shard: shardId(2), from: id('n1'), to: id('n4') }] };

@@ -95,6 +95,6 @@ void test('agreement: prepared nodes stay halted through a restart, and follow o
 void test('agreement: of two commands at once one wins, and none after it', async () => {
   const left = new Survivors();
   await Promise.allSettled([left.promote(n1, first), left.promote(n2, second)]);
-  await assert.rejects(left.promote(n1, second + 1), /follows another/);
+  await assert.rejects(left.promote(n1, second + 1), /another promotion/);
   assert.deepEqual([left.ordered, left.files.get(n1)!.generation], [[n2], second]);
 });

@@ -71,7 +71,7 @@ void test('promotion: a copy that was found rotten since is a refusal with a cur
   const rotten = { ...whole, shard: 1, damagedFrom: logIndex(7) } as unknown as GroupStatus;
   await assert.rejects(promotionsOf(path, promotion, [whole, rotten]).carryOut(), {
     code: 'promotionRefused',
-    message: /copy of 1 shards \(1\) .*Cure: start this node again/,
+    message: /replica of 1 shard \(1\) .*Fix: start this node again/,
   });
   assert.equal(await readPromotion(path), null);
 });

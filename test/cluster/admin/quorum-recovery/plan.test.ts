@@ -67,7 +67,7 @@ const five = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const why = ({ refusal }: PromotionPlan): string => refusal?.text ?? 'nothing against it';
 
 void test('promotion: while a majority lives there is nothing to be given up', () => {
-  assert.match(why(planned(['n1', 'n2', 'n3'], 'n2')), /^2 of 3 nodes are alive, which is a majority/);
+  assert.match(why(planned(['n1', 'n2', 'n3'], 'n2')), /^2 of 3 nodes are up, which is a majority/);
   assert.match(why(planned(['n1', 'n2', w], 'w', [group(0, 'n1 n2 w')])), /majority/);
   assert.equal(why(planned(['n1', 'n2', 'n3'], '')), 'nothing against it');
   assert.equal(why(planned(['n1', 'n2'], '')), 'nothing against it');
@@ -76,7 +76,7 @@ void test('promotion: while a majority lives there is nothing to be given up', (
 
 void test('promotion: a node whose witness may be ahead of it for ever is told the way out', () => {
   const refusal = (alive: string): string => why(planned(['n1', 'n2', w], alive, [group(0, 'n1 n2 w')]));
-  assert.match(refusal('w'), /gone for good.*stop the witness \(w\) and repeat this/);
+  assert.match(refusal('w'), /permanently lost.*stop the witness \(w\)/);
   assert.equal(refusal(''), 'nothing against it');
   for (const alive of ['n2', 'n2 w']) assert.doesNotMatch(refusal(alive), /witness/);
 });
@@ -88,9 +88,9 @@ void test('promotion: while the cluster grows, shards may stand still although m
 });
 
 void test('promotion: not of a lone node, a witness, or one without a map', () => {
-  assert.match(why(planned(['n1'], '', [group(0, 'n1')])), /only node/);
-  assert.match(why(planned([{ id: 'n1', role: 'witness' }, 'n2', 'n3'], '')), /is a witness/);
-  assert.match(why(planned(null, '')), /does not know who is in the cluster/);
+  assert.equal(planned(['n1'], '', [group(0, 'n1')]).refusalReason, 'singleNode');
+  assert.equal(planned([{ id: 'n1', role: 'witness' }, 'n2', 'n3'], '').refusalReason, 'witness');
+  assert.equal(planned(null, '').refusalReason, 'mapUnknown');
 });
 
 void test('promotion: the last node can give up the shards that a removed one took along', () => {
@@ -111,9 +111,11 @@ void test('promotion: shards without a whole copy are given up only by their ver
     group(4, 'n2 n3 n4'),
   ];
   for (const lacking of [0, 3, 5]) {
-    assert.match(why(planned(five, '', groups, { lacking })), /copy of 4 shards \(1 2 3 4\).*--accept-loss 4 /);
+    const plan = planned(five, '', groups, { lacking });
+    assert.equal(plan.refusalReason, 'lossNotAccepted');
+    assert.match(why(plan), /replica of 4 shards \(1 2 3 4\).*--accept-loss 4 /);
   }
-  assert.match(why(planned(five, '', undefined, { lacking: 4 })), /not the loss that was accepted/);
+  assert.equal(planned(five, '', undefined, { lacking: 4 }).refusalReason, 'noLoss');
   const { shards, refusal } = planned(five, '', groups, { lacking: 4 });
   assert.deepEqual([refusal, ...shards.map(({ kept }) => kept)], [null, 'newest', 'none', 'none', 'older', 'older']);
 });
@@ -136,7 +138,7 @@ void test('promotion: one that was begun can be finished beside a majority, and 
   const halted = { ...holdingsOf('n2', 'n1', [group(0, 'n1 n2 n3')]), isHalted: true };
   assert.equal(why(planned(['n1', 'n2', 'n3'], 'n2', undefined, { others: [halted] })), 'nothing against it');
   const others = [{ ...halted, fellows: [self, nodeId('n3')] }];
-  assert.match(why(planned(five, 'n2', undefined, { others })), /^not heard here: n3,/);
+  assert.match(why(planned(five, 'n2', undefined, { others })), /cannot reach n3,/);
 });
 
 void test('promotion: what may be lost is what was accepted without this node', () => {
@@ -164,6 +166,6 @@ void test('promotion: what may be lost is what was accepted without this node', 
 
 void test('promotion: where the successor of a lost voter has lost its log, too, the way out is to stop it', () => {
   const refusal = (alive: string): string => why(planned(['n1', 'n2', 'n4'], alive, [group(0, 'n1 n2 n3 n4')]));
-  assert.match(refusal('n2 n4'), /log was damaged.*stop that one and repeat this/);
+  assert.match(refusal('n2 n4'), /corrupt log.*stop that node/);
   assert.equal(refusal('n2'), 'nothing against it');
 });

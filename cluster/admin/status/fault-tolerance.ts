@@ -1,0 +1,89 @@
+/** How many node failures the cluster survives, as a number for scripts and as sentences for the status screen. */
+import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
+import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
+import {
+  type ClusterFacts,
+  holdsMail,
+  isAtGoal,
+  isVoter,
+  type MemberFact,
+  replicaCount,
+  type ShardFact,
+} from './facts.ts';
+
+/**
+ * The number of further node failures after which every shard still has a quorum and an up-to-date replica. Voters that are down or
+ * catching up do not count. It is 0 if the voters of some shard are unknown.
+ */
+export function faultToleranceOf({ shards, metadata, members }: ClusterFacts): number {
+  const alive = new Set(members.filter((member) => member.alive).map(({ id }) => id));
+  const spareOf = ({ voters, witness, copies }: ShardFact): number => {
+    if (voters === null || copies === null) return 0;
+    const votes = copies + (witness !== null && alive.has(witness) ? 1 : 0);
+    return Math.min(copies - 1, votes - Math.floor(voters.length / 2) - 1);
+  };
+  return Math.max(0, Math.min(spareOf(metadata), ...shards.map(spareOf)));
+}
+
+/** Describes what a cluster of this size survives. These lines are information, not problems. */
+export function toleranceLines({ report, members, goal, shards }: ClusterFacts): string[] {
+  const nodes = members.filter(holdsMail);
+  if (nodes.length <= 1) {
+    const { meshProblem } = report.self;
+    const isOnLoopback = nodes.some(({ address }) => address !== null && isLoopbackAddress(address));
+    const first = isOnLoopback ? 'set mesh.listen to an address they can reach and restart, then ' : '';
+    return [
+      'Single node: accepted mail survives restarts and crashes, but not the loss of this machine.',
+      meshProblem === null
+        ? `To add nodes, ${first}run "ringpost token create" here and "ringpost join" on two other machines.`
+        : `Other nodes cannot join: ${meshProblem}`,
+    ];
+  }
+  if (nodes.length === 2) {
+    if (members.some((member) => isVoter(member) && member.isWitness)) return [witnessLine(members, shards)];
+    return [
+      'Two nodes: no automatic failover. Both store all mail. If one fails, the other defers mail (451) until it returns.',
+      'To tolerate a failure, run "ringpost token create" here and "ringpost join" on a third machine (--witness for a small one).',
+    ];
+  }
+  const wanted = goal ?? 0;
+  if (wanted < 3 || shards.some((shard) => replicaCount(shard) < wanted)) {
+    return ['Until all shards are fully replicated, a node failure may stop some of them.'];
+  }
+  const fewest = shards.reduce((least, { copies }) => Math.min(least, copies ?? wanted), wanted);
+  const spare = fewest - Math.floor(wanted / 2) - 1;
+  // Stopped shards are already listed as a problem.
+  if (spare < 0) return [];
+  if (spare === 0) {
+    return members.some(({ catchingUp }) => catchingUp > 0)
+      ? ['Until all replicas have caught up, another node failure will stop some shards.']
+      : ['Until the failed nodes return or their replicas are rebuilt, another node failure will stop some shards.'];
+  }
+  return [`The cluster tolerates the failure of ${spare === 1 ? 'one node' : `${spare} nodes`}.`];
+}
+
+function witnessLine(members: readonly MemberFact[], shards: readonly ShardFact[]): string {
+  const lagging = members.find((member) => isVoter(member) && (!member.alive || member.catchingUp > 0));
+  if (lagging !== undefined) {
+    const until = lagging.alive ? 'has caught up' : 'returns';
+    return `Two nodes and a witness: until ${lagging.id} ${until}, another failure will stop shards.`;
+  }
+  const voted = shards.filter(({ witness }) => witness !== null).length;
+  return voted === shards.length
+    ? 'Two nodes and a witness: the cluster tolerates the failure of any one of them.'
+    : `Two nodes and a witness: a failure is tolerated once the witness votes in all shards (${voted} of ${shards.length} so far).`;
+}
+
+/** Progress of replication, such as `shards with 3 replicas: 180 of 256`. Null if all replicas are in place or the goal is unknown. */
+export function replicationProgress({ shards, goal }: ClusterFacts): string | null {
+  if (goal === null) return null;
+  const done = shards.filter((shard) => replicaCount(shard) >= goal).length;
+  if (done < shards.length) {
+    return `shards with ${formatPlural(goal, 'replica')}: ${formatCount(done)} of ${formatCount(shards.length)}`;
+  }
+  // From the fourth node on, a join or a leave moves replicas without changing their number.
+  const moving = shards.filter((shard) => shard.state === 'moving' && !isAtGoal(shard)).length;
+  return moving === 0
+    ? null
+    : `shards with all replicas in place: ${formatCount(done - moving)} of ${formatCount(done)}`;
+}
