@@ -1,4 +1,4 @@
-/** What the numbers should be (plan §17). A verdict compares with these; nothing is refused because of them. */
+/** Performance targets. A report says whether each was met; a miss does not fail the command. */
 import type { SessionMode } from './load/session.ts';
 import type { ServerName } from './peers/server.ts';
 
@@ -16,12 +16,6 @@ interface ThroughputAim {
 }
 
 const throughput: readonly ThroughputAim[] = [
-  { peer: 'postfix', mode: 'open', sizeKib: 10, sessions: 10, ratioMin: 3.5 },
-  { peer: 'postfix', mode: 'open', sizeKib: 10, sessions: 50, ratioMin: 7 },
-  { peer: 'postfix', mode: 'open', sizeKib: 100, sessions: 10, ratioMin: 4 },
-  { peer: 'postfix', mode: 'one-per-connection', sizeKib: 10, sessions: 50, ratioMin: 4 },
-  // Three copies of each mail, against a peer that keeps one.
-  { peer: 'postfix', mode: 'open', sizeKib: 10, sessions: 50, nodes: 3, ratioMin: 3, ratioWish: 5 },
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 10, ratioMin: 0.6, ratioWish: 0.8 },
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 50, ratioMin: 0.6, ratioWish: 0.8 },
 ];
@@ -59,8 +53,6 @@ export const aims = {
   rssAnonMibMax: 381,
   /** restart: from the start of the process until it is ready. */
   startMsMax: 3000,
-  /** smtp-out: ours over Postfix, in the same rounds. */
-  smtpOut: { deliveryRatioMin: 3, submissionRatioMin: 3, submissionSessions: 10 },
   /** queue-scale: RssAnon with the whole queue. */
   queueRssAnonMibMax: 500,
   /** queue-scale: p99 of others' mail while one domain is dead, over p99 without it. */

@@ -9,7 +9,7 @@ export interface ReportTable {
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** A sentence that compares what was measured with what is aimed at. */
+/** A comparison of a measurement with its target. */
 export interface Verdict {
   readonly holds: boolean;
   readonly text: string;
@@ -32,10 +32,10 @@ export function formatReport(machine: Machine, settings: Settings, report: Repor
     `settings: ${formatSettings(settings)}`,
   ];
   if (machine.fileSystem === 'tmpfs')
-    parts.push('WARNING: the data is on tmpfs, where an fsync costs nothing: use --root');
+    parts.push('WARNING: the data is on tmpfs, where fsync costs nothing. Use --root to choose a disk.');
   for (const table of report.tables) parts.push('', table.title, formatTable(table.heads, table.rows));
   if (report.verdicts.length > 0) parts.push('');
-  for (const verdict of report.verdicts) parts.push(`${verdict.holds ? 'holds ' : 'MISSED'}  ${verdict.text}`);
+  for (const verdict of report.verdicts) parts.push(`${verdict.holds ? 'met   ' : 'MISSED'}  ${verdict.text}`);
   return `${parts.join('\n')}\n`;
 }
 

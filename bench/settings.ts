@@ -27,7 +27,7 @@ export interface Settings {
   readonly mails: number;
   /** Remote domains that they are for. */
   readonly domains: number;
-  /** queue-scale: mails for one domain that does not answer. */
+  /** queue-scale: mails for one domain that does not respond. */
   readonly deadMails: number;
   /** smtp-out: ours signs with DKIM what is submitted. */
   readonly signs: boolean;
@@ -44,29 +44,29 @@ export interface Settings {
 
 export const usage = `npm run bench -- <scenario> [flags]
   --sessions 1,10,50        concurrent SMTP sessions
-  --size 1,10,100           KiB of each mail, headers and all; rebalance: of those held, and of the other mail
-  --mode open|one-per-connection   (twice for both; the default is both in smtp-in, open elsewhere)
-  --peer postfix|bare       same load against a peer in alternating rounds (may be given twice); imap: dovecot
-  --rounds 5                rounds of each server; medians are printed
-  --seconds 4               length of a round, after --warmup 1 s that does not count
-  --nodes 3                 smtp-in, cluster-…: nodes of ours, all on this machine (1,3,5 for cluster-scaling)
+  --size 1,10,100           message size in KiB, headers included; rebalance: size of stored messages, then of other mail
+  --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, otherwise open)
+  --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
+  --rounds 5                rounds per server; medians are printed
+  --seconds 4               length of a round, after --warmup seconds (default 1)
+  --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,5 for cluster-scaling)
   --recipients 100          distinct recipients; --pick round-robin|uniform
-  --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): mails in the mailbox
+  --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox
   --accounts 100000         accounts-scale, restart, rebalance (1000): accounts
   --connections 10000       idle-connections, imap-idle (2000)
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
-  --mails 10000             smtp-out, queue-scale: mails in the queue; rebalance: in all mailboxes
-  --domains 10              smtp-out, queue-scale: remote domains that they are for
-  --dead-mails 50000        queue-scale: mails for one domain that does not answer
-  --postfix-hold defer|stop smtp-out: by defer_transports and a flush, or by having no queue manager
-  --signed                  smtp-out: ours signs with DKIM (the peer never does)
-  --without-ringpost        peers only
-  --set key=value           handed to ringpost (may be given many times)
-  --root DIR                where data directories are made (default: the system's temporary directory)
-  --keep                    do not delete them
-  --json                    JSON on stdout instead of the table`;
+  --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes
+  --domains 10              smtp-out, queue-scale: number of remote domains
+  --dead-mails 50000        queue-scale: messages for one domain that does not respond
+  --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
+  --signed                  smtp-out: Ringpost signs with DKIM (the peer does not)
+  --without-ringpost        load only the peers
+  --set key=value           override a Ringpost configuration key (repeatable)
+  --root DIR                where data directories are created (default: the system's temporary directory)
+  --keep                    keep the data directories
+  --json                    print JSON instead of tables`;
 
-/** Told to whoever mistyped; never a stack trace. */
+/** A mistake on the command line, reported without a stack trace. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
@@ -125,9 +125,9 @@ export function parseSettings(
   const scenario = positionals[0] ?? '';
   const defaults = defaultsOf(scenario);
   if (defaults === undefined || positionals.length !== 1)
-    throw new UsageError(`no scenario "${positionals.join(' ')}"`);
+    throw new UsageError(`Unknown scenario "${positionals.join(' ')}".`);
   const peers = (values.peer ?? []).map((name) => oneOf('--peer', name, ['postfix', 'bare', 'dovecot'] as const));
-  if (values['without-ringpost'] && peers.length === 0) throw new UsageError('--without-ringpost needs a --peer');
+  if (values['without-ringpost'] && peers.length === 0) throw new UsageError('--without-ringpost requires --peer.');
   return {
     scenario,
     sessions: numbers('--sessions', values.sessions, 1, 10_000) ?? defaults.sessions,
@@ -168,7 +168,7 @@ function parse(args: readonly string[]) {
 function number(flag: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max)) {
-    throw new UsageError(`${flag} wants a number from ${min} to ${max}, not "${text}"`);
+    throw new UsageError(`${flag} must be a number from ${min} to ${max}, not "${text}".`);
   }
   return value;
 }
@@ -178,14 +178,15 @@ function numbers(flag: string, text: string | undefined, min: number, max: numbe
 }
 
 function nodesOf(scenario: string, text: string | undefined, byDefault?: readonly number[]): readonly number[] {
-  if (byDefault === undefined && text !== undefined) throw new UsageError(`--nodes: ${scenario} has nodes of its own`);
+  if (byDefault === undefined && text !== undefined)
+    throw new UsageError(`--nodes does not apply to the scenario ${scenario}.`);
   const counts = numbers('--nodes', text, 1, 9) ?? byDefault ?? [1];
   const [half] = counts.filter((count) => !Number.isInteger(count));
-  if (half !== undefined) throw new UsageError(`--nodes wants whole nodes, not ${half}`);
+  if (half !== undefined) throw new UsageError(`--nodes must be an integer, not ${half}.`);
   return counts;
 }
 
 function oneOf<const T extends readonly string[]>(flag: string, text: string, choices: T): T[number] {
-  if (!choices.includes(text)) throw new UsageError(`${flag} is one of ${choices.join(', ')}, not "${text}"`);
+  if (!choices.includes(text)) throw new UsageError(`${flag} must be one of ${choices.join(', ')}, not "${text}".`);
   return text;
 }

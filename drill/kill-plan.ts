@@ -6,7 +6,7 @@
  * kernel already has, so a missing fsync cannot show here; `test/process/` looks at that with strace.
  * The others come at a random instant: amid DATA, amid a commit, amid recovery of the round before.
  * Of an outbound drill a third comes in the moment in which the far end has a mail and has not said so yet: then nobody
- * but the far end knows (plan P5).
+ * but the far end knows.
  */
 import type { Chance } from './chance.ts';
 

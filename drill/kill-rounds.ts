@@ -47,7 +47,7 @@ export class KillRounds {
     const killedMs = await this.#kill(load, moment);
     const exit = await this.#node.ended();
     if (exit.signal !== 'SIGKILL')
-      throw new Error(`the node ended by itself: ${formatExit(exit)}\n${this.#node.lastWords}`);
+      throw new Error(`The node exited unexpectedly: ${formatExit(exit)}\n${this.#node.lastWords}`);
     await meanwhile;
     this.#node = await this.#node.restart();
     const restartMs = Math.round(systemClock.monotonicMs() - killedMs);

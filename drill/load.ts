@@ -122,10 +122,11 @@ export class Load {
 
   #noteOddities(mail: DrillMail, delivery: Delivery): void {
     const wrongly = delivery.taken.filter((address) => !mail.mailboxOf.has(address));
-    if (wrongly.length > 0) this.oddities.push(`mail ${mail.number}: unknown ${wrongly.join(' ')} was taken`);
+    if (wrongly.length > 0)
+      this.oddities.push(`message ${mail.number}: unknown recipient ${wrongly.join(' ')} was accepted`);
     const isUsual = delivery.outcome === 'accepted' || mail.mailboxOf.size === 0 || mail.isRefused === true;
     if (delivery.answer.kind === 'lost' || isUsual) return;
-    this.oddities.push(`mail ${mail.number}, ${delivery.step}: ${delivery.answer.text}`);
+    this.oddities.push(`message ${mail.number}, ${delivery.step}: ${delivery.answer.text}`);
   }
 }
 

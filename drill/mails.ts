@@ -19,7 +19,7 @@ export interface DrillMail extends LedgerMail {
 
 const sender = 'sender@drill.example';
 const kibibyte = 1024;
-/** Above 64 KiB a body is kept in several rows and staged before its entry (plan §6). */
+/** Above 64 KiB a body is kept in several rows and staged before its entry. */
 const sizeClasses = [
   { share: 0.6, min: kibibyte, max: 16 * kibibyte },
   { share: 0.9, min: 16 * kibibyte, max: 64 * kibibyte },

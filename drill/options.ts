@@ -96,8 +96,8 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
   });
   const nodes = wholeNumber('nodes', values.nodes, 1, 1);
   const membership = values.membership === true;
-  if (membership && nodes > 1) throw new TypeError('--membership brings its own nodes: leave out --nodes');
-  if (nodes === 2) throw new TypeError('--nodes takes 1, or 3 and more: two alone do not survive a fault');
+  if (membership && nodes > 1) throw new TypeError('--membership cannot be combined with --nodes.');
+  if (nodes === 2) throw new TypeError('--nodes must be 1, or 3 or more: two nodes cannot tolerate a fault.');
   return {
     kills: wholeNumber('kills', values.kills, 10, 0),
     outbound: values.outbound === true,
@@ -120,22 +120,23 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
 }
 
 function mailProgramOf(given = false, nodes: number): boolean {
-  if (given && nodes === 1) throw new TypeError('--mail-program takes several nodes: --nodes 3');
-  if (given && findTool('mbsync') === null) throw new TypeError('--mail-program needs mbsync: apt-get install isync');
+  if (given && nodes === 1) throw new TypeError('--mail-program requires --nodes 3 or more.');
+  if (given && findTool('mbsync') === null)
+    throw new TypeError('--mail-program requires mbsync (Debian package isync).');
   return given;
 }
 
 function minutesOf(given = '2'): number {
   const minutes = Number(given);
   if (Number.isFinite(minutes) && minutes > 0) return minutes;
-  throw new TypeError(`--minutes takes a number above 0, not '${given}'`);
+  throw new TypeError(`--minutes must be a number above 0, not "${given}".`);
 }
 
 function stepsOf(given = `1-${steps.length}`): DrillOptions['steps'] {
   const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(given) ?? [];
   const [first, last] = [Number(from), Number(to)];
   if (first >= 1 && first <= last && last <= steps.length) return { first, last };
-  throw new TypeError(`--steps takes one of 1 to ${steps.length}, or several such as 5-7, not '${given}'`);
+  throw new TypeError(`--steps must be a step from 1 to ${steps.length} or a range such as 5-7, not "${given}".`);
 }
 
 function kindsOf(given = ''): FaultKind[] {
@@ -144,7 +145,7 @@ function kindsOf(given = ''): FaultKind[] {
     .filter((word) => word !== '')
     .map((word) => {
       const kind = faultKinds.find((each) => each === word);
-      if (kind === undefined) throw new TypeError(`--faults takes ${faultKinds.join(', ')}, not '${word}'`);
+      if (kind === undefined) throw new TypeError(`--faults accepts ${faultKinds.join(', ')}, not "${word}".`);
       return kind;
     });
 }
@@ -153,5 +154,5 @@ function wholeNumber(name: string, given: string | undefined, byDefault: number,
   if (given === undefined) return byDefault;
   const value = Number(given);
   if (/^\d+$/.test(given) && Number.isSafeInteger(value) && value >= min) return value;
-  throw new TypeError(`--${name} takes a whole number of at least ${min}, not '${given}'`);
+  throw new TypeError(`--${name} must be an integer of at least ${min}, not "${given}".`);
 }

@@ -40,7 +40,7 @@ export async function compareBytes(
     try {
       prefixOf(await showMail(node, mailbox, uid), maker.make(number).bytes);
     } catch (error) {
-      faults.push(`bytes: mail ${number} in ${mailbox}, uid ${uid}: ${(error as Error).message}`);
+      faults.push(`bytes: message ${number} in ${mailbox}, uid ${uid}: ${(error as Error).message}`);
     }
   }
   return faults;

@@ -40,7 +40,7 @@ export function formatTable(result: DrillOutcome, rows: readonly ReportRow[], se
   const lines = [killed, ...rows].map(
     ([name, count, meaning]) => `${name.padEnd(12)}${String(count).padStart(8)}  ${meaning}`,
   );
-  const odd = result.oddities.slice(0, 5).map((oddity) => `  odd: ${oddity}`);
+  const odd = result.oddities.slice(0, 5).map((oddity) => `  unexpected reply: ${oddity}`);
   const faults = result.faults.map((fault) => `  ${fault}`);
   const end = passed ? 'passed' : 'FAILED';
   return [...lines, ...faults, ...odd, `${end}, seed ${seed}`].join('\n');
@@ -48,19 +48,19 @@ export function formatTable(result: DrillOutcome, rows: readonly ReportRow[], se
 
 export function inboundRows(result: DrillResult): readonly ReportRow[] {
   return [
-    ['accepted', result.accepted, 'mails that were answered with 250'],
-    ['found', result.found, 'of these, in every mailbox that they were for'],
+    ['accepted', result.accepted, 'messages acknowledged with 250'],
+    ['found', result.found, 'acknowledged messages present in every recipient mailbox'],
     ['lost', result.lost, 'must be 0'],
-    ['doubled', result.doubled, 'must be 0'],
-    ['refused', result.refused, `of these found: ${result.refusedFound}, must be 0`],
+    ['duplicated', result.doubled, 'must be 0'],
+    ['rejected', result.refused, `found nevertheless: ${result.refusedFound}, must be 0`],
     [
       'unknown',
       result.unknown,
-      `no reply, not sent again; of these found: ${result.unknownFound}, in part: ${result.torn}, must be 0`,
+      `no reply, not resent; found: ${result.unknownFound}, partly delivered: ${result.torn}, must be 0`,
     ],
-    ['resent', result.resent, 'sent again after a lost reply'],
-    ['strays', result.strays, 'copies where they do not belong; must be 0'],
-    ['UID faults', result.uidFaults + result.vanished, 'not growing, or changed after they were seen; must be 0'],
-    ['wrong bytes', result.wrongBytes, 'in the sample that was read; must be 0'],
+    ['resent', result.resent, 'resent after a lost reply'],
+    ['strays', result.strays, 'messages in the wrong mailbox; must be 0'],
+    ['UID faults', result.uidFaults + result.vanished, 'UIDs that did not increase, or changed; must be 0'],
+    ['wrong bytes', result.wrongBytes, 'in the sampled messages; must be 0'],
   ];
 }

@@ -199,7 +199,7 @@ export class BenchNode {
         shouldLead: (shouldLead) => {
           if (!shouldLead) this.#unfit++;
         },
-        refused: (node, reason) => fatal(new Error(`a ping of ${node} was refused: ${reason}`)),
+        refused: (node, reason) => fatal(new Error(`A ping from ${node} was rejected: ${reason}`)),
       },
     });
   }

@@ -65,7 +65,7 @@ class NodeProcess implements RunningNode {
 
   async next(): Promise<unknown> {
     const { value, done } = await this.#lines.next();
-    if (done === true) throw new Error(`node ${this.name} ended early`);
+    if (done === true) throw new Error(`Node ${this.name} exited early.`);
     return JSON.parse(value);
   }
 

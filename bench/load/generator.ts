@@ -202,13 +202,13 @@ class LoadRun implements SessionPlan {
   #fail(text: string): void {
     this.#failures++;
     if (this.#failureTexts.length < failureTextsMax) this.#failureTexts.push(text);
-    if (this.#failures === failuresMax) this.#giveUp('given up: too many failures');
+    if (this.#failures === failuresMax) this.#giveUp('aborted: too many failures');
   }
 
   #watch(): void {
     this.#cancelWatch = this.#clock.after(silenceMsMax, () => {
       if (this.#accepted === this.#acceptedAtLastLook) {
-        return this.#giveUp(`given up: no mail was accepted for ${silenceMsMax / 1000} s`);
+        return this.#giveUp(`aborted: no message was accepted for ${silenceMsMax / 1000} s`);
       }
       this.#acceptedAtLastLook = this.#accepted;
       this.#watch();

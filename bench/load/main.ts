@@ -19,7 +19,7 @@ const defaults = {
 
 const given = JSON.parse(process.argv[2] ?? readFileSync(0, 'utf8')) as Partial<LoadOptions>;
 if (given.port === undefined || given.recipients === undefined || given.recipients.length === 0) {
-  process.stderr.write('the load generator needs at least "port" and "recipients"\n');
+  process.stderr.write('The load generator requires "port" and "recipients".\n');
   process.exit(2);
 }
 const result = await runLoad({ ...defaults, ...given } as LoadOptions);

@@ -175,12 +175,12 @@ export class LoadSession {
       case 'rset':
         return this.#sendMail();
       case 'mail':
-        invariant(this.#recipient, 'a mail under way has a recipient');
+        invariant(this.#recipient, 'a message in flight has a recipient');
         return this.#send('rcpt', this.#recipient.command);
       case 'rcpt':
         return this.#send('data', dataCommand);
       case 'data':
-        invariant(this.#recipient, 'a mail under way has a recipient');
+        invariant(this.#recipient, 'a message in flight has a recipient');
         this.#message.next(this.#recipient.path);
         return this.#send('dot', this.#message.bytes);
       case 'dot':
@@ -229,7 +229,7 @@ export class LoadSession {
     const isOver = answer.startsWith('421') || ['greeting', 'ehlo', 'auth', 'rset', 'quit'].includes(step);
     if (isOver) {
       this.abort();
-      return this.#plan.ended(`${step} was refused: ${answer}`);
+      return this.#plan.ended(`${step} was rejected: ${answer}`);
     }
     this.#recipient = this.#plan.nextRecipient();
     if (this.#recipient === undefined) this.#send('quit', quitCommand);

@@ -29,7 +29,7 @@ async function spawnProgram<Result>(entry: string, options: object): Promise<Res
     errors += text;
   });
   const [code] = (await once(child, 'close')) as [number | null];
-  if (out === '') throw new Error(`the load generator ended with ${code} and no result: ${errors.trim()}`);
+  if (out === '') throw new Error(`The load generator exited with ${code} and no result: ${errors.trim()}`);
   return JSON.parse(out) as Result;
 }
 

@@ -1,4 +1,4 @@
-/** Medians of rounds, and ratios of medians of one run. Numbers of different runs are never compared (plan §17). */
+/** Medians of rounds, and ratios of medians of one run. Numbers of different runs are never compared. */
 
 /** The middle one; the mean of the two middle ones when their number is even; NaN of nothing. */
 export function median(values: readonly number[]): number {

@@ -11,7 +11,7 @@ const startMsMax = 20_000;
 export async function startBare(options: StartOptions): Promise<RunningServer> {
   const smtpPort = await freePort();
   const child = new Child(nodeProgram(), [entry, String(smtpPort), options.dataDir], join(options.dataDir, 'bare.log'));
-  const startMs = await child.ready('bare does not start', () => answersTcp(smtpPort), startMsMax);
+  const startMs = await child.ready('bare is ready', () => answersTcp(smtpPort), startMsMax);
   return {
     name: 'bare',
     version: 'smtp-server 3.21.6, lmdb 3.5.6',

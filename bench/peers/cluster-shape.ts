@@ -38,9 +38,9 @@ export function missingOf({ members, sum }: ClusterView, views: readonly ShardVi
   const atGoal = countAtGoal(views, sum.total);
   const alive = members.filter((node) => node.alive).length;
   const missing = [
-    ...(alive === nodeCount && members.length === nodeCount ? [] : [`${alive} of ${nodeCount} nodes live`]),
-    ...(sum.served === sum.total ? [] : [`${sum.served} of ${sum.total} shards are served`]),
-    ...(atGoal === sum.total ? [] : [`${atGoal} of ${sum.total} shards have all copies`]),
+    ...(alive === nodeCount && members.length === nodeCount ? [] : [`${alive} of ${nodeCount} nodes are up`]),
+    ...(sum.served === sum.total ? [] : [`${sum.served} of ${sum.total} shards are available`]),
+    ...(atGoal === sum.total ? [] : [`${atGoal} of ${sum.total} shards are fully replicated`]),
   ];
   return missing.join(', ');
 }

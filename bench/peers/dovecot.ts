@@ -19,7 +19,7 @@ const startMsMax = 20_000;
 const mailUid = 65534;
 
 export async function startDovecot({ dataDir, hasImap = false }: StartOptions): Promise<RunningServer> {
-  if (!hasImap) throw new Error('--peer dovecot: it is read from, and takes no load by SMTP');
+  if (!hasImap) throw new Error('--peer dovecot supports only the IMAP scenarios.');
   if (!existsSync(dovecotProgram)) throw new Error(`--peer dovecot: ${dovecotProgram} is not installed`);
   const imapPort = await freePort();
   const mail = join(dataDir, 'mail');
@@ -33,7 +33,7 @@ export async function startDovecot({ dataDir, hasImap = false }: StartOptions): 
   const config = join(dataDir, 'dovecot.conf');
   writeFileSync(config, configuration(dataDir, imapPort, owner));
   const child = new Child(dovecotProgram, ['-F', '-c', config], join(dataDir, 'dovecot.log'));
-  const startMs = await child.ready('dovecot does not start', () => answersTcp(imapPort), startMsMax);
+  const startMs = await child.ready('Dovecot is ready', () => answersTcp(imapPort), startMsMax);
   return {
     name: 'dovecot',
     version: `${execFileSync(dovecotProgram, ['--version'], { encoding: 'utf8' }).split(' ')[0]} (mdbox)`,

@@ -19,7 +19,7 @@ const scrapeMsMax = 10_000;
 /** @throws {Error} when it does not answer */
 export async function nodeCounts(name: string, httpPort: number): Promise<NodeCounts> {
   const answer = await httpGet(httpPort, '/metrics', scrapeMsMax);
-  if (answer?.status !== 200) throw new Error(`${name} does not show its metrics: ${answer?.status ?? 'no answer'}`);
+  if (answer?.status !== 200) throw new Error(`Cannot read the metrics of ${name}: ${answer?.status ?? 'no response'}`);
   return countsIn(answer.text);
 }
 

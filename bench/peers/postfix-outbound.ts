@@ -49,7 +49,7 @@ export function postfixOutbound(
     run('postfix', ['reload']);
     // One that has not read the change yet would still do as before.
     const isGone = (): boolean => before === undefined || managerOf(masterPid) !== before;
-    await until('the queue manager of Postfix ends', isGone, changeMsMax);
+    await until('the Postfix queue manager exits', isGone, changeMsMax);
   };
   return {
     port,

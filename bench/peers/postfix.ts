@@ -24,7 +24,7 @@ const drainMsMax = 300_000;
 
 export async function startPostfix(options: StartOptions): Promise<RunningServer> {
   if (!existsSync(postfixProgram)) throw new Error(`--peer postfix: ${postfixProgram} is not installed`);
-  if (process.getuid?.() !== 0) throw new Error('--peer postfix: Postfix starts as root only');
+  if (process.getuid?.() !== 0) throw new Error('--peer postfix requires root.');
   const root = options.dataDir;
   const smtpPort = await freePort();
   layOut(root, smtpPort, options);
@@ -35,7 +35,7 @@ export async function startPostfix(options: StartOptions): Promise<RunningServer
   };
   process.once('exit', killTree);
   const forget = (): void => void process.removeListener('exit', killTree);
-  const startMs = await until('Postfix answers', () => answersTcp(smtpPort), startMsMax);
+  const startMs = await until('Postfix responds', () => answersTcp(smtpPort), startMsMax);
   return {
     name: 'postfix',
     version: postconf(root, 'mail_version'),
@@ -47,12 +47,12 @@ export async function startPostfix(options: StartOptions): Promise<RunningServer
     ...(options.outbound === undefined ? {} : { outbound: postfixOutbound(root, smtpPort, rootPid, options.outbound) }),
     async stop() {
       postfix(root, 'stop');
-      await until('Postfix ends', () => !isAlive(rootPid), 30_000);
+      await until('Postfix exits', () => !isAlive(rootPid), 30_000);
       forget();
     },
     async kill() {
       killTree();
-      await until('Postfix ends', () => !isAlive(rootPid), 10_000);
+      await until('Postfix exits', () => !isAlive(rootPid), 10_000);
       forget();
     },
   };
@@ -75,7 +75,7 @@ async function drain(root: string): Promise<number> {
   const isEmpty = (): boolean => queuedCount(root, ['incoming', 'active']) === 0;
   const tookMs = await until('the Postfix queue is empty', isEmpty, drainMsMax);
   const deferred = queuedCount(root, ['deferred']);
-  if (deferred > 0) throw new Error(`Postfix deferred ${deferred} mails; see: mailq -C ${root}/etc`);
+  if (deferred > 0) throw new Error(`Postfix deferred ${deferred} messages; see: mailq -C ${root}/etc`);
   return tookMs;
 }
 

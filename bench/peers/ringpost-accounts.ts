@@ -24,7 +24,7 @@ export async function importAccounts(socketPath: string, from: number, count: nu
     // The call succeeds also when some of its accounts did not.
     const [example] = failed;
     if (example !== undefined) {
-      const text = `${failed.length} accounts were not made, e.g. ${example.address}: ${example.error.text}`;
+      const text = `${failed.length} accounts were not created, e.g. ${example.address}: ${example.error.text}`;
       throw new Error(`admin API, account-import: ${text}`);
     }
   }

@@ -1,7 +1,7 @@
 /**
  * Our own program as a cluster: `init` on the first node, `join` on the others, all on this machine.
  *
- * Promises: it is under load only once every shard has all its copies and leaders are spread; nothing of it stays behind
+ * Promises: it is under load only once every shard is fully replicated and leaders are spread; nothing of it stays behind
  * when it does not get that far. Accounts are made through the first node. It forms a new cluster each time, so it wants an
  * empty directory.
  */
@@ -37,7 +37,7 @@ const settleOptions = { shareMax: 0.1, timeoutMs: 5_000 };
 
 /** @throws {Error} when it is not whole in time, with what is missing */
 export async function startRingpostCluster(options: StartOptions, nodeCount: number): Promise<RunningServer> {
-  if (options.outbound !== undefined) throw new Error('a cluster of the bench takes mail in only');
+  if (options.outbound !== undefined) throw new Error('Cluster benchmarks support only inbound mail.');
   const startedMs = systemClock.monotonicMs();
   const nodes: ClusterNode[] = [];
   try {
@@ -67,7 +67,7 @@ function runningServer(nodes: ClusterNode[], dataDir: string, sets: readonly str
   const pids = nodes.map(({ pid }) => pid);
   return {
     name: 'ringpost',
-    version: `${ringpostVersion()} of ${nodes.length} nodes`,
+    version: `${ringpostVersion()} on ${nodes.length} nodes`,
     smtpPort: first.smtpPort,
     rootPids: pids,
     startMs,
@@ -98,7 +98,7 @@ async function all(work: readonly Promise<void>[]): Promise<void> {
 }
 
 async function untilWhole(first: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
-  let missing = 'nothing is known';
+  let missing = 'no status received yet';
   const told = (error: unknown): never => {
     throw new Error(`${error instanceof Error ? error.message : String(error)}: ${missing}`);
   };
@@ -112,7 +112,7 @@ async function untilWhole(first: ClusterNode, nodes: readonly ClusterNode[]): Pr
     missing = missingOf(view, shards, nodes.length);
     return missing === '';
   };
-  await until('every shard has all its copies', isWhole, growMsMax).catch(told);
+  await until('every shard is fully replicated', isWhole, growMsMax).catch(told);
   const names = nodes.map(({ name }) => name);
   const isEven = async (): Promise<boolean> => {
     await pause(lookEveryMs.min);
@@ -170,7 +170,7 @@ class ClusterNode {
   async start(sets: readonly string[]): Promise<void> {
     const args = [ringpostProgram, 'start', '--data', this.dataDir, ...sets.flatMap((set) => ['--set', set])];
     this.#child = new Child(nodeProgram(), args, this.#logPath);
-    await this.#child.ready(`${this.name} does not start`, () => isReady(this.httpPort), startMsMax);
+    await this.#child.ready(`${this.name} is ready`, () => isReady(this.httpPort), startMsMax);
   }
 
   /** The cluster as it sees it: not by the command line, whose processes would cost more than what is looked at. */

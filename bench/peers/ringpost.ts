@@ -35,7 +35,7 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
     ...options.sets.flatMap((set) => ['--set', set]),
   ];
   const child = new Child(nodeProgram(), args, join(options.dataDir, 'ringpost.log'));
-  const startMs = await child.ready('ringpost does not start', () => isReady(httpPort), startMsMax);
+  const startMs = await child.ready('Ringpost is ready', () => isReady(httpPort), startMsMax);
   // The first account is made by `quickstart`.
   if (isNew) await importAccounts(socketPath, 1, options.accounts);
   if (isNew && (hasImap || outbound !== undefined)) await setPassword(socketPath);

@@ -15,11 +15,11 @@ import { serverLabel, withServer } from './servers.ts';
 const activeMax = 1000;
 
 export const accountsScale: Scenario = {
-  what: 'cost of a mail to 1,000 active accounts, alone and among --accounts',
+  what: 'cost per message for 1,000 active accounts, with and without --accounts others',
   defaults: { sessions: [10], sizesKib: [10], modes: ['open'] },
   run(settings, progress) {
     const active = Math.min(activeMax, settings.accounts);
-    progress(`making ${active} and ${settings.accounts} accounts`);
+    progress(`creating ${active} and ${settings.accounts} accounts`);
     return withServer(settings, 'ringpost', active, (few) =>
       withServer(settings, 'ringpost', settings.accounts, async (many) => {
         progress('alternating rounds');

@@ -37,16 +37,16 @@ const quietMs = 45_000;
 const askedMs = 1_000;
 
 export const clusterIdle: Scenario = {
-  what: 'CPU, memory and mesh traffic of a cluster of --nodes that nobody uses, for --seconds 30',
+  what: 'CPU, memory and mesh traffic of an idle cluster of --nodes, over --seconds 30',
   defaults: { sessions: [50], sizesKib: [10], modes: ['open'], seconds: 30, nodes: [3] },
   run(settings, progress) {
-    progress(`a cluster of ${settings.nodes[0]} nodes`);
+    progress(`forming a cluster of ${settings.nodes[0]} nodes`);
     return withServer(settings, 'ringpost', settings.recipients, async (server) => {
       progress('warm-up');
       await warmUp(settings, server);
-      progress(`${quietMs / 1000} s in which it comes to rest`);
+      progress(`waiting ${quietMs / 1000} s for the cluster to settle`);
       await pause(quietMs);
-      progress(`nothing, for ${settings.seconds} s`);
+      progress(`measuring for ${settings.seconds} s`);
       return idleReport(server, await rest(server, settings.seconds));
     });
   },
@@ -88,7 +88,7 @@ export function idleReport(
     servers: [serverLabel(server)],
     tables: [
       {
-        title: `at rest for ${seconds.toFixed(0)} s`,
+        title: `idle for ${seconds.toFixed(0)} s`,
         heads: ['node', 'leads', 'cpu % of a core', 'RssAnon MiB', 'mesh in B/s', 'mesh out B/s', 'both', 'commits/s'],
         rows: nodes.map((node) => [
           ...[node.name, node.leads, node.cpuShare * 100, node.rssAnonBytes / 2 ** 20],
@@ -98,7 +98,7 @@ export function idleReport(
     ],
     verdicts: [
       ...nodes.map(idleVerdict),
-      { holds: elections === 0, text: `${elections} elections or moved leaders at rest (aim: 0)` },
+      { holds: elections === 0, text: `${elections} elections or leader transfers while idle (target: 0)` },
     ],
     data: { seconds, nodes, elections },
   };
@@ -108,7 +108,7 @@ const bothWays = (node: IdleNode): number => node.bytesInPerSecond + node.bytesO
 
 function formatTraffic(node: IdleNode): string {
   const bytes = bothWays(node);
-  return Number.isNaN(bytes) ? 'nobody knows what' : `${(bytes / 1000).toFixed(1)} KB/s`;
+  return Number.isNaN(bytes) ? 'unknown traffic' : `${(bytes / 1000).toFixed(1)} KB/s`;
 }
 
 function idleVerdict(node: IdleNode): Verdict {
@@ -118,5 +118,5 @@ function idleVerdict(node: IdleNode): Verdict {
   const holds = node.cpuShare < cpuShareMax && mib < rssAnonMibMax && bothWays(node) < bytesPerSecondMax;
   const measured = `${(node.cpuShare * 100).toFixed(2)} % of a core, RssAnon ${mib.toFixed(0)} MiB, ${formatTraffic(node)} on the mesh`;
   const aim = `less than ${cpuShareMax * 100} %, ${rssAnonMibMax} MiB, ${bytesPerSecondMax / 1000} KB/s`;
-  return { holds, text: `${node.name} at rest: ${measured} (aim: ${aim})` };
+  return { holds, text: `${node.name} idle: ${measured} (target: ${aim})` };
 }

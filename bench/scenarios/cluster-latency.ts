@@ -1,7 +1,7 @@
 /**
  * `cluster-latency`: how long a mail waits for its `250` in a cluster that is not at its limit.
  *
- * First as fast as it goes, which tells the limit; then at a steady pace below it. The pace is kept as other people's mail
+ * First at the maximum rate, to find the limit; then at a steady pace below it. The pace is kept as other people's mail
  * keeps it: what a stall held up is made up for, and two times are told, that from MAIL and that from when a mail was due.
  */
 import { aims } from '../aims.ts';
@@ -16,17 +16,17 @@ import type { Scenario } from './scenario.ts';
 import { serverLabel, withServer } from './servers.ts';
 
 export const clusterLatency: Scenario = {
-  what: 'latency of a cluster of --nodes at 70 % of the most that it takes',
+  what: 'latency of a cluster of --nodes at 70 % of its maximum throughput',
   defaults: { sessions: [50], sizesKib: [10], modes: ['open'], seconds: 10, nodes: [3] },
   async run(settings, progress) {
-    progress(`a cluster of ${settings.nodes[0]} nodes`);
+    progress(`forming a cluster of ${settings.nodes[0]} nodes`);
     return withServer(settings, 'ringpost', settings.recipients, async (server) => {
       progress('warm-up');
       await warmUp(settings, server);
-      progress('as fast as it goes');
+      progress('maximum rate');
       const fastest = await roundsOf(settings, () => runRound(server, clusterLoad(settings)));
       const perSecond = medianRound(fastest).mailsPerSecond * aims.clusterLatency.loadShare;
-      progress(`at ${perSecond.toFixed(0)} mails/s`);
+      progress(`at ${perSecond.toFixed(0)} msg/s`);
       const pace = { ...clusterLoad(settings), perSecond, makesUp: true };
       const paced = await roundsOf(settings, () => runRound(server, pace));
       return latencyReport(server, perSecond, fastest, paced);
@@ -55,10 +55,10 @@ export function latencyReport(
       {
         title: 'medians of the rounds (max: of all rounds)',
         heads: [
-          ...['load', 'mails/s', 'p50 ms', 'p99 ms', 'max ms', 'p99 since due', 'max since due'],
-          ...['cpu µs/mail', 'copies', 'elections', 'others %'],
+          ...['load', 'msg/s', 'p50 ms', 'p99 ms', 'max ms', 'p99 since due', 'max since due'],
+          ...['cpu µs/msg', 'copies', 'elections', 'others %'],
         ],
-        rows: [row('as fast as it goes', limit), row(`${share} of that`, steady)],
+        rows: [row('maximum rate', limit), row(`${share} of that`, steady)],
       },
     ],
     verdicts: [
@@ -83,11 +83,11 @@ function latencyVerdicts(perSecond: number, { p99Ms, sinceDueP99Ms, mailsPerSeco
   return [
     {
       holds: p99Ms < p99MsMax,
-      text: `p99 of 250: ${p99Ms.toFixed(0)} ms from MAIL, ${sinceDueP99Ms.toFixed(0)} ms from when it was due (aim: less than ${p99MsMax} from MAIL)`,
+      text: `p99 of 250: ${p99Ms.toFixed(0)} ms from MAIL, ${sinceDueP99Ms.toFixed(0)} ms from the scheduled time (target: less than ${p99MsMax} from MAIL)`,
     },
     {
       holds: kept >= paceShareMin,
-      text: `the pace of ${perSecond.toFixed(0)} mails/s: ${(kept * 100).toFixed(0)} % of it was kept (aim: ${paceShareMin * 100} % or more)`,
+      text: `offered rate of ${perSecond.toFixed(0)} msg/s: ${(kept * 100).toFixed(0)} % achieved (target: ${paceShareMin * 100} % or more)`,
     },
   ];
 }

@@ -51,13 +51,13 @@ export function scalingReport(measured: readonly MeasuredCluster[]): Report {
       {
         title: 'medians of the rounds (max: of all rounds); CPU and memory of all nodes together',
         heads: [
-          ...['nodes', 'mails/s', 'spread %', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/mail', 'load cpu µs/mail'],
-          ...['RssAnon MiB', 'copies', 'elections', 'others %', 'whole after s'],
+          ...['nodes', 'msg/s', 'spread %', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/msg', 'load cpu µs/msg'],
+          ...['RssAnon MiB', 'copies', 'elections', 'others %', 'replicated after s'],
         ],
         rows: measured.map(row),
       },
       {
-        title: 'node by node (CPU: of this node, for each mail of the cluster)',
+        title: 'per node (CPU time of the node per message that the cluster accepted)',
         heads: ['of', ...nodeHeads],
         rows: measured.flatMap(({ nodes, rounds }) => medianRound(rounds).nodes.map((n) => [nodes, ...nodeCells(n)])),
       },

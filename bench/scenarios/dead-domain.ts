@@ -80,7 +80,7 @@ async function timeOthers(
   const load = { sessions: settings.sessions[0] ?? 10, sizeBytes, mode: 'open', seconds: 1, warmupSeconds: 0 } as const;
   const options = submissionLoad(outboundOf(server), { ...load, mails, perSecond, recipients, pick: 'round-robin' });
   mustBeClean(server.name, await spawnLoad(options));
-  await until('all of them are at the sink', async () => (await sink.counts()).mails >= mails, arriveMsMax);
+  await until('all messages have reached the sink', async () => (await sink.counts()).mails >= mails, arriveMsMax);
   return sink.counts();
 }
 
@@ -95,9 +95,9 @@ export function deadDomainTable({ mails, without, beside }: DeadDomain): ReportT
     Math.max(...rounds.map(({ latency }) => latency.maxMs)),
   ];
   return {
-    title: `others' mail at ${perSecond} a second, from DATA here to the final dot there, medians`,
+    title: `latency of other mail at ${perSecond} per second, from DATA to arrival at the sink, medians`,
     heads: ['dead domain', 'p50 ms', 'p99 ms', 'max ms'],
-    rows: [row('none', without), row(`${mails} mails`, beside)],
+    rows: [row('none', without), row(`${mails} messages`, beside)],
   };
 }
 
@@ -105,6 +105,6 @@ export function deadDomainVerdict({ mails, without, beside }: DeadDomain): Verdi
   const p99 = (rounds: readonly SinkCounts[]): number => medianOf(rounds, ({ latency }) => latency.p99Ms);
   const value = ratio(p99(beside), p99(without));
   const aim = aims.deadDomainP99RatioMax;
-  const text = `a dead domain with ${mails} mails: ${value.toFixed(2)} times the p99 of others' mail (aim: ${aim} or less)`;
+  const text = `a dead domain with ${mails} messages: ${value.toFixed(2)} times the p99 of other mail (target: ${aim} or less)`;
   return { holds: value <= aim, text };
 }

@@ -10,10 +10,13 @@ export function growthVerdicts(what: string, small: Round, large: Round): Verdic
   const faster = ratio(large.mailsPerSecond, small.mailsPerSecond);
   const most = 1 + aims.growthMax;
   return [
-    { holds: dearer <= most, text: `${what}: ${dearer.toFixed(2)} times the CPU a mail (aim: ${most} or less)` },
+    {
+      holds: dearer <= most,
+      text: `${what}: ${dearer.toFixed(2)} times the CPU per message (target: ${most} or less)`,
+    },
     {
       holds: faster >= 1 / most,
-      text: `${what}: ${faster.toFixed(2)} times the throughput (aim: ${(1 / most).toFixed(2)} or more)`,
+      text: `${what}: ${faster.toFixed(2)} times the throughput (target: ${(1 / most).toFixed(2)} or more)`,
     },
   ];
 }
@@ -24,11 +27,11 @@ export function memoryVerdict(what: string, rounds: readonly Round[]): Verdict {
   const aim = aims.rssAnonMibMax;
   return {
     holds: rssAnonMib < aim,
-    text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon at most (aim: less than ${aim})`,
+    text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon at most (target: less than ${aim})`,
   };
 }
 
-export const roundHeads = ['mails/s', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/mail', 'RssAnon MiB', 'others %'];
+export const roundHeads = ['msg/s', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/msg', 'RssAnon MiB', 'others %'];
 
 export function roundCells(round: Round): number[] {
   return [

@@ -40,7 +40,7 @@ export const idleConnections: Scenario = {
 };
 
 export const imapIdle: Scenario = {
-  what: 'the same of IMAP sessions in IDLE',
+  what: 'memory of --connections IMAP sessions in IDLE',
   defaults: { ...defaults, connections: 2_000 },
   run: (settings, progress) => run(settings, progress, true),
 };
@@ -56,7 +56,7 @@ async function run(settings: Settings, progress: (text: string) => void, isImap:
     servers: held.map(({ label }) => label),
     tables: [
       {
-        title: `after ${holdMs / 1000} s of silence`,
+        title: `after ${holdMs / 1000} s idle`,
         heads: ['server', 'opened', 'lost', 'opened in s', 'KiB each', 'RssAnon MiB', 'cpu ms/s while idle'],
         rows: held.map((h) => [
           ...[h.name, h.opened, h.lost, h.openSeconds, h.kibEach, h.after.rssAnonBytes / 2 ** 20, h.cpuMsPerSecond],
@@ -71,10 +71,10 @@ async function run(settings: Settings, progress: (text: string) => void, isImap:
 function verdict({ connections }: Settings, { opened, lost, kibEach, after }: Held, isImap: boolean): Verdict {
   const mib = after.rssAnonBytes / 2 ** 20;
   const isSmall = isImap ? mib < aims.rssAnonMibMax : kibEach < aims.idleConnectionKibMax;
-  const aim = isImap ? `less than ${aims.rssAnonMibMax} MiB in all` : `less than ${aims.idleConnectionKibMax} each`;
+  const aim = isImap ? `less than ${aims.rssAnonMibMax} MiB in total` : `less than ${aims.idleConnectionKibMax} each`;
   return {
     holds: opened === connections && lost === 0 && isSmall,
-    text: `${opened} idle connections held, ${lost} lost, ${kibEach.toFixed(1)} KiB each, ${mib.toFixed(0)} MiB in all (aim: ${connections}, 0, ${aim})`,
+    text: `${opened} idle connections held, ${lost} lost, ${kibEach.toFixed(1)} KiB each, ${mib.toFixed(0)} MiB in total (target: ${connections}, 0, ${aim})`,
   };
 }
 
@@ -107,6 +107,6 @@ async function hold(settings: Settings, server: RunningServer, isImap: boolean):
 
 async function nextReport(lines: AsyncIterator<string>): Promise<{ opened: number; lost: number; seconds: number }> {
   const { value, done } = await lines.next();
-  if (done === true) throw new Error('the process that holds the connections ended early');
+  if (done === true) throw new Error('The process that holds the connections exited early.');
   return JSON.parse(value);
 }

@@ -54,7 +54,7 @@ interface Takeover {
 }
 
 export const idleGroups: Scenario = {
-  what: 'CPU and memory of --groups groups on three nodes with nothing to do; one node dies',
+  what: 'CPU and memory of --groups idle Raft groups on three nodes, and of a failover',
   defaults: { sessions: [1], sizesKib: [1], modes: ['open'] },
   async run(settings, progress) {
     const directory = mkdtempSync(join(settings.root, 'ringpost-bench-groups-'));
@@ -64,10 +64,10 @@ export const idleGroups: Scenario = {
       try {
         await becomeLed(nodes, settings.groups, progress);
         await becomeQuiet(nodes);
-        progress(`nothing, for ${warmMs / 1000} s that do not count, and ${holdMs / 1000} s that do`);
+        progress(`warming up for ${warmMs / 1000} s, then measuring for ${holdMs / 1000} s`);
         await pause(warmMs);
         const idle = await hold(nodes);
-        progress(`${nodes.at(-1)!.name} is killed`);
+        progress(`killing ${nodes.at(-1)!.name}`);
         const takeover = await killLast(nodes, settings.groups);
         return reportOf(settings, idle, takeover);
       } finally {
@@ -85,11 +85,11 @@ async function becomeLed(
   progress: (text: string) => void,
 ): Promise<void> {
   await until(
-    'every group is led where it should be, and all nodes know it',
+    'every group has its preferred leader, and all nodes know it',
     async () => {
       const counts = await countsOf(nodes);
       if (total(counts, 'served') < groups || counts.some(({ led }) => led < groups)) return false;
-      progress(`all groups are led: ${counts.map(({ served }) => served).join(', ')}`);
+      progress(`groups led per node: ${counts.map(({ served }) => served).join(', ')}`);
       if (total(counts, 'misplaced') === 0) return true;
       for (const node of nodes) await node.spread();
       await pause(spreadMs);
@@ -101,7 +101,7 @@ async function becomeLed(
 
 async function becomeQuiet(nodes: readonly RunningNode[]): Promise<void> {
   await until(
-    'nothing is written and no group says anything',
+    'all groups are idle',
     async () => {
       const before = total(await countsOf(nodes), 'groupFrames');
       await pause(quietMs);
@@ -171,7 +171,7 @@ async function killLast(nodes: readonly RunningNode[], groups: number): Promise<
 async function countsOf(nodes: readonly RunningNode[]): Promise<readonly NodeCounts[]> {
   const all = await Promise.all(nodes.map((node) => node.counts()));
   for (const [at, { unfit }] of all.entries()) {
-    if (unfit > 0) throw new Error(`the disk or the clock of ${nodes[at]!.name} hung: run it on a quieter machine`);
+    if (unfit > 0) throw new Error(`The disk or clock of ${nodes[at]!.name} stalled. Use a less busy machine.`);
   }
   return all;
 }
@@ -180,7 +180,7 @@ function total(counts: readonly NodeCounts[], of: 'served' | 'misplaced' | 'grou
   return counts.reduce((sum, each) => sum + each[of], 0);
 }
 
-function reportOf(settings: Settings, idle: readonly Idle[], takeover: readonly Takeover[]): Report {
+function reportOf(settings: Settings, idle: readonly Idle[], failover: readonly Takeover[]): Report {
   return {
     servers: [`${nodeCount} nodes over Unix sockets, without an engine`],
     tables: [idleTable(settings.groups, idle), takeoverTable(takeover)],
@@ -191,7 +191,7 @@ function reportOf(settings: Settings, idle: readonly Idle[], takeover: readonly 
 
 function idleTable(groups: number, idle: readonly Idle[]): ReportTable {
   return {
-    title: `${groups} groups at rest for ${holdMs / 1000} s`,
+    title: `${groups} groups idle for ${holdMs / 1000} s`,
     heads: [
       ...['node', 'leads', 'cpu % of a core', 'RssAnon MiB', 'frames/s', 'KiB/s'],
       ...["groups' frames", 'transactions', 'suspicions'],
@@ -205,10 +205,10 @@ function idleTable(groups: number, idle: readonly Idle[]): ReportTable {
 
 function takeoverTable(takeover: readonly Takeover[]): ReportTable {
   return {
-    title: `one node is killed; all groups are served again after ${Math.round(takeover[0]?.tookMs ?? 0)} ms`,
+    title: `one node is killed; all groups failed over in ${Math.round(takeover[0]?.tookMs ?? 0)} ms`,
     heads: [
       ...['node', 'groups taken over', 'votes', 'in transactions', 'no-ops', 'in transactions', 'other transactions'],
-      ...['slowest ms', "groups' frames sent", 'all', 'KiB', 'suspicions'],
+      ...['slowest ms', 'group frames sent', 'all', 'KiB', 'suspicions'],
     ],
     rows: takeover.map((of) => {
       const { votes, noops, others } = sorted(of.commits);
@@ -239,7 +239,7 @@ function idleVerdict({ name, cpuShare, rssAnonBytes, groupFrames, commits }: Idl
   const isSilent = groupFrames === 0 && commits === 0;
   return {
     holds: cpuShare < cpuShareMax && mib < rssAnonMibMax && isSilent,
-    text: `${name} at rest: ${(cpuShare * 100).toFixed(2)} % of a core, RssAnon ${mib.toFixed(0)} MiB, ${groupFrames} frames and ${commits} transactions of groups (aim: less than ${cpuShareMax * 100} %, less than ${rssAnonMibMax} MiB, 0, 0)`,
+    text: `${name} idle: ${(cpuShare * 100).toFixed(2)} % of a core, RssAnon ${mib.toFixed(0)} MiB, ${groupFrames} frames and ${commits} transactions of groups (target: less than ${cpuShareMax * 100} %, less than ${rssAnonMibMax} MiB, 0, 0)`,
   };
 }
 
@@ -248,6 +248,6 @@ function takeoverVerdict({ name, commits }: Takeover): Verdict {
   const { votes } = sorted(commits);
   return {
     holds: votes.length === voteTransactions && commits.length <= transactionsMax,
-    text: `${name}, takeover: ${sum(votes, 'votes')} votes in ${votes.length} transactions, ${commits.length} in all (aim: ${voteTransactions}, at most ${transactionsMax})`,
+    text: `${name}, failover: ${sum(votes, 'votes')} votes in ${votes.length} transactions, ${commits.length} in total (target: ${voteTransactions}, at most ${transactionsMax})`,
   };
 }

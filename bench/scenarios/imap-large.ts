@@ -40,7 +40,7 @@ interface Stage {
 }
 
 export const imapLarge: Scenario = {
-  what: 'cost of a mail in a folder of --messages mails; others beside STORE 1:*',
+  what: 'cost per message in a folder of --messages, and latency of other mail during STORE 1:*',
   defaults: { sessions: [10], sizesKib: [1], modes: ['open'], messages: 100_000, seconds: 10 },
   run: (settings, progress) =>
     withServer(
@@ -49,7 +49,7 @@ export const imapLarge: Scenario = {
       others.length + 1,
       async (server) => {
         const stages = await grow(settings, server, progress);
-        progress('mail for others, alone and beside STORE 1:*');
+        progress('sending other mail, with and without STORE 1:*');
         const alone = await timeOthers(settings, server);
         const changes = [changeIn(stages.length), changeIn(stages.length + 1)];
         const storing = run(server, [select, ...changes], settings.seconds + settings.warmupSeconds);
@@ -69,7 +69,7 @@ async function grow(settings: Settings, server: RunningServer, progress: (text: 
   const stages: Stage[] = [];
   for (let messages = appended; messages < settings.messages; ) {
     const added = Math.min(messages, settings.messages - messages);
-    progress(`${messages} mails and ${added} more`);
+    progress(`${messages} messages and ${added} more`);
     const copy = `COPY 1:${added} INBOX`;
     messages += added;
     const isTimed = messages >= timedFrom;
@@ -84,7 +84,7 @@ async function grow(settings: Settings, server: RunningServer, progress: (text: 
 }
 
 function portOf({ imapPort }: RunningServer): number {
-  if (imapPort === undefined) throw new Error('the server has no IMAP');
+  if (imapPort === undefined) throw new Error('The server has no IMAP listener.');
   return imapPort;
 }
 
@@ -111,21 +111,21 @@ function report(
   const delayMs = beside.maxMs - alone.p50Ms;
   const growth = (name: string, of: (stage: Stage) => number) => {
     const dearer = first && last ? ratio(of(last), of(first)) : 1;
-    const text = `${name}: ${dearer.toFixed(2)} times the time a message in ${last?.messages} as in ${first?.messages}`;
-    return { holds: dearer <= 1 + aims.growthMax, text: `${text} (aim: ${1 + aims.growthMax} or less)` };
+    const text = `${name}: ${dearer.toFixed(2)} times as long per message in ${last?.messages} as in ${first?.messages}`;
+    return { holds: dearer <= 1 + aims.growthMax, text: `${text} (target: ${1 + aims.growthMax} or less)` };
   };
   return {
     servers: [serverLabel(server)],
     tables: [
       {
-        title: 'time of one command, for each message',
+        title: 'command time per message',
         heads: ['messages', 'COPY µs', 'FETCH FLAGS µs', 'STORE µs', 'RssAnon MiB'],
         rows: stages.map((stage) => Object.values(stage)),
       },
       {
-        title: `250 to mail for others, ${othersPerSecond} a second`,
+        title: `latency of other mail at ${othersPerSecond} per second`,
         heads: ['', 'p50 ms', 'p99 ms', 'max ms'],
-        rows: [row('alone', alone), row('beside STORE 1:*', beside)],
+        rows: [row('alone', alone), row('during STORE 1:*', beside)],
       },
     ],
     verdicts: [
@@ -134,7 +134,7 @@ function report(
       growth('STORE', ({ storeUs }) => storeUs),
       {
         holds: delayMs <= aims.bulkDelayMsMax,
-        text: `STORE 1:* delays others' 250 by ${delayMs.toFixed(0)} ms at most (aim: ${aims.bulkDelayMsMax})`,
+        text: `STORE 1:* delays other mail by ${delayMs.toFixed(0)} ms at most (target: ${aims.bulkDelayMsMax})`,
       },
     ],
     data: { stages, alone, beside },

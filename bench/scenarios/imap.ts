@@ -34,14 +34,14 @@ interface Measured {
 }
 
 export const imap: Scenario = {
-  what: 'SELECT, FETCH, SEARCH and APPEND in a mailbox of --messages mails',
+  what: 'SELECT, FETCH, SEARCH and APPEND in a mailbox of --messages messages',
   defaults: { sessions: [10], sizesKib: [10], modes: ['open'], seconds: 2, messages: 10_000 },
   run(settings, progress) {
     const names: ServerName[] = [...(settings.hasRingpost ? (['ringpost'] as const) : []), ...settings.peers];
     const measureAll = async (running: readonly RunningServer[]): Promise<Report> => {
       const filled = new Map<ServerName, Pick<Measured, 'fillPerSecond' | 'first'>>();
       for (const server of running) {
-        progress(`${server.name}: ${settings.messages} mails, and the first reading`);
+        progress(`${server.name}: appending ${settings.messages} messages, then reading them once`);
         const { mailsPerSecond } = await load(settings, server, { kind: 'fill', ...sizeOf(settings) });
         const { ms } = await load(settings, server, { kind: 'read', messages: settings.messages, turn: 0 });
         filled.set(server.name, { fillPerSecond: mailsPerSecond, first: ms });
@@ -69,7 +69,7 @@ export const imap: Scenario = {
 const sizeOf = ({ messages, sessions }: Settings) => ({ messages, connections: sessions[0] ?? 10 });
 
 async function load(settings: Settings, server: RunningServer, task: ImapTask) {
-  if (server.imapPort === undefined) throw new Error(`${server.name} cannot be read over IMAP: take --peer dovecot`);
+  if (server.imapPort === undefined) throw new Error(`${server.name} does not support IMAP. Use --peer dovecot.`);
   const result = await spawnImapLoad({
     ...task,
     port: server.imapPort,
@@ -109,7 +109,7 @@ function report(settings: Settings, measured: readonly Measured[]): Report {
   const heads = (what: string, unit: string): string[] => [
     what,
     ...measured.map(({ server }) => `${server} ${unit}`),
-    ...peers.map(({ server }) => `over ${server}`),
+    ...peers.map(({ server }) => `ratio to ${server}`),
   ];
   const row = (name: string, of: (one: Measured) => number) => [
     ...[name, ...measured.map(of)],
@@ -124,13 +124,13 @@ function report(settings: Settings, measured: readonly Measured[]): Report {
         rows: operations.map(({ name }) => row(name, (one) => msOf(one, name))),
       },
       {
-        title: 'the same, the first time after the mailbox was filled',
+        title: 'time of the first command after the mailbox was filled',
         heads: heads('command', 'ms'),
         rows: operations.map(({ name }) => row(name, ({ first }) => first[name]!)),
       },
       {
-        title: 'mails a second, medians (more is better)',
-        heads: heads('APPEND', 'mails/s'),
+        title: 'messages per second, medians (more is better)',
+        heads: heads('APPEND', 'msg/s'),
         rows: [
           row('on 1 connection', (one) => appendOf(one, 'appendOne')),
           row(several, (one) => appendOf(one, 'appendSeveral')),
@@ -152,7 +152,10 @@ function verdicts(ours: Measured, peer: Measured, several: string): Verdict[] {
   const { timeRatioMax, appendRatioMin } = aims.imap;
   const times = Object.entries(timeRatioMax).map(([name, max]): Verdict => {
     const found = ratio(msOf(ours, name), msOf(peer, name));
-    return { holds: found <= max, text: `${name}: ${found.toFixed(2)} of ${peer.server}'s time (aim: at most ${max})` };
+    return {
+      holds: found <= max,
+      text: `${name}: ${found.toFixed(2)} of ${peer.server}'s time (target: at most ${max})`,
+    };
   });
   const rates = (
     [
@@ -163,7 +166,7 @@ function verdicts(ours: Measured, peer: Measured, several: string): Verdict[] {
     const found = ratio(appendOf(ours, which), appendOf(peer, which));
     return {
       holds: found >= min,
-      text: `APPEND ${name}: ${found.toFixed(2)} of ${peer.server}'s rate (aim: at least ${min})`,
+      text: `APPEND ${name}: ${found.toFixed(2)} of ${peer.server}'s rate (target: at least ${min})`,
     };
   });
   return [...times, ...rates];

@@ -24,7 +24,7 @@ const accounts = 2;
 const warmRounds = 4;
 
 export const mailboxScale: Scenario = {
-  what: 'cost of a mail with 0 to --messages mails in its mailbox',
+  what: 'cost per message with 0 to --messages messages in its mailbox',
   defaults: { sessions: [10], sizesKib: [1], modes: ['open'] },
   run: (settings, progress) =>
     withServer(settings, 'ringpost', accounts, async (server) => {
@@ -33,7 +33,7 @@ export const mailboxScale: Scenario = {
       const slices: Round[] = [];
       const sliceMails = Math.ceil(settings.messages / sliceCount);
       for (let slice = 0; slice < sliceCount; slice++) {
-        progress(`slice ${slice + 1} of ${sliceCount}: ${sliceMails} mails`);
+        progress(`slice ${slice + 1} of ${sliceCount}: ${sliceMails} messages`);
         slices.push(await runRound(server, { ...loadOf(settings, grows), sessions: fillSessions, mails: sliceMails }));
       }
       progress('alternating: the empty and the full mailbox');
@@ -75,19 +75,19 @@ function report(
   return {
     servers: [serverLabel(server)],
     tables: [
-      { title: 'while one mailbox fills', heads: ['mails in it', ...roundHeads], rows },
+      { title: 'while one mailbox fills', heads: ['messages stored', ...roundHeads], rows },
       {
         title: 'alternating rounds, medians',
         heads: ['mailbox', ...roundHeads],
         rows: [
           ['empty at first', ...roundCells(small)],
-          [`${mails} mails`, ...roundCells(large)],
+          [`${mails} messages`, ...roundCells(large)],
         ],
       },
     ],
     verdicts: [
-      ...growthVerdicts(`a mailbox of ${mails} mails against an empty one on a new node`, small, large),
-      memoryVerdict(`a mailbox of ${mails} mails`, [...slices, ...full]),
+      ...growthVerdicts(`a mailbox of ${mails} messages against an empty one on a new node`, small, large),
+      memoryVerdict(`a mailbox of ${mails} messages`, [...slices, ...full]),
     ],
     data: { slices, empty, full },
   };

@@ -109,7 +109,7 @@ export function formatCopies(copies: Copies): string {
 }
 
 export const nodeHeads = [
-  ...['node', 'leads', 'cpu µs/mail', 'RssAnon MiB', 'own mails', 'entries/commit', 'mesh KiB/mail'],
+  ...['node', 'leads', 'cpu µs/msg', 'RssAnon MiB', 'own messages', 'entries/commit', 'mesh KiB/msg'],
 ];
 
 export function nodeCells(node: NodeRound): Cell[] {
@@ -126,9 +126,9 @@ export function clusterVerdicts(what: string, copies: Copies, elections: number)
   return [
     {
       holds: isTold && few.length === 0,
-      text: `${what}: copies named by 250: ${formatCopies(copies)} (aim: a majority, always)`,
+      text: `${what}: replicas reported in 250 replies: ${formatCopies(copies)} (target: a majority, always)`,
     },
-    { holds: elections === 0, text: `${what}: ${elections} elections or moved leaders under load (aim: 0)` },
+    { holds: elections === 0, text: `${what}: ${elections} elections or leader transfers under load (target: 0)` },
   ];
 }
 

@@ -42,7 +42,7 @@ const emptyMsMax = 60_000;
 const lookMs = 20;
 
 export function outboundOf(server: RunningServer): Outbound {
-  if (server.outbound === undefined) throw new Error(`${server.name} does not send mail out`);
+  if (server.outbound === undefined) throw new Error(`${server.name} does not support outbound mail.`);
   return server.outbound;
 }
 
@@ -78,7 +78,8 @@ export async function runOutboundRound(
   await untilEmpty(server, outbound);
   const after = costOf(server);
   const final = await sink.counts();
-  if (final.mails !== load.mails) throw new Error(`${server.name}: ${final.mails} mails at the sink of ${load.mails}`);
+  if (final.mails !== load.mails)
+    throw new Error(`${server.name}: ${final.mails} of ${load.mails} messages reached the sink`);
   await syncDisks();
   return {
     mails: load.mails,
@@ -109,7 +110,9 @@ async function untilDelivered(
     if (counts.mails >= mails) return { counts, firstMs };
     if (counts.mails > seen) [seen, seenAtMs] = [counts.mails, nowMs];
     if (nowMs - seenAtMs > silenceMsMax) {
-      throw new Error(`${server.name}: ${seen} of ${mails} mails at the sink, and none for ${silenceMsMax / 1000} s`);
+      throw new Error(
+        `${server.name}: ${seen} of ${mails} messages at the sink, and none for ${silenceMsMax / 1000} s`,
+      );
     }
     await pause(lookMs);
   }

@@ -1,4 +1,4 @@
-/** A node with a large queue, killed amid a delivery: how soon it serves again, and how soon attempts go on. */
+/** A node with a large queue, killed amid a delivery: how soon it serves again, and how soon delivery resumes. */
 import { systemClock } from '../../runtime/base/clock.ts';
 import type { LoadOptions } from '../load/generator.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
@@ -41,7 +41,7 @@ export async function measureRestart(
   const startMs = systemClock.monotonicMs();
   const [restarted, firstMailMs] = await Promise.all([
     start(),
-    until('attempts go on', arrived(1), deliveryMsMax).then(() => systemClock.monotonicMs() - startMs),
+    until('delivery resumes', arrived(1), deliveryMsMax).then(() => systemClock.monotonicMs() - startMs),
   ]);
   // What was begun when it died waits for its time; all the others leave at once.
   return { server: restarted, times: { readyMs: restarted.startMs, firstMailMs } };
@@ -50,8 +50,11 @@ export async function measureRestart(
 export function restartVerdicts(restarts: readonly RestartTimes[]): Verdict[] {
   const of = (what: string, pick: (times: RestartTimes) => number): Verdict => {
     const value = median(restarts.map(pick));
-    const text = `restart after kill -9, until ${what}: ${value.toFixed(0)} ms (aim: ${aims.startMsMax} or less)`;
+    const text = `restart after kill -9, until ${what}: ${value.toFixed(0)} ms (target: ${aims.startMsMax} or less)`;
     return { holds: value <= aims.startMsMax, text };
   };
-  return [of('it is ready', ({ readyMs }) => readyMs), of('the next mail is out', ({ firstMailMs }) => firstMailMs)];
+  return [
+    of('it is ready', ({ readyMs }) => readyMs),
+    of('the next message is delivered', ({ firstMailMs }) => firstMailMs),
+  ];
 }

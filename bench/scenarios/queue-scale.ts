@@ -66,12 +66,12 @@ export const queueScale: Scenario = {
         const load = liveLoad(settings);
         const restarts: Awaited<ReturnType<typeof measureRestart>>['times'][] = [];
         for (let i = 0; i < Math.min(3, settings.rounds); i++) {
-          progress('killing it amid a delivery');
+          progress('killing the node during delivery');
           const { server, times } = await measureRestart(large, start, sink, load);
           large = server;
           restarts.push(times);
         }
-        if (settings.deadMails > 0) progress(`a dead domain with ${settings.deadMails} mails`);
+        if (settings.deadMails > 0) progress(`a dead domain with ${settings.deadMails} messages`);
         const dead = settings.deadMails === 0 ? null : await measureDeadDomain(settings, sink, routesTo(sink));
         return {
           servers: [serverLabel(large)],
@@ -115,7 +115,7 @@ async function fill(settings: Settings, server: RunningServer, progress: (text: 
   const mails = Math.ceil(settings.mails / sliceCount);
   const recipients = outboundRecipients(settings.domains, settings.domains, liveDomains);
   for (let slice = 0; slice < sliceCount; slice++) {
-    progress(`slice ${slice + 1} of ${sliceCount}: ${mails} mails`);
+    progress(`slice ${slice + 1} of ${sliceCount}: ${mails} messages`);
     const before = costOf(server);
     const load = { ...liveLoad(settings), sessions: fillSessions, mails, recipients };
     const result = mustBeClean(server.name, await spawnLoad(submissionLoad(outboundOf(server), load)));
@@ -150,7 +150,7 @@ async function compare(
 function sliceTable(slices: readonly Slice[]) {
   return {
     title: 'while the queue fills, with the first attempts',
-    heads: ['mails in it', 'mails/s taken', 'cpu µs/mail', 'RssAnon MiB'],
+    heads: ['messages queued', 'msg/s accepted', 'cpu µs/msg', 'RssAnon MiB'],
     rows: slices.map((slice) => [slice.mailsBefore, slice.submittedPerSecond, slice.cpuUsPerMail, slice.rssAnonMib]),
   };
 }
@@ -161,9 +161,9 @@ function roundTable(settings: Settings, alone: readonly OutboundRound[], among: 
     ...[round.rssAnonMib, round.othersShare * 100],
   ];
   return {
-    title: `${liveMails} mails for ${liveDomains} other domains, alternating rounds, medians`,
-    heads: ['queue', 'in mails/s', 'in cpu µs', 'out mails/s', 'out cpu µs', 'RssAnon MiB', 'others %'],
-    rows: [row('empty', medianOutbound(alone)), row(`${settings.mails} mails`, medianOutbound(among))],
+    title: `${liveMails} messages for ${liveDomains} other domains, alternating rounds, medians`,
+    heads: ['queue', 'in msg/s', 'in cpu µs', 'out msg/s', 'out cpu µs', 'RssAnon MiB', 'others %'],
+    rows: [row('empty', medianOutbound(alone)), row(`${settings.mails} messages`, medianOutbound(among))],
   };
 }
 
@@ -176,9 +176,9 @@ function growthVerdicts(
   const most = 1 + aims.growthMax;
   const growth = (what: string, value: number): Verdict => ({
     holds: value <= most,
-    text: `${what}: ${value.toFixed(2)} times the CPU a mail (aim: ${most} or less)`,
+    text: `${what}: ${value.toFixed(2)} times the CPU per message (target: ${most} or less)`,
   });
-  const queue = `a queue of ${settings.mails} mails against none`;
+  const queue = `a queue of ${settings.mails} messages against an empty one`;
   const rssAnonMib = Math.max(large.rssAnonMib, ...slices.map((slice) => slice.rssAnonMib));
   return [
     // The first slice makes the domains.
@@ -187,7 +187,7 @@ function growthVerdicts(
     growth(`attempt, ${queue}`, ratio(large.deliverCpuUsPerMail, small.deliverCpuUsPerMail)),
     {
       holds: rssAnonMib < aims.queueRssAnonMibMax,
-      text: `${settings.mails} mails in the queue: ${rssAnonMib.toFixed(0)} MiB RssAnon (aim: less than ${aims.queueRssAnonMibMax})`,
+      text: `${settings.mails} messages in the queue: ${rssAnonMib.toFixed(0)} MiB RssAnon (target: less than ${aims.queueRssAnonMibMax})`,
     },
   ];
 }

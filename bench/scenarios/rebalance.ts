@@ -47,7 +47,7 @@ export interface Measured {
 }
 
 export const rebalance: Scenario = {
-  what: "a node joins --nodes that hold --mails for --accounts: bytes moved, and others' mail meanwhile",
+  what: 'a node joins --nodes that hold --mails for --accounts: bytes moved, and latency of other mail',
   defaults: { sessions: [10], sizesKib: [20], modes: ['open'], seconds: 5, nodes: [3], accounts: 1_000, mails: 5_000 },
   run: (settings, progress) => {
     requireDisk(settings);
@@ -72,7 +72,7 @@ function requireDisk({ root, mails, sizesKib, nodes }: Settings): void {
   if (freeMib >= neededMib) return;
   const gib = (size: number): string => (size / 1024).toFixed(0);
   throw new Error(
-    `${mails} mails need some ${gib(neededMib)} GiB in ${root}, where ${gib(freeMib)} are free. Cure: --root with another disk, or fewer --mails`,
+    `${mails} messages need about ${gib(neededMib)} GiB, but ${root} has ${gib(freeMib)} GiB free. Choose another disk with --root, or reduce --mails.`,
   );
 }
 
@@ -92,7 +92,7 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
       ...options,
     }).then((result) => mustBeClean('ringpost', result));
 
-  progress(`${mails} mails of ${fillBytes / 1024} KiB for ${accounts} mailboxes`);
+  progress(`${mails} messages of ${fillBytes / 1024} KiB for ${accounts} mailboxes`);
   const filled = await load(server, { sessions: fillSessions, mails, sizeBytes: fillBytes });
   await server.settle();
   const perSecond = Math.ceil(filled.mailsPerSecond * aims.rebalance.loadShare);
@@ -101,7 +101,7 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
   const paced = async (when: When, of: RunningServer): Promise<void> => {
     const result = await load(of, pace);
     rounds.push({ when, result });
-    progress(`${when}: p99 ${result.latency.p99Ms.toFixed(0)} ms at ${perSecond} mails/s`);
+    progress(`${when}: p99 ${result.latency.p99Ms.toFixed(0)} ms at ${perSecond} msg/s`);
   };
 
   const bytesAtFirst = await bytesIn(server);
@@ -151,12 +151,12 @@ export function rebalanceReport(server: Pick<RunningServer, 'name' | 'version'>,
     tables: [
       {
         title: `a node joins ${nodes} that hold ${(heldBytes / mib).toFixed(0)} MiB of mail`,
-        heads: ['whole after s', 'moved MiB', 'ideal MiB', 'moved / ideal'],
+        heads: ['replicated after s', 'moved MiB', 'ideal MiB', 'moved / ideal'],
         rows: [[tookMs / 1000, movedBytes / mib, idealBytes / mib, moved]],
       },
       {
-        title: `other mail meanwhile, ${sizeBytes / 1024} KiB at ${perSecond} mails/s, round by round`,
-        heads: ['when', 'mails/s', 'p50 ms', 'p99 ms', 'max ms', 'p99 since due'],
+        title: `other mail meanwhile, ${sizeBytes / 1024} KiB at ${perSecond} msg/s, round by round`,
+        heads: ['when', 'msg/s', 'p50 ms', 'p99 ms', 'max ms', 'p99 since due'],
         rows: rounds.map(({ when, result: { mailsPerSecond, latency, sinceDue } }): Cell[] => [
           ...[when, mailsPerSecond, latency.p50Ms, latency.p99Ms, latency.maxMs, sinceDue.p99Ms],
         ]),
@@ -165,13 +165,13 @@ export function rebalanceReport(server: Pick<RunningServer, 'name' | 'version'>,
     verdicts: [
       {
         holds: moved <= movedRatioMax,
-        text: `bytes moved: ${moved.toFixed(2)} times the share of the new node (aim: at most ${movedRatioMax})`,
+        text: `bytes moved: ${moved.toFixed(2)} times the share of the new node (target: at most ${movedRatioMax})`,
       },
       {
         holds: slower <= p99RatioMax,
         text:
-          `p99 of other mail while it joins: ${p99('while it joins').toFixed(0)} ms, ${slower.toFixed(2)} times that before ` +
-          `(medians of the rounds; aim: at most ${p99RatioMax})`,
+          `p99 of other mail while it joins: ${p99('while it joins').toFixed(0)} ms, ${slower.toFixed(2)} times the p99 before ` +
+          `(medians of the rounds; target: at most ${p99RatioMax})`,
       },
     ],
     data: measured,

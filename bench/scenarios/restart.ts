@@ -1,6 +1,6 @@
 /**
  * `restart`: how long a node with a million mails and 100,000 accounts takes from the start of its process until it is
- * ready, after an orderly stop and after `kill -9`.
+ * ready, after a clean stop and after `kill -9`.
  */
 import { benchAddresses } from '../load/recipients.ts';
 import { median } from '../measure/medians.ts';
@@ -14,14 +14,14 @@ import type { Scenario } from './scenario.ts';
 import { makeDataDir, removeDataDir, serverLabel, syncDisks } from './servers.ts';
 
 export const restart: Scenario = {
-  what: 'start time of a node that holds --messages mails and --accounts accounts',
+  what: 'start time of a node that holds --messages messages and --accounts accounts',
   defaults: { sessions: [10], sizesKib: [1], modes: ['open'] },
   async run(settings, progress) {
     const dataDir = makeDataDir(settings, 'ringpost');
     const start = (): Promise<RunningServer> =>
       servers.ringpost({ dataDir, accounts: settings.accounts, sets: settings.sets });
     try {
-      progress(`making ${settings.accounts} accounts and ${settings.messages} mails`);
+      progress(`creating ${settings.accounts} accounts and ${settings.messages} messages`);
       let server = await start();
       const label = serverLabel(server);
       const afterStop: number[] = [];
@@ -79,7 +79,7 @@ function loadOf(settings: Settings) {
 
 function report(label: string, afterStop: readonly number[], afterKill: readonly number[]): Report {
   const cases = [
-    ['an orderly stop', afterStop],
+    ['a clean stop', afterStop],
     ['kill -9', afterKill],
   ] as const;
   return {
@@ -93,7 +93,7 @@ function report(label: string, afterStop: readonly number[], afterKill: readonly
     ],
     verdicts: cases.map(([name, times]) => ({
       holds: median(times) <= aims.startMsMax,
-      text: `start after ${name}: ${median(times).toFixed(0)} ms (aim: ${aims.startMsMax} or less)`,
+      text: `start after ${name}: ${median(times).toFixed(0)} ms (target: ${aims.startMsMax} or less)`,
     })),
     data: { startMsAfterStop: afterStop, startMsAfterKill: afterKill },
   };

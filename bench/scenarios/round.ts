@@ -66,7 +66,7 @@ export async function runRound(server: RunningServer, load: Omit<LoadOptions, 'h
   const looks = [firstLook, await lookAtNodes(server)] as const;
   const stored = server.storedMails === undefined ? result.mailsAll : server.storedMails() - storedBefore;
   if (stored !== result.mailsAll)
-    throw new Error(`${server.name} accepted ${result.mailsAll} mails and stored ${stored}`);
+    throw new Error(`${server.name} accepted ${result.mailsAll} messages and stored ${stored}`);
   await syncDisks();
   return {
     mailsPerSecond: result.mailsPerSecond,

@@ -35,7 +35,7 @@ interface Measured extends Combination {
 }
 
 export const smtpIn: Scenario = {
-  what: 'mails a second and latency, by sessions, size, and connections kept open or not',
+  what: 'messages per second and latency, by sessions, message size and connection mode',
   defaults: { sessions: [1, 10, 50], sizesKib: [1, 10, 100], modes: ['open', 'one-per-connection'], nodes: [1] },
   async run(settings, progress) {
     const names: ServerName[] = [...(settings.hasRingpost ? (['ringpost'] as const) : []), ...settings.peers];
@@ -90,8 +90,8 @@ function measure(settings: Settings, names: readonly ServerName[], combination: 
 }
 
 const heads = [
-  ...['mode', 'KiB', 'sessions', 'server', 'mails/s', 'spread %', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/mail'],
-  ...['load cpu µs/mail', 'RssAnon MiB', 'settle ms', 'others %'],
+  ...['mode', 'KiB', 'sessions', 'server', 'msg/s', 'spread %', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/msg'],
+  ...['load cpu µs/msg', 'RssAnon MiB', 'settle ms', 'others %'],
 ];
 
 function row({ mode, sizeKib, sessions, server, median, rounds }: Measured): Cell[] {
@@ -125,12 +125,12 @@ function report(names: readonly ServerName[], measured: readonly Measured[]): Re
     tables: [
       { title: 'medians of the rounds (max: of all rounds)', heads, rows: measured.map(row) },
       {
-        title: `${first} over peer (throughput: more is better; others: less is better)`,
-        heads: ['mode', 'KiB', 'sessions', 'peer', 'mails/s', 'p50', 'p99', 'cpu/mail', 'RssAnon'],
+        title: `ratio of ${first} to peer (throughput: more is better; others: less is better)`,
+        heads: ['mode', 'KiB', 'sessions', 'peer', 'msg/s', 'p50', 'p99', 'cpu/msg', 'RssAnon'],
         rows: ratios.map(({ ours, peer, theirs }) => ratioRow(ours, peer, theirs)),
       },
       {
-        title: 'node by node, medians of the rounds (copies and elections: of the cluster, in all rounds)',
+        title: 'per node, medians of the rounds (copies and elections: of the cluster, in all rounds)',
         heads: ['mode', 'KiB', 'sessions', ...nodeHeads, 'copies', 'elections'],
         rows: measured.flatMap(nodeRows),
       },
@@ -169,7 +169,7 @@ function peerVerdicts(
     const value = ratio(ours.median.mailsPerSecond, theirs.median.mailsPerSecond);
     const what = loadName(ours);
     const wish = ratioWish === undefined ? '' : `, better ${ratioWish}`;
-    const text = `${what}: ${value.toFixed(2)} times ${peer}'s throughput (aim: ${ratioMin} or more${wish})`;
+    const text = `${what}: ${value.toFixed(2)} times ${peer}'s throughput (target: ${ratioMin} or more${wish})`;
     return [{ holds: value >= ratioMin, text }];
   });
 }
@@ -198,7 +198,7 @@ function loadVerdicts(measured: readonly Measured[]): Verdict[] {
   return [
     {
       holds: worst <= aim,
-      text: `load generator: ${worst.toFixed(0)} µs of CPU a mail of 10 KiB, open (aim: ${aim} or less)`,
+      text: `load generator: ${worst.toFixed(0)} µs of CPU per message of 10 KiB, open (target: ${aim} or less)`,
     },
   ];
 }
@@ -209,7 +209,7 @@ function quietVerdict(measured: readonly Measured[]): Verdict {
   const aim = aims.othersShareMax;
   return {
     holds: busiest <= aim,
-    text: `a quiet machine: other work took up to ${percent(busiest)} of the cores (aim: ${percent(aim)} or less)`,
+    text: `background load: other processes used up to ${percent(busiest)} of the cores (target: ${percent(aim)} or less)`,
   };
 }
 

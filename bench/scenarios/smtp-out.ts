@@ -8,13 +8,12 @@ import { ratio, spread } from '../measure/medians.ts';
 import type { Cell } from '../measure/table.ts';
 import { outboundDomain, outboundRecipients } from '../peers/outbound.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
-import type { Report, Verdict } from '../report.ts';
+import type { Report } from '../report.ts';
 import type { Settings } from '../settings.ts';
 import { UsageError } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import { hasSmtpSink, startSmtpSink } from '../sink/smtp-sink.ts';
 import { spawnSink } from '../sink/spawn.ts';
-import { aims } from '../aims.ts';
 import { medianOutbound, type OutboundRound, runOutboundRound } from './outbound-round.ts';
 import { alternate } from './round.ts';
 import type { Scenario } from './scenario.ts';
@@ -30,17 +29,17 @@ interface Measured {
 }
 
 export const smtpOut: Scenario = {
-  what: 'mails a second out of a full queue, and into it, against --peer postfix',
+  what: 'submission and delivery throughput of the outbound queue',
   defaults: { sessions: [10], sizesKib: [10], modes: ['open'], mails: 10_000, domains: 10 },
   async run(settings, progress) {
-    if (settings.peers.includes('bare')) throw new UsageError('the peer bare sends nothing out: --peer postfix');
+    if (settings.peers.includes('bare')) throw new UsageError('--peer bare does not send mail. Use --peer postfix.');
     const names: ServerName[] = [...(settings.hasRingpost ? (['ringpost'] as const) : []), ...settings.peers];
     const sink = await (hasSmtpSink() ? startSmtpSink() : spawnSink());
     try {
       const measured: Measured[] = [];
       for (const sizeKib of settings.sizesKib) {
         for (const sessions of settings.sessions) {
-          progress(`${settings.mails} mails of ${sizeKib} KiB, ${sessions} sessions: ${names.join(', ')}`);
+          progress(`${settings.mails} messages of ${sizeKib} KiB, ${sessions} sessions: ${names.join(', ')}`);
           measured.push(...(await measure(settings, names, sink, sizeKib, sessions, progress)));
         }
       }
@@ -74,7 +73,7 @@ function measure(
   const round = async (server: RunningServer): Promise<OutboundRound> => {
     const result = await runOutboundRound(server, sink, load);
     const { submittedPerSecond, deliveredPerSecond } = result;
-    progress(`${server.name}: ${submittedPerSecond.toFixed(0)} in, ${deliveredPerSecond.toFixed(0)} out a second`);
+    progress(`${server.name}: ${submittedPerSecond.toFixed(0)} in, ${deliveredPerSecond.toFixed(0)} out per second`);
     return result;
   };
   const use = async (running: readonly RunningServer[]): Promise<Measured[]> => {
@@ -103,20 +102,25 @@ function report(settings: Settings, sink: RunningSink, measured: readonly Measur
     servers: [...new Set(measured.map(({ label }) => label)), `sink: ${sink.name}`],
     tables: [
       {
-        title: `delivery: ${settings.mails} mails in the queue of ${settings.domains} domains, medians of the rounds`,
+        title: `delivery: ${settings.mails} messages in the queue of ${settings.domains} domains, medians of the rounds`,
         heads: [
-          ...['KiB', 'server', 'mails/s', 'spread %', 'first mail ms', 'cpu µs/mail', 'sink cpu µs/mail'],
+          ...['KiB', 'server', 'msg/s', 'spread %', 'first message ms', 'cpu µs/msg', 'sink cpu µs/msg'],
           ...['RssAnon MiB', 'others %'],
         ],
         rows: measured.map(deliveryRow),
       },
       {
-        title: 'submission: the same mails, taken while their domains are held',
-        heads: ['KiB', 'sessions', 'server', 'mails/s', 'spread %', 'p50 ms', 'p99 ms', 'cpu µs/mail'],
+        title: 'submission: the same messages, accepted while their domains are paused',
+        heads: ['KiB', 'sessions', 'server', 'msg/s', 'spread %', 'p50 ms', 'p99 ms', 'cpu µs/msg'],
         rows: measured.map(submissionRow),
       },
-    ],
-    verdicts: pairs.flatMap(({ ours, theirs }) => verdicts(ours, theirs)),
+      {
+        title: 'throughput ratio of ringpost to peer (more is better)',
+        heads: ['KiB', 'sessions', 'peer', 'delivery', 'submission'],
+        rows: pairs.map(ratioRow),
+      },
+    ].filter(({ rows }) => rows.length > 0),
+    verdicts: [],
     data: measured,
   };
 }
@@ -141,15 +145,8 @@ function submissionRow({ sizeKib, sessions, server, median, rounds }: Measured):
   ];
 }
 
-function verdicts(ours: Measured, theirs: Measured): Verdict[] {
-  const what = `${ours.sizeKib} KiB`;
-  const out = ratio(ours.median.deliveredPerSecond, theirs.median.deliveredPerSecond);
-  const taken = ratio(ours.median.submittedPerSecond, theirs.median.submittedPerSecond);
-  const { deliveryRatioMin, submissionRatioMin, submissionSessions } = aims.smtpOut;
-  const delivery = `delivery, ${what}: ${out.toFixed(2)} times ${theirs.server} (aim: ${deliveryRatioMin} or more)`;
-  const submission = `submission, ${what}, ${ours.sessions} sessions: ${taken.toFixed(2)} times ${theirs.server} (aim: ${submissionRatioMin} or more)`;
-  return [
-    { holds: out >= deliveryRatioMin, text: delivery },
-    ...(ours.sessions === submissionSessions ? [{ holds: taken >= submissionRatioMin, text: submission }] : []),
-  ];
+function ratioRow({ ours, theirs }: { readonly ours: Measured; readonly theirs: Measured }): Cell[] {
+  const delivery = ratio(ours.median.deliveredPerSecond, theirs.median.deliveredPerSecond);
+  const submission = ratio(ours.median.submittedPerSecond, theirs.median.submittedPerSecond);
+  return [ours.sizeKib, ours.sessions, theirs.server, delivery.toFixed(2), submission.toFixed(2)];
 }

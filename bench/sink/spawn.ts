@@ -21,7 +21,7 @@ export async function spawnSink(options: SinkProcessOptions = {}): Promise<Runni
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const next = async <T>(): Promise<T> => {
     const { value, done } = await lines.next();
-    if (done === true) throw new Error('the sink ended early');
+    if (done === true) throw new Error('The sink exited early.');
     return JSON.parse(value) as T;
   };
   const ask = (word: string): Promise<SinkCounts> => {

@@ -82,7 +82,7 @@ class ClusterDrill {
   async #form(): Promise<ProcessCluster> {
     const { nodes, mailProgram } = this.#options;
     const imapSets = mailProgram ? ['imap.allowClearAuth=true'] : [];
-    this.#progress(`forming a cluster of ${nodes}`);
+    this.#progress(`forming a cluster of ${nodes} nodes`);
     this.#cluster = await startCluster({
       nodes,
       directory: this.#directory,
@@ -111,17 +111,17 @@ class ClusterDrill {
   #kinds(): { readonly kinds: readonly FaultKind[]; readonly skipped: readonly string[] } {
     const wanted = this.#options.kinds.length === 0 ? faultKinds : this.#options.kinds;
     if (canStallDisks() || !wanted.includes('diskStall')) return { kinds: wanted, skipped: [] };
-    const skipped = ['disk stalls: they need strace: apt-get install strace'];
+    const skipped = ['disk stalls, which need strace (apt-get install strace)'];
     return { kinds: wanted.filter((kind) => kind !== 'diskStall'), skipped };
   }
 
   async #judge(cluster: ProcessCluster, traffic: MailTraffic, rounds: FaultRounds): Promise<ClusterDrillResult> {
     const { nodes, minutes, seed } = this.#options;
-    this.#progress('no more faults; the clients send what is left');
+    this.#progress('faults finished; sending the remaining messages');
     await traffic.finish();
     await rounds.reviveTheDead();
     const failures = await this.#goal(cluster, rounds.failures);
-    this.#progress('all mail is in; waiting for the outboxes, then reading');
+    this.#progress('all messages sent; waiting for delivery, then checking the mailboxes');
     const { records } = rounds;
     const mailProgram = (await this.#program?.finish()) ?? null;
     const living = cluster.nodes.filter(({ isRunning }) => isRunning);
@@ -146,12 +146,12 @@ class ClusterDrill {
     const failures = [...before];
     const gone = cluster.nodes.filter(({ isRunning }) => !isRunning).map(({ id }) => id);
     // Their copies would be waited for in vain.
-    if (gone.length > 0) return [...failures, `in the end: ${gone.join(', ')} does not run`];
+    if (gone.length > 0) return [...failures, `final check: not running: ${gone.join(', ')}`];
     try {
       await cluster.waitServed({ isAtGoal: true, timeoutMs: finalMsMax });
     } catch (error) {
       // The mail is judged all the same.
-      failures.push(`in the end: ${(error as Error).message}`);
+      failures.push(`final check: ${(error as Error).message}`);
     }
     return failures;
   }

@@ -42,7 +42,7 @@ export function firstDifference(one: readonly StoredMail[], other: readonly Stor
   const told = (mail: StoredMail | undefined): string => (mail === undefined ? '-' : `${mail.uid} ${mail.messageId}`);
   for (let i = 0; i < Math.max(one.length, other.length); i++) {
     const [a, b] = [told(one[i]), told(other[i])];
-    if (a !== b) return `at place ${i + 1}, ${a} and ${b}`;
+    if (a !== b) return `at position ${i + 1}, ${a} and ${b}`;
   }
   return null;
 }

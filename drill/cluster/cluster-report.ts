@@ -67,9 +67,9 @@ export function formatClusterTable(result: ClusterDrillResult): string {
   const back = percentiles(backTimes(records));
   return [
     ...formatRows([
-      ['faults', records.length, `in ${result.minutes} min; all served again after ${told(back)}`],
+      ['faults', records.length, `in ${result.minutes} min; all shards available again after ${told(back)}`],
       ...mailRows(result),
-      ['failures', failures.length, 'nodes that ended by themselves, clusters that did not come back; must be 0'],
+      ['failures', failures.length, 'unexpected node exits and failed recoveries; must be 0'],
       ...(mailProgram === null ? [] : [programRow(mailProgram)]),
     ]),
     '',
@@ -82,8 +82,8 @@ export function formatClusterTable(result: ClusterDrillResult): string {
 }
 
 function programRow({ runs, brokenOff, mails, faults }: MailProgramResult): Row {
-  const what = `UIDs re-used, mails that vanished or returned, in ${runs} runs of mbsync over ${mails} mails`;
-  return ['mbsync', faults.length, `${what}; ${brokenOff} were broken off; must be 0`];
+  const what = `reused UIDs and messages that vanished or returned, in ${runs} runs of mbsync over ${mails} messages`;
+  return ['mbsync', faults.length, `${what}; ${brokenOff} runs were interrupted; must be 0`];
 }
 
 function failoverTable(records: readonly FaultRecord[]): string[] {
@@ -97,7 +97,7 @@ function failoverTable(records: readonly FaultRecord[]): string[] {
     const cells = [times, count, p50, p99, max].map((value) => String(value).padStart(8));
     return [`${kind.padEnd(12)}${cells.join('')}`];
   });
-  return [`${header}  seconds from the fault to the first 250 for a recipient whose leader it hit`, ...rows];
+  return [`${header}  seconds from the fault to the first 250 for a recipient whose leader was affected`, ...rows];
 }
 
 const told = ({ p50, p99, max }: Percentiles): string => `${p50} s (median), ${p99} s (p99), ${max} s (worst)`;

@@ -31,7 +31,7 @@ export function stallDisk(pid: number, delayMs: number): () => Promise<void> {
   // Whoever ends it is told; until then nobody waits.
   ended.catch(() => undefined);
   return async () => {
-    if (child.exitCode !== null) throw new Error(`strace ended by itself: ${said.trim()}`);
+    if (child.exitCode !== null) throw new Error(`strace exited unexpectedly: ${said.trim()}`);
     child.kill('SIGINT');
     const cancel = systemClock.after(farewellMsMax, () => child.kill('SIGKILL'));
     await ended;

@@ -16,10 +16,16 @@ export function timelineOf(records: readonly FaultRecord[], startMs: number): st
   return JSON.stringify(rows, null, 2);
 }
 
+/** Returns the number of the message that a ledger finding names, if any. */
+export function messageNumberOf(fault: string): number | undefined {
+  const number = /\bmessage (\d+)\b/.exec(fault)?.[1];
+  return number === undefined ? undefined : Number(number);
+}
+
 /** A fault of the ledger that names a mail, with who took it, when, and the faults just before and after. */
 export function annotated(fault: string, books: Books, records: readonly FaultRecord[], startMs: number): string {
-  const number = /\bmail (\d+)\b/.exec(fault)?.[1];
-  const taken = number === undefined ? undefined : books.takenBy.get(Number(number));
+  const number = messageNumberOf(fault);
+  const taken = number === undefined ? undefined : books.takenBy.get(number);
   if (taken === undefined) return fault;
   const before = records.findLast(({ atMs }) => atMs <= taken.atMs);
   const after = records.find(({ atMs }) => atMs > taken.atMs);

@@ -84,7 +84,7 @@ export function inTurn(doors: () => readonly Door[], first = 0): () => Door {
   return () => {
     const all = doors();
     const door = all[turn++ % all.length];
-    if (door === undefined) throw new Error('a probe needs a node');
+    if (door === undefined) throw new Error('No node is available for the probe.');
     return door;
   };
 }

@@ -100,7 +100,7 @@ export class FaultRounds {
     try {
       await inflicted.heal();
     } catch (error) {
-      // A node that does not end or does not start: it is entered, and started once more.
+      // A node that does not end or failed to start: it is entered, and started once more.
       this.failures.push(`fault ${this.records.length + 1}: ${(error as Error).message}`);
       isEntered = true;
     }
@@ -121,9 +121,9 @@ export class FaultRounds {
       probes: results,
     });
     const when = fault.atReply === null ? '' : `, at a 250,`;
-    const lasted = `${seconds(healedMs - atMs)} s${when} back after ${backMs === null ? 'NEVER' : `${seconds(backMs - healedMs)} s`}`;
+    const lasted = `${seconds(healedMs - atMs)} s${when} recovered after ${backMs === null ? 'NEVER' : `${seconds(backMs - healedMs)} s`}`;
     const served = results.map(({ ms }) => seconds(ms)).join(' ');
-    progress(`${nr} ${kind} ${inflicted.text}: ${lasted}; served after ${served || '-'} s; ${counts()}`);
+    progress(`${nr} ${kind} ${inflicted.text}: ${lasted}; failover took ${served || '-'} s; ${counts()}`);
   }
 
   async #ledBoxes(): Promise<Map<string, string[]>> {
@@ -131,7 +131,7 @@ export class FaultRounds {
       return await ledBoxes(this.#o.cluster, this.#o.shardOfBox);
     } catch (error) {
       // Then this round hits anybody, and has no probes.
-      this.#o.progress(`who leads is not known: ${(error as Error).message.split('\n')[0]}`);
+      this.#o.progress(`cannot determine the leaders: ${(error as Error).message.split('\n')[0]}`);
       return new Map();
     }
   }
@@ -173,10 +173,10 @@ export class FaultRounds {
       } catch (error) {
         const hasDied = through.some(({ life }) => life.exit !== undefined);
         await this.reviveTheDead();
-        // What ended by itself is entered by now, and the rest may still come back.
+        // What exited unexpectedly is entered by now, and the rest may still come back.
         if (hasDied && tries < triesMax) continue;
         this.#notBack++;
-        this.failures.push(`fault ${this.records.length + 1}: not back: ${(error as Error).message}`);
+        this.failures.push(`fault ${this.records.length + 1}: did not recover: ${(error as Error).message}`);
         return null;
       }
     }
@@ -188,14 +188,14 @@ export class FaultRounds {
       const { exit, lastWords } = node.life;
       if (exit === undefined) continue;
       if (node !== entered) {
-        this.failures.push(`${node.id} ended by itself: ${formatExit(exit)}\n${lastWords}`);
-        this.#o.progress(`${node.id} ended by itself: ${formatExit(exit)}`);
+        this.failures.push(`${node.id} exited unexpectedly: ${formatExit(exit)}\n${lastWords}`);
+        this.#o.progress(`${node.id} exited unexpectedly: ${formatExit(exit)}`);
       }
       try {
         await node.start();
       } catch (error) {
         // The next round tries again; `notBackMax` ends this.
-        this.failures.push(`${node.id} does not start: ${(error as Error).message}`);
+        this.failures.push(`${node.id} failed to start: ${(error as Error).message}`);
       }
     }
   }

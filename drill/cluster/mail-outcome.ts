@@ -75,28 +75,32 @@ export function mailRows(outcome: MailOutcome): Row[] {
     [
       'accepted',
       total.accepted,
-      `mails that were answered with 250: ${inbound.accepted} in, ${outbound?.accepted ?? 0} out`,
+      `messages acknowledged with 250: ${inbound.accepted} in, ${outbound?.accepted ?? 0} out`,
     ],
-    ['found', total.found, 'of these'],
+    ['found', total.found, 'acknowledged messages that arrived'],
     ['lost', total.lost, 'must be 0'],
-    ['doubled', total.doubled, 'must be 0'],
+    ['duplicated', total.doubled, 'must be 0'],
     [
       'in doubt',
       outcome.inDoubt,
-      `recipients in the in-doubt ledger; doubled at the far end: ${outbound?.doubledInDoubt ?? 0}`,
+      `recipients in the in-doubt ledger; duplicated at the sink: ${outbound?.doubledInDoubt ?? 0}`,
     ],
-    ['refused', total.refused, `of these found: ${inbound.refusedFound + (outbound?.refusedFound ?? 0)}, must be 0`],
+    [
+      'rejected',
+      total.refused,
+      `found nevertheless: ${inbound.refusedFound + (outbound?.refusedFound ?? 0)}, must be 0`,
+    ],
     [
       'unknown',
       total.unknown,
-      `no reply or 4xx, not sent again; of these found: ${inbound.unknownFound}, in part: ${inbound.torn}`,
+      `no reply or 4xx, not resent; found: ${inbound.unknownFound}, partly delivered: ${inbound.torn}`,
     ],
-    ['resent', inbound.resent + (outbound?.resent ?? 0), 'sent again after 4xx or a lost reply'],
-    ['strays', inbound.strays + (outbound?.strays ?? 0), 'copies where they do not belong; must be 0'],
-    ['UID faults', inbound.uidFaults + outcome.vanished, 'not growing, or changed after they were seen; must be 0'],
-    ['differing', outcome.differing, 'mailboxes that two nodes show differently; must be 0'],
-    ['wrong bytes', outcome.wrongBytes, 'in the sample that was read; must be 0'],
-    ['wrong words', outcome.wrongAnswers, '5xx to a known recipient, 250 to an unknown one; must be 0'],
+    ['resent', inbound.resent + (outbound?.resent ?? 0), 'resent after 4xx or a lost reply'],
+    ['strays', inbound.strays + (outbound?.strays ?? 0), 'messages in the wrong mailbox; must be 0'],
+    ['UID faults', inbound.uidFaults + outcome.vanished, 'UIDs that did not increase, or changed; must be 0'],
+    ['differing', outcome.differing, 'mailboxes that differ between two nodes; must be 0'],
+    ['wrong bytes', outcome.wrongBytes, 'in the sampled messages; must be 0'],
+    ['bad replies', outcome.wrongAnswers, '5xx to a known recipient, 250 to an unknown one; must be 0'],
   ];
 }
 
@@ -104,8 +108,8 @@ export function mailRows(outcome: MailOutcome): Row[] {
 export function putOffLines({ putOff, isSettled }: MailOutcome): string[] {
   const most = [...putOff].sort(([, a], [, b]) => b - a).slice(0, 8);
   return [
-    ...(isSettled ? [] : ['  the queues did not run empty in time']),
-    ...(most.length === 0 ? [] : ['', 'put off, by answer']),
+    ...(isSettled ? [] : ['  the queues did not drain in time']),
+    ...(most.length === 0 ? [] : ['', 'deferrals by reply']),
     ...most.map(([text, count]) => `${String(count).padStart(8)}  ${text}`),
   ];
 }

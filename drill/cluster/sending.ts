@@ -116,10 +116,13 @@ export function wrongIn(
   taken: readonly string[],
   refusals: readonly string[],
 ): string[] {
-  if (mail.isRefused === true) return taken.length === 0 ? [] : [`mail ${mail.number}: a stranger's sender was taken`];
+  if (mail.isRefused === true)
+    return taken.length === 0 ? [] : [`message ${mail.number}: an unauthorized sender was accepted`];
   const strangers = mail.to.filter((address) => !mail.mailboxOf.has(address));
-  const wrong = strangers.filter((address) => taken.includes(address)).map((address) => `unknown ${address} was taken`);
+  const wrong = strangers
+    .filter((address) => taken.includes(address))
+    .map((address) => `unknown recipient ${address} was accepted`);
   // Each stranger is refused once; DATA without a recipient is not said.
-  if (refusals.length > strangers.length) wrong.push(`refused for good: ${refusals.join(' | ')}`);
-  return wrong.map((what) => `mail ${mail.number}: ${what}`);
+  if (refusals.length > strangers.length) wrong.push(`rejected permanently: ${refusals.join(' | ')}`);
+  return wrong.map((what) => `message ${mail.number}: ${what}`);
 }

@@ -27,7 +27,7 @@ export function adminCall(socketPath: string, command: string, body: unknown, ti
         });
       },
     );
-    call.setTimeout(timeoutMs, () => call.destroy(new Error(`admin API, ${command}: silence for ${timeoutMs} ms`)));
+    call.setTimeout(timeoutMs, () => call.destroy(new Error(`admin API, ${command}: no response for ${timeoutMs} ms`)));
     call.once('error', reject);
     call.end(text);
   });

@@ -66,7 +66,7 @@ export class Child {
   async stop(timeoutMs = 30_000): Promise<void> {
     this.#process.kill('SIGTERM');
     try {
-      await until(`process ${this.pid} ends after SIGTERM`, () => this.#ended !== undefined, timeoutMs);
+      await until(`process ${this.pid} exits after SIGTERM`, () => this.#ended !== undefined, timeoutMs);
     } catch (error) {
       await this.kill();
       throw error;
@@ -75,7 +75,7 @@ export class Child {
 
   async kill(): Promise<void> {
     this.killNow();
-    await until(`process ${this.pid} ends after SIGKILL`, () => this.#ended !== undefined, 10_000);
+    await until(`process ${this.pid} exits after SIGKILL`, () => this.#ended !== undefined, 10_000);
   }
 
   killNow(): void {

@@ -78,7 +78,7 @@ export class Ledger {
   /** Enters what one attempt to send `mail` came to. */
   enter(mail: LedgerMail, outcome: Outcome): void {
     const before = this.#entries.get(mail.number);
-    invariant(before === undefined || before.outcome !== 'accepted', 'an accepted mail is not sent again');
+    invariant(before === undefined || before.outcome !== 'accepted', 'an accepted message is not resent');
     const wasUnknown = before?.outcome === 'unknown';
     const mayHave = new Set([...mail.mailboxOf.values(), ...(before?.mayHave ?? [])]);
     // A refused resend says nothing of the first attempt.
@@ -101,7 +101,8 @@ export function compare(ledger: Ledger, mailboxes: Mailboxes): Verdict {
     for (const box of boxes) expected.add(copyKey(box, entry.messageId));
     if (entry.isResent) count.resent++;
     const fault = judge(entry, counts, counts.slice(0, owed.size), count);
-    if (fault !== null) faults.push(`${fault}: mail ${entry.number} ${entry.messageId}, copies ${told(boxes, counts)}`);
+    if (fault !== null)
+      faults.push(`${fault}: message ${entry.number} ${entry.messageId}, copies ${told(boxes, counts)}`);
   }
   for (const key of copies.keys()) {
     if (expected.has(key)) continue;

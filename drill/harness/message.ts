@@ -34,7 +34,7 @@ export class MessageTemplate {
    * @param addressBytesMax length of the longest recipient
    */
   constructor(sizeBytes: number, session: number, sender: string, addressBytesMax: number, dateText: string) {
-    invariant(sizeBytes >= messageBytesMin, `a mail of the bench has at least ${messageBytesMin} bytes`);
+    invariant(sizeBytes >= messageBytesMin, `a generated message has at least ${messageBytesMin} bytes`);
     const run = randomBytes(8).toString('hex');
     const blank = '0'.repeat(stampDigits);
     // RFC 5322 §3.6.3: blanks before an address are folding white space, so one width fits every recipient.
@@ -42,7 +42,7 @@ export class MessageTemplate {
     const beforeTime = `${beforeTo}${' '.repeat(addressBytesMax + 2)}\r\n${timeField}`;
     const head = `${beforeTime}${'0'.repeat(timeDigits)}\r\nSubject: bench ${session}\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=us-ascii\r\n\r\n`;
     this.bytes = Buffer.from(`${head}${bodyText(sizeBytes - head.length - 2)}\r\n${finalDot}`, 'latin1');
-    invariant(this.bytes.length === sizeBytes + finalDot.length, 'a mail of the bench has the size that was asked for');
+    invariant(this.bytes.length === sizeBytes + finalDot.length, 'a generated message has the requested size');
     this.#timeOffset = beforeTime.length;
     this.#toOffset = beforeTo.length;
     this.#toWidth = addressBytesMax + 2;

@@ -75,13 +75,13 @@ export class ClusterNode {
   /** @throws {Error} when the cluster was laid without this door */
   portOf(door: string): number {
     const port = this.#o.morePorts.get(door);
-    if (port === undefined) throw new Error(`${this.id} has no door ${door}`);
+    if (port === undefined) throw new Error(`${this.id} has no ${door} listener.`);
     return port;
   }
 
   /** The process that runs, or ran last. @throws {Error} before the first start */
   get life(): RingpostNode {
-    if (this.#life === undefined) throw new Error(`${this.id} was not started yet`);
+    if (this.#life === undefined) throw new Error(`${this.id} has not been started.`);
     return this.#life;
   }
 
@@ -108,7 +108,7 @@ export class ClusterNode {
     this.#life = await RingpostNode.spawn({ ...spec, program, dataDir, sets, smtpPort, httpPort, words: ['start'] });
     this.#o.begins();
     const hasNoProbe = this.isWitness || sets.includes('http.listen=off');
-    if (hasNoProbe) await until(`${this.id} answers`, () => this.#answers(), readyMsMax);
+    if (hasNoProbe) await until(`${this.id} responds`, () => this.#answers(), readyMsMax);
     else await this.#life.ready(readyMsMax);
   }
 
@@ -157,7 +157,7 @@ export class ClusterNode {
 
   async #answers(): Promise<boolean> {
     const { exit, lastWords } = this.life;
-    if (exit !== undefined) throw new Error(`${this.id} does not start: ${formatExit(exit)}\n${lastWords}`);
+    if (exit !== undefined) throw new Error(`${this.id} failed to start: ${formatExit(exit)}\n${lastWords}`);
     // One that was killed has left its socket behind.
     return (await this.report().catch(() => undefined)) !== undefined;
   }

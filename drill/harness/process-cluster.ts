@@ -172,7 +172,7 @@ export class ProcessCluster {
   /** @throws {Error} when there is none of that name */
   node(id: string): ClusterNode {
     const found = this.nodes.find((node) => node.id === id);
-    if (found === undefined) throw new Error(`there is no node ${id}`);
+    if (found === undefined) throw new Error(`Node ${id} does not exist.`);
     return found;
   }
 
@@ -235,13 +235,13 @@ export class ProcessCluster {
     /** Between two looks: each costs a node some milliseconds. */
     readonly everyMs?: number | undefined;
   } = {}): Promise<number> {
-    let last = 'nothing was asked yet';
+    let last = 'no status received yet';
     let next = 0;
     const isServed = async (): Promise<boolean> => {
       for (; next < through.length; next++) {
         const node = through[next] as ClusterNode;
         // Nobody starts it while we wait.
-        if (node.life.exit !== undefined) throw new Error(`${node.id} has ended: ${formatExit(node.life.exit)}`);
+        if (node.life.exit !== undefined) throw new Error(`${node.id} has exited: ${formatExit(node.life.exit)}`);
         try {
           const { nodes: all, shards } = await this.status(node);
           const nodes = all.filter(({ state }) => state !== 'removed');
@@ -258,7 +258,7 @@ export class ProcessCluster {
       return true;
     };
     try {
-      return await until('each shard is served', isServed, timeoutMs, everyMs);
+      return await until('every shard is available', isServed, timeoutMs, everyMs);
     } catch (error) {
       throw new Error(`${(error as Error).message}: ${last}`, { cause: error });
     }
@@ -271,7 +271,7 @@ export class ProcessCluster {
 
   #someone(): ClusterNode {
     const node = this.nodes.find(({ isRunning }) => isRunning);
-    if (node === undefined) throw new Error('no node runs');
+    if (node === undefined) throw new Error('No node is running.');
     return node;
   }
 

@@ -87,7 +87,7 @@ export async function untilListed(
   timeoutMs = 10_000,
 ): Promise<ListedMail[]> {
   let mails: ListedMail[] = [];
-  const what = `${address} has ${count} mails`;
+  const what = `${address} has ${count} messages`;
   const isThere = async (): Promise<boolean> => {
     mails = await listMailbox(node, address);
     return mails.length >= count;
@@ -107,7 +107,7 @@ export async function newMails(
   await send();
   const mails = (await untilListed(node, address, before + count)).slice(before);
   if (mails.length === count) return mails;
-  throw new Error(`${mails.length} mails came to ${address}, not ${count}`);
+  throw new Error(`${address} received ${mails.length} messages, expected ${count}.`);
 }
 
 /**
@@ -117,14 +117,14 @@ export async function newMails(
 export function prefixOf(stored: Buffer, sent: Uint8Array): string {
   const cut = stored.length - sent.byteLength;
   if (cut < 0 || !stored.subarray(cut).equals(sent)) {
-    throw new Error(`stored ${stored.length} bytes do not end with the ${sent.byteLength} bytes that were sent`);
+    throw new Error(`The ${stored.length} stored bytes do not end with the ${sent.byteLength} bytes that were sent.`);
   }
   const prefix = stored.toString('latin1', 0, cut);
   // RFC 5322 §2.2: field lines, with folded ones after them.
   const isHeader =
     /^(?:(?:Return-Path|Received|Authentication-Results|Delivered-To|X-[\w-]+):[^\r\n]*\r\n(?:[ \t][^\r\n]*\r\n)*)*$/;
   if (!isHeader.test(prefix))
-    throw new Error(`the prefix is not header lines of the server: ${JSON.stringify(prefix)}`);
+    throw new Error(`The stored prefix is not a list of trace headers: ${JSON.stringify(prefix)}`);
   return prefix;
 }
 

@@ -139,10 +139,10 @@ export class RingpostNode {
     const startMs = systemClock.monotonicMs();
     const isServing = (): Promise<boolean> => {
       if (this.#exit === undefined) return answersReady(this.httpPort);
-      throw new Error(`the node does not start: ${formatExit(this.#exit)}\n${this.lastWords}`);
+      throw new Error(`The node failed to start: ${formatExit(this.#exit)}\n${this.lastWords}`);
     };
     try {
-      await until('the node serves', isServing, timeoutMs);
+      await until('the node is ready', isServing, timeoutMs);
     } catch (error) {
       this.signal('SIGKILL');
       throw new Error(`${(error as Error).message}\n${this.lastWords}`, { cause: error });
@@ -155,7 +155,7 @@ export class RingpostNode {
   }
 
   async ended(timeoutMs = endMsMax): Promise<Exit> {
-    await until(`process ${this.pid} ends\n${this.lastWords}`, () => this.#exit !== undefined, timeoutMs);
+    await until(`process ${this.pid} exits\n${this.lastWords}`, () => this.#exit !== undefined, timeoutMs);
     return this.#exit as Exit;
   }
 
@@ -198,7 +198,7 @@ export class RingpostNode {
 }
 
 export function formatExit({ code, signal }: Exit): string {
-  return signal === null ? `exit status ${code}` : `ended by ${signal}`;
+  return signal === null ? `exit status ${code}` : `terminated by ${signal}`;
 }
 
 /** One try of `/readyz`. */

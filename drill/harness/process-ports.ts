@@ -17,7 +17,7 @@ export async function steadyPort(): Promise<number> {
     const port = randomInt(end - range, end);
     if (await take(port)) return port;
   }
-  throw new Error(`${triesMax} ports from ${end - range} to ${end} were taken: end what listens there`);
+  throw new Error(`Found no free port from ${end - range} to ${end} in ${triesMax} attempts.`);
 }
 
 /** For programs that listen on many ports at fixed distances. @returns what is to be added to each of `ports` */
@@ -27,7 +27,7 @@ export async function steadyOffset(ports: readonly number[]): Promise<number> {
     const offset = randomInt(end - range - Math.min(...ports), end - Math.max(...ports));
     if (await takeAll(ports.map((port) => port + offset))) return offset;
   }
-  throw new Error(`${triesMax} times one of ${ports.length} ports was taken: end what listens below ${end}`);
+  throw new Error(`Found no set of ${ports.length} free ports below ${end} in ${triesMax} attempts.`);
 }
 
 async function takeAll(ports: readonly number[]): Promise<boolean> {

@@ -1,7 +1,7 @@
 /**
  * What a process and its descendants cost, from /proc (Linux only).
  *
- * Memory is `RssAnon`: a map of LMDB's file is the page cache's, not ours (plan §17). CPU counts the dead too: a
+ * Memory is `RssAnon`: a map of LMDB's file is the page cache's, not ours. CPU counts the dead too: a
  * server of many short-lived processes, such as Postfix, leaves their time with the parent that reaped them.
  */
 import { readdirSync, readFileSync } from 'node:fs';

@@ -130,7 +130,7 @@ export class SmtpClient {
 
   /** Drops the connection without a word. */
   hangUp(): void {
-    this.#lose('we hung up');
+    this.#lose('closed by the client');
   }
 
   /** Stops reading, as a client does that hangs. */

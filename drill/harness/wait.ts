@@ -24,7 +24,7 @@ export async function until(
   for (;;) {
     if (await isTrue()) return awakeMs() - startMs;
     const tookMs = awakeMs() - startMs;
-    if (tookMs > timeoutMs) throw new Error(`waited ${Math.round(tookMs)} ms in vain: ${what}`);
+    if (tookMs > timeoutMs) throw new Error(`Timed out after ${Math.round(tookMs)} ms waiting until ${what}`);
     await pause(everyMs ?? (tookMs < 1000 ? 5 : 50));
   }
 }

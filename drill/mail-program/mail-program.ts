@@ -83,7 +83,7 @@ export class MailProgram {
     const untilMs = systemClock.monotonicMs() + lastRunMsMax;
     let isDone = await this.#sync();
     while (!isDone && systemClock.monotonicMs() < untilMs) isDone = await this.#sync();
-    const faults = [...this.#watch.faults, ...(isDone ? [] : ['mbsync does not come to its end any more'])];
+    const faults = [...this.#watch.faults, ...(isDone ? [] : ['mbsync no longer completes'])];
     return {
       runs: this.#runs,
       brokenOff: this.#brokenOff,

@@ -28,7 +28,7 @@ export async function drainCutOff(stage: Stage, killed: string): Promise<void> {
   await crash(stage, killed);
   await stage.served();
   await stage.order('n1', 'drain');
-  await until('n1 leads nothing', async () => (await stage.leads('n1')) === 0, copiesMsMax, lookMs);
+  await until('n1 leads no shards', async () => (await stage.leads('n1')) === 0, copiesMsMax, lookMs);
   await stage.order('n1', 'undrain');
   await stage.whole();
 }
@@ -45,7 +45,7 @@ export async function joinCutOff(stage: Stage, id: string, memberId: string): Pr
   await stage.watch.allServed();
   await node.make(words).catch(unless(/\[alreadyJoined\]/));
   await stage.welcome(id);
-  await until(`${id} has some copies`, async () => (await stage.copies(id)) > 0, copiesMsMax, lookMs);
+  await until(`${id} has some replicas`, async () => (await stage.copies(id)) > 0, copiesMsMax, lookMs);
   await crash(stage, id);
   await stage.whole();
 }
@@ -55,7 +55,8 @@ export async function moveCutOff(stage: Stage, from: string, to: string): Promis
   const wanted = async () => (await stage.node('n1').report())?.placement?.voters ?? [];
   const shard = (await wanted()).findIndex((voters) => voters.includes(nodeId(from)) && !voters.includes(nodeId(to)));
   const requireAt = async (id: string): Promise<void> => {
-    if ((await wanted())[shard]?.includes(nodeId(id)) !== true) throw new Error(`shard ${shard} has no copy at ${id}`);
+    if ((await wanted())[shard]?.includes(nodeId(id)) !== true)
+      throw new Error(`shard ${shard} has no replica on ${id}`);
   };
   await orderCutOff(stage, to, 'move', String(shard), '--from', from, '--to', to);
   await requireAt(to);

@@ -14,6 +14,7 @@ import type { MembershipResult, StepRecord } from './membership-report.ts';
 import { copiesMsMax, joinAll, lookMs, Stage } from './stage.ts';
 import { nodesInAll, type Step, steps, witness } from './steps.ts';
 import { longest, Watch } from './watch.ts';
+import { messageNumberOf } from '../cluster/evidence.ts';
 
 /** A step that takes longer says how far it is. */
 const tellMs = 10_000;
@@ -76,12 +77,12 @@ async function run(seed: number, drill: Drill): Promise<MembershipResult> {
   const failures: string[] = [];
   for (const step of chosen) {
     // What follows begins where this one ends.
-    if (failures.length > 0) failures.push(`left out: ${step.name}`);
+    if (failures.length > 0) failures.push(`skipped: ${step.name}`);
     else records.push(await take(step, stage, traffic, progress, failures));
   }
-  progress('no more steps; the clients send what is left');
+  progress('steps finished; sending the remaining messages');
   await Promise.all([watch.end(), traffic.finish()]);
-  progress('all mail is in; waiting for the outboxes, then reading');
+  progress('all messages sent; waiting for delivery, then checking the mailboxes');
   const living = open().filter(({ isRunning }) => isRunning);
   const mail = await traffic.judge(living, (fault) => withStep(fault, traffic, records));
   return {
@@ -116,7 +117,7 @@ async function take(
   tellOn();
   try {
     const are = stage.members.map(({ id }) => id).join(' ');
-    if (are !== from.join(' ')) throw new Error(`it begins with ${from.join(' ')}, and there are ${are}`);
+    if (are !== from.join(' ')) throw new Error(`The step needs nodes ${from.join(' ')}, but the members are ${are}.`);
     await act(stage);
   } catch (error) {
     failures.push(`${name}: ${(error as Error).message}`);
@@ -127,7 +128,7 @@ async function take(
   const pauseMs = pause.ms;
   progress(`${name}: ${passed()}, longest pause ${(pauseMs / 1000).toFixed(2)} s; ${traffic.counts()}`);
   if (pauseMs > pauseMsTold)
-    progress(`  it was that of ${pause.box}, which was told: ${[...new Set(pause.told)].join(' · ') || 'nothing'}`);
+    progress(`  replies for ${pause.box} during that pause: ${[...new Set(pause.told)].join(' · ') || 'none'}`);
   return { name, fromMs, tookMs: awakeMs() - sinceMs, pauseMs, shortage: shortageSince(processor) };
 }
 
@@ -140,8 +141,8 @@ function shortageSince(before: ProcessorTime): number {
 
 /** A fault of the ledger that names a mail, with who took it, and in which step. */
 function withStep(fault: string, { books }: MailTraffic, records: readonly StepRecord[]): string {
-  const number = /\bmail (\d+)\b/.exec(fault)?.[1];
-  const taken = number === undefined ? undefined : books.takenBy.get(Number(number));
+  const number = messageNumberOf(fault);
+  const taken = number === undefined ? undefined : books.takenBy.get(number);
   if (taken === undefined) return fault;
   const step = records.findLast(({ fromMs }) => fromMs <= taken.atMs);
   if (step === undefined) return `${fault}; 250 from ${taken.node} before the first step`;

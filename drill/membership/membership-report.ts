@@ -61,15 +61,12 @@ export function formatMembershipTable(result: MembershipResult): string {
       const cells = [(tookMs / 1000).toFixed(1), (pauseMs / 1000).toFixed(2), (100 * shortage).toFixed(0)];
       return `${name.padEnd(nameWidth)}${cells.map((cell) => cell.padStart(8)).join('  ')}`;
     }),
-    'pause: the longest that a mailbox took no mail; short: how much of the time that it had work the drill got no processor',
+    'pause: longest time a mailbox accepted no mail; short: share of its runnable time that the drill waited for a CPU',
     '',
-    `leader moves  ${told(moved)}; aim: p99 under ${aims.moveP99} s${verdict(moved.p99 <= aims.moveP99)}`,
-    `drains        ${told(drained)}; aim: all under ${aims.drainMax} s${verdict(drained.max <= aims.drainMax)}`,
+    `leader moves  ${told(moved)}; target: p99 under ${aims.moveP99} s${verdict(moved.p99 <= aims.moveP99)}`,
+    `drains        ${told(drained)}; target: all under ${aims.drainMax} s${verdict(drained.max <= aims.drainMax)}`,
     '',
-    ...formatRows([
-      ...mailRows(result),
-      ['failures', failures.length, 'steps that did not come to their end; must be 0'],
-    ]),
+    ...formatRows([...mailRows(result), ['failures', failures.length, 'steps that did not complete; must be 0']]),
     ...putOffLines(result),
     ...[...failures, ...faults].map((text) => `  ${text}`),
     `${isMembershipPassed(result) ? 'passed' : 'FAILED'}, seed ${seed}`,

@@ -128,7 +128,7 @@ export class Stage {
       const applied = new Map(groups.map((group) => [group.shard as number, group.applied]));
       return [...committed].every(([shard, index]) => (applied.get(shard) ?? 0) >= index);
     };
-    await until(`${id} has all that is committed`, isThere, copiesMsMax, lookMs);
+    await until(`${id} has all committed entries`, isThere, copiesMsMax, lookMs);
   }
 
   /** Until the others take it for dead. */
@@ -136,7 +136,7 @@ export class Stage {
     const { cluster } = this.#o;
     const isMissed = async (): Promise<boolean> =>
       (await cluster.status(this.#other(id))).nodes.some((node) => node.id === id && !node.alive);
-    await until(`${id} is missed`, isMissed, seenMsMax, lookMs);
+    await until(`${id} is reported as down`, isMissed, seenMsMax, lookMs);
   }
 
   /** Shards that it votes in, as another one sees it; none when it has gone. */
@@ -150,9 +150,9 @@ export class Stage {
   async howFar(): Promise<string> {
     try {
       const { served, atGoal, total } = (await this.#o.cluster.status()).shards;
-      return `${served} of ${total} shards served, ${atGoal} with their copies in place`;
+      return `${served} of ${total} shards available, ${atGoal} fully replicated`;
     } catch (error) {
-      return `nothing is known of the shards: ${(error as Error).message.split('\n')[0]}`;
+      return `shard status unavailable: ${(error as Error).message.split('\n')[0]}`;
     }
   }
 
@@ -169,10 +169,10 @@ export class Stage {
     const order = (kind: 'drain' | 'undrain'): Promise<unknown> =>
       this.node(id).life.admin('member-order', { order: { kind }, isPlan: false });
     await order('drain');
-    await until(`${id} leads nothing`, async () => (await this.leads(id)) === 0, seenMsMax, closeLookMs);
+    await until(`${id} leads no shards`, async () => (await this.leads(id)) === 0, seenMsMax, closeLookMs);
     this.drains.push(awakeMs() - sinceMs);
     await order('undrain');
-    await until(`${id} leads again`, async () => (await this.leads(id)) > 0, copiesMsMax, lookMs);
+    await until(`${id} leads shards again`, async () => (await this.leads(id)) > 0, copiesMsMax, lookMs);
   }
 
   /** Does what makes a node give away what it leads, and enters how long its mailboxes stood still. */
@@ -188,7 +188,7 @@ export class Stage {
   /** A member that runs and is not this one. */
   #other(id: string): ClusterNode {
     const other = this.members.find((node) => node.id !== id && node.isRunning && !node.isWitness);
-    if (other === undefined) throw new Error(`${id} is alone`);
+    if (other === undefined) throw new Error(`${id} is the only node.`);
     return other;
   }
 }

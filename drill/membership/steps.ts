@@ -27,25 +27,25 @@ export const steps: readonly Step[] = [
   { name: '1 -> 2 nodes', from: ['n1'], run: (stage) => grow(stage, 'n2') },
   { name: '2 -> 3 nodes', from: ['n1', 'n2'], run: (stage) => grow(stage, 'n3') },
   { name: '3 -> 5 nodes', from: ['n1', 'n2', 'n3'], run: (stage) => grow(stage, 'n4', 'n5') },
-  { name: 'each is drained and serves again', from: five, run: drainEach },
-  { name: 'n1 is drained, and n2 is killed amid it', from: five, run: (stage) => drainCutOff(stage, 'n2') },
-  { name: '5 -> 4: n5 leaves, and is killed amid it', from: five, run: (stage) => leave(stage, 'n5', 'n5') },
-  { name: '4 -> 3: n4 leaves, and n2 is killed amid it', from: four, run: (stage) => leave(stage, 'n4', 'n2') },
-  { name: 'n6 replaces dead n3, and is killed amid it', from: ['n1', 'n2', 'n3'], run: replaceDead },
-  { name: 'each is restarted', from: repaired, run: restartEach },
+  { name: 'each node is drained and undrained', from: five, run: drainEach },
+  { name: 'n1 is drained; n2 is killed meanwhile', from: five, run: (stage) => drainCutOff(stage, 'n2') },
+  { name: '5 -> 4: n5 leaves and is killed meanwhile', from: five, run: (stage) => leave(stage, 'n5', 'n5') },
+  { name: '4 -> 3: n4 leaves; n2 is killed meanwhile', from: four, run: (stage) => leave(stage, 'n4', 'n2') },
+  { name: 'n6 replaces dead n3 and is killed meanwhile', from: ['n1', 'n2', 'n3'], run: replaceDead },
+  { name: 'each node is restarted', from: repaired, run: restartEach },
   {
-    name: '3 -> 4: n9 joins, n2 and n9 are killed amid it',
+    name: '3 -> 4: n9 joins; n2 and n9 are killed meanwhile',
     from: repaired,
     run: (stage) => joinCutOff(stage, 'n9', 'n2'),
   },
-  { name: 'move and rebalance, with a kill amid each', from: grown, run: (stage) => moveCutOff(stage, 'n2', 'n9') },
-  { name: 'dead n9 is removed, n1 is killed amid it', from: grown, run: (stage) => removeCutOff(stage, 'n9', 'n1') },
+  { name: 'move and rebalance, with a kill during each', from: grown, run: (stage) => moveCutOff(stage, 'n2', 'n9') },
+  { name: 'dead n9 is removed; n1 is killed meanwhile', from: grown, run: (stage) => removeCutOff(stage, 'n9', 'n1') },
   { name: 'two of three are lost, n1 is promoted', from: repaired, run: promoteLast },
   { name: 'a second node and a witness join', from: ['n1'], run: (stage) => grow(stage, 'n7', witness) },
   { name: 'the witness is killed', from: witnessed, run: (stage) => killAndReturn(stage, witness) },
   { name: 'n1 of two is killed', from: witnessed, run: (stage) => killAndReturn(stage, 'n1') },
   { name: 'n7 of two is killed', from: witnessed, run: (stage) => killAndReturn(stage, 'n7') },
-  { name: 'no witness: n7 is lost, n1 killed amid promote', from: witnessed, run: promoteOfTwo },
+  { name: 'no witness: n7 is lost, n1 killed during promote', from: witnessed, run: promoteOfTwo },
 ];
 
 async function grow(stage: Stage, ...ids: readonly string[]): Promise<void> {
@@ -63,7 +63,12 @@ async function drainEach(stage: Stage): Promise<void> {
 async function leave(stage: Stage, id: string, killed: string): Promise<void> {
   const before = await stage.copies(id);
   await stage.order(id, 'leave', '--detach');
-  await until(`${id} has given away some copies`, async () => (await stage.copies(id)) < before, copiesMsMax, lookMs);
+  await until(
+    `${id} has transferred some replicas`,
+    async () => (await stage.copies(id)) < before,
+    copiesMsMax,
+    lookMs,
+  );
   await stage.node(killed).kill();
   await stage.watch.allServed();
   await stage.start(killed);
@@ -73,7 +78,7 @@ async function leave(stage: Stage, id: string, killed: string): Promise<void> {
   await stage.order(id, 'leave').catch((error: Error) => {
     if (!/\[(notRunning|nodeWentAway)\]/.test(error.message)) throw error;
   });
-  await until(`${id} ends by itself`, () => stage.node(id).life.exit?.code === 0, copiesMsMax);
+  await until(`${id} exits`, () => stage.node(id).life.exit?.code === 0, copiesMsMax);
   await stage.order(id, 'leave');
   stage.forget(id);
   await stage.whole();
@@ -119,8 +124,8 @@ async function promoteOfTwo(stage: Stage): Promise<void> {
   await stage.lose(witness);
   await stage.order('n1', 'remove', witness);
   await stage.whole();
-  const status = await stage.order('n1', 'cluster', 'status');
-  if (!status.includes('Two nodes: no automatic failover')) throw new Error(`the status does not warn:\n${status}`);
+  const { faultTolerance } = await stage.node('n1').ask<{ readonly faultTolerance: number }>(['cluster', 'status']);
+  if (faultTolerance !== 0) throw new Error(`Two nodes report a fault tolerance of ${faultTolerance}, expected 0.`);
   await stage.hasAll('n1');
   await stage.lose('n7');
   await promoteCutOff(stage, 'n1');

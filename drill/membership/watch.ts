@@ -72,7 +72,7 @@ export class Watch {
   async allServed(): Promise<void> {
     const sinceMs = awakeMs();
     const isServed = (box: string): boolean => (this.#waits.get(box)?.at(-1)?.fromMs ?? 0) >= sinceMs;
-    await until('every mailbox takes mail', () => this.#o.boxes.every(isServed), servedMsMax);
+    await until('every mailbox accepts mail', () => this.#o.boxes.every(isServed), servedMsMax);
   }
 
   async #watch(box: string, first: number): Promise<void> {

@@ -133,7 +133,7 @@ class OutboundDrill {
   }
 
   async judge(rounds: KillRounds, ledgerPath: string, mboxPath: string): Promise<OutboundDrillResult> {
-    this.#progress('all mail is in; waiting for the queues');
+    this.#progress('all messages sent; waiting for the queues to drain');
     const isSettled = await untilQueuesAreEmpty(rounds.node);
     const traces = await readTraces(rounds.node, ledgerPath, sender, mboxPath);
     return {

@@ -4,26 +4,26 @@ import type { OutboundDrillResult } from './outbound-drill.ts';
 
 export function outboundRows(result: OutboundDrillResult): readonly ReportRow[] {
   return [
-    ['accepted', result.accepted, 'mails that were answered with 250'],
-    ['delivered', result.delivered, 'recipients whom the far end has the mail for'],
-    ['reported', result.reported, 'recipients of whom a DSN says that it failed'],
+    ['accepted', result.accepted, 'messages acknowledged with 250'],
+    ['delivered', result.delivered, 'recipients whose message reached the sink'],
+    ['reported', result.reported, 'recipients reported as failed in a DSN'],
     [
       'queued',
       result.queued,
-      result.isSettled ? 'recipients still in the queue' : 'still in the queue: it did not run empty',
+      result.isSettled ? 'recipients still in the queue' : 'recipients still in the queue, which did not drain',
     ],
-    ['in doubt', result.leftInDoubt, 'recipients whose way ended in the in-doubt ledger'],
-    ['lost', result.lost, 'accepted, and none of these; must be 0'],
-    ['twice', result.doubledInDoubt, 'recipients with several copies, named in the in-doubt ledger as often'],
-    ['doubled', result.doubled, 'the same, and not named there; must be 0'],
+    ['in doubt', result.leftInDoubt, 'recipients held or dropped as in doubt'],
+    ['lost', result.lost, 'accepted, but none of the above; must be 0'],
+    ['twice', result.doubledInDoubt, 'duplicate deliveries that the in-doubt ledger records'],
+    ['duplicated', result.doubled, 'duplicate deliveries that it does not record; must be 0'],
     [
       'DSN faults',
       result.reportedTwice + result.contradicted,
-      'twice for one recipient, or for one who has it; must be 0',
+      'duplicate DSNs, or DSNs for delivered recipients; must be 0',
     ],
-    ['refused', result.refused, `of these found: ${result.refusedFound}, must be 0`],
-    ['unknown', result.unknown, `no reply, not sent again; of these in part: ${result.torn}, must be 0`],
-    ['resent', result.resent, 'sent again after a lost reply'],
-    ['strays', result.strays, 'recipients to whom nobody sent; must be 0'],
+    ['rejected', result.refused, `found nevertheless: ${result.refusedFound}, must be 0`],
+    ['unknown', result.unknown, `no reply, not resent; partly delivered: ${result.torn}, must be 0`],
+    ['resent', result.resent, 'resent after a lost reply'],
+    ['strays', result.strays, 'recipients that were never submitted; must be 0'],
   ];
 }

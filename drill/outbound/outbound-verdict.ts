@@ -141,7 +141,7 @@ class Judge {
   #fault(name: keyof typeof noCounts, entry: LedgerEntry, what: string): void {
     this.#count[name]++;
     const trace = this.#traces.has(what) ? `, ${told(this.#of(what))}` : '';
-    this.#faults.push(`${name}: mail ${entry.number} (${entry.outcome}), ${what}${trace}`);
+    this.#faults.push(`${name}: message ${entry.number} (${entry.outcome}), ${what}${trace}`);
   }
 }
 

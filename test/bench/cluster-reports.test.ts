@@ -58,13 +58,13 @@ void test('latency: p99 at a pace that was kept, with copies of a majority and n
   mustBeWhole(report);
   assert.deepEqual(held(report), [true, true, true, true]);
   assert.deepEqual(report.servers, ['ringpost 1 of 3 nodes']);
-  assert.match(report.verdicts[0]?.text ?? '', /^p99 of 250: 60 ms from MAIL, 70 ms from when it was due/);
+  assert.match(report.verdicts[0]?.text ?? '', /^p99 of 250: 60 ms from MAIL, 70 ms from the scheduled time/);
 });
 
 void test('latency: a pace that was not kept is told, however short the p99', () => {
   const report = latencyReport(server, 700, [round()], [round({ mailsPerSecond: 600 })]);
   assert.deepEqual(held(report).slice(0, 2), [true, false]);
-  assert.match(report.verdicts[1]?.text ?? '', /^the pace of 700 mails\/s: 86 % of it was kept/);
+  assert.match(report.verdicts[1]?.text ?? '', /^offered rate of 700 msg\/s: 86 % achieved/);
 });
 
 void test('latency: the median p99 of the paced rounds decides, the maximum is that of all of them', () => {
@@ -115,16 +115,13 @@ void test('idle: CPU, memory and the bytes of both directions together decide fo
   const report = idleReport(server, { seconds: 30, nodes: cases.map(idle), elections: 0 });
   mustBeWhole(report);
   assert.deepEqual(held(report), [true, false, false, false, false, true]);
-  assert.match(
-    report.verdicts[0]?.text ?? '',
-    /^n1 at rest: 2\.00 % of a core, RssAnon 120 MiB, 9\.0 KB\/s on the mesh/,
-  );
+  assert.match(report.verdicts[0]?.text ?? '', /^n1 idle: 2\.00 % of a core, RssAnon 120 MiB, 9\.0 KB\/s on the mesh/);
 });
 
 void test('idle: traffic that a node does not tell is said to be unknown, and does not hold', () => {
   const report = idleReport(server, { seconds: 30, nodes: [idle({ bytesOutPerSecond: Number.NaN })], elections: 0 });
   assert.deepEqual(held(report), [false, true]);
-  assert.match(report.verdicts[0]?.text ?? '', /nobody knows what on the mesh/);
+  assert.match(report.verdicts[0]?.text ?? '', /unknown traffic on the mesh/);
 });
 
 void test('idle: an election of a cluster at rest does not hold', () => {
@@ -164,11 +161,11 @@ void test('rebalance: a new node takes a quarter of three copies; more bytes tha
   assert.match(of(7_500_000, 30).verdicts[0]?.text ?? '', /^bytes moved: 1\.00 times/);
 });
 
-void test('aims: three nodes against Postfix have one of their own, other numbers of nodes have none', () => {
+void test('targets: only a single node against the bare server has a throughput target', () => {
   const load = { mode: 'open', sizeKib: 10, sessions: 50 } as const;
-  const ratioOf = (nodes?: number) =>
-    throughputAim('postfix', nodes === undefined ? load : { ...load, nodes })?.ratioMin;
-  assert.deepEqual([ratioOf(), ratioOf(1), ratioOf(3), ratioOf(5)], [7, 7, 3, undefined]);
+  const ratioOf = (nodes?: number) => throughputAim('bare', nodes === undefined ? load : { ...load, nodes })?.ratioMin;
+  assert.deepEqual([ratioOf(), ratioOf(1), ratioOf(3), ratioOf(5)], [0.6, 0.6, undefined, undefined]);
+  assert.equal(throughputAim('postfix', load), undefined);
 });
 
 void test('scenarios: those about a cluster have three nodes or more by themselves, and smtp-in has one', () => {

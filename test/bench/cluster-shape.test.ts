@@ -19,27 +19,27 @@ const whole = [0, 1, 2, 3, 4].map((shard) => ({
   desired: ['n3', 'n1', 'n2'],
 }));
 
-void test('shape: nothing is missing when all nodes live and every shard is served with all its copies', () => {
+void test('shape: nothing is missing when all nodes are up and every shard is served with all its copies', () => {
   assert.equal(missingOf(seen([true, true, true]), whole, 3), '');
 });
 
 void test('shape: what is missing is told: nodes, service, copies', () => {
   const grown = whole.map((view) => (view.shard === 2 ? { ...view, voters: ['n1'] } : view));
   const text = missingOf(seen([true, true, false], 3), grown, 3);
-  assert.equal(text, '2 of 3 nodes live, 3 of 4 shards are served, 3 of 4 shards have all copies');
+  assert.equal(text, '2 of 3 nodes are up, 3 of 4 shards are available, 3 of 4 shards are fully replicated');
 });
 
 void test('shape: a cluster whose third node is not known yet is not whole, though all that it knows of is', () => {
-  assert.equal(missingOf(seen([true, true]), whole, 3), '2 of 3 nodes live');
+  assert.equal(missingOf(seen([true, true]), whole, 3), '2 of 3 nodes are up');
 });
 
 void test('shape: a fourth node that nobody expects is told as well', () => {
-  assert.equal(missingOf(seen([true, true, true, false]), whole, 3), '3 of 3 nodes live');
+  assert.equal(missingOf(seen([true, true, true, false]), whole, 3), '3 of 3 nodes are up');
 });
 
 void test('shape: what the leader of a shard sees counts; of two that think they lead, what the newer one sees', () => {
   const status = seen([true, true, true]);
-  const missing = '0 of 4 shards have all copies';
+  const missing = '0 of 4 shards are fully replicated';
   const left = whole.map((view) => ({ ...view, by: 'n4', voters: [...all, 'n4'] }));
   assert.equal(missingOf(status, [...left, ...whole], 3), '', 'a node that left it still sees itself there');
   const strange = whole.map((view) => ({ ...view, by: 'n5', term: 9, voters: null }));
@@ -54,7 +54,7 @@ void test('shape: what the leader of a shard sees counts; of two that think they
 
 void test('shape: shards whose goal nobody knows yet are not at it', () => {
   const early = whole.map((view) => ({ ...view, desired: null }));
-  assert.equal(missingOf(seen([true, true, true]), early, 3), '0 of 4 shards have all copies');
+  assert.equal(missingOf(seen([true, true, true]), early, 3), '0 of 4 shards are fully replicated');
 });
 
 const rows = (...leaders: (string | null)[]) => leaders.map((leader, shard) => ({ shard, leader, term: 1 }));

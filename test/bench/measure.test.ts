@@ -67,11 +67,11 @@ void test('settings: what cannot be meant is refused, with the flag named', () =
       () => parseSettings(args, known),
       (error) => error instanceof UsageError && text.test(error.message),
     );
-  wrong(['no-such'], /no scenario "no-such"/);
-  wrong(['smtp-in', '--rounds', 'many'], /--rounds wants a number/);
-  wrong(['smtp-in', '--peer', 'exim'], /--peer is one of postfix, bare/);
+  wrong(['no-such'], /Unknown scenario "no-such"/);
+  wrong(['smtp-in', '--rounds', 'many'], /--rounds must be a number/);
+  wrong(['smtp-in', '--peer', 'exim'], /--peer must be one of postfix, bare/);
   wrong(['smtp-in', '--fast'], /--fast/);
-  wrong(['smtp-in', '--without-ringpost'], /needs a --peer/);
+  wrong(['smtp-in', '--without-ringpost'], /requires --peer/);
 });
 
 void test('settings: nodes are whole numbers, and only a scenario that has some by default takes them', () => {
@@ -84,9 +84,9 @@ void test('settings: nodes are whole numbers, and only a scenario that has some 
       () => parseSettings(args, of),
       (error) => error instanceof UsageError && text.test(error.message),
     );
-  wrong(['smtp-in', '--nodes', '2.5'], /--nodes wants whole nodes, not 2\.5/);
-  wrong(['smtp-in', '--nodes', '0'], /--nodes wants a number from 1 to 9/);
-  wrong(['restart', '--nodes', '3'], /--nodes: restart has nodes of its own/);
+  wrong(['smtp-in', '--nodes', '2.5'], /--nodes must be an integer, not 2\.5/);
+  wrong(['smtp-in', '--nodes', '0'], /--nodes must be a number from 1 to 9/);
+  wrong(['restart', '--nodes', '3'], /--nodes .* restart/);
 });
 
 void test('settings: the length of a round is that of the scenario, until it is given', () => {

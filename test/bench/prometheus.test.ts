@@ -73,6 +73,6 @@ void test('counts: they are read at the HTTP port of the node', async (t) => {
 
 void test('counts: a node that does not show them is an error that names it, and nobody at the port is no answer', async (t) => {
   const port = await serve(t, 503, 'starting');
-  await assert.rejects(nodeCounts('n2', port), /n2 does not show its metrics: 503/);
+  await assert.rejects(nodeCounts('n2', port), /n2: 503/);
   assert.equal(await httpGet(1, '/metrics'), null);
 });

@@ -56,8 +56,8 @@ void test('drill: a server that takes a mail for nothing is seen to lose it', as
   equal(Number(counts(result)['lost']) > 0, true);
 });
 
-void test('drill: wrong words are wrong usage, with a cure', async () => {
+void test('drill: an invalid option is a usage error that names the value', async () => {
   const result = await runCommand(nodeProgram(), ['drill/main.ts', '--kills', 'many']);
   equal(result.status, 2);
-  match(result.stderr, /--kills takes a whole number of at least 0, not 'many'/);
+  match(result.stderr, /^drill: --kills .*"many"/);
 });

@@ -38,7 +38,7 @@ void test('ledger: an accepted mail that one of its mailboxes has not is lost', 
     ]),
   );
   deepEqual([verdict.lost, verdict.found, isClean(verdict)], [1, 0, false]);
-  match(verdict.faults[0] ?? '', /^lost: mail 1 <1@x>, copies a:1 b:0$/);
+  match(verdict.faults[0] ?? '', /^lost: message 1 <1@x>, copies a:1 b:0$/);
 });
 
 void test('ledger: two copies are doubled, whatever was answered', () => {
@@ -72,7 +72,7 @@ void test('ledger: a refused resend leaves the mail unknown, an accepted one mak
   ledger.enter(mail(1, 'a'), 'accepted');
   equal(ledger.count('accepted'), 1);
   equal(compare(ledger, new Map([['a', stored(1)]])).resent, 1);
-  throws(() => ledger.enter(mail(1, 'a'), 'accepted'), /not sent again/);
+  throws(() => ledger.enter(mail(1, 'a'), 'accepted'), /not resent/);
 });
 
 void test('ledger: a resend for fewer recipients owes the others nothing and forbids them nothing', () => {

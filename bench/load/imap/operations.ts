@@ -20,7 +20,7 @@ export const operations: readonly Operation[] = [
     times: 20,
     command: () => 'SELECT INBOX',
     check: (answer, messages) =>
-      answer.includes(`* ${messages} EXISTS`) ? null : 'it tells another number of messages',
+      answer.includes(`* ${messages} EXISTS`) ? null : 'the server reports a different message count',
   },
   {
     name: 'FETCH FLAGS',
@@ -56,7 +56,7 @@ export const operations: readonly Operation[] = [
 
 function wrongCount(answer: string, mark: string, wanted: number): string | null {
   const found = answer.split(mark).length - 1;
-  return found === wanted ? null : `"${mark.trim()}" came ${found} times, not ${wanted}`;
+  return found === wanted ? null : `"${mark.trim()}" occurred ${found} times, expected ${wanted}`;
 }
 
 function wrongFinds(answer: string, wanted: number): string | null {

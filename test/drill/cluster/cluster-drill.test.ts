@@ -76,14 +76,14 @@ void test('cluster drill: three faults at once are told apart', async (t) => {
   await t.test('a node that shows less than another is seen', () => equal(differing > 0, true, result.stderr));
   await t.test('a known recipient who is refused for good is seen', () => equal(wrongAnswers > 0, true, result.stderr));
   await t.test('a node that ends by itself is seen, with its status', () =>
-    match(failures.join(), /n3 ended by itself: exit status 3/, result.stderr),
+    match(failures.join(), /n3 .*exit status 3/, result.stderr),
   );
 });
 
 void test('cluster drill: two nodes, and a fault that there is not, are wrong usage', async () => {
   const two = await runCommand(nodeProgram(), ['drill/main.ts', '--nodes', '2']);
   equal(two.status, 2);
-  match(two.stderr, /--nodes takes 1, or 3 and more/);
+  match(two.stderr, /^drill: --nodes /);
   const flood = await runCommand(nodeProgram(), ['drill/main.ts', '--nodes', '3', '--faults', 'flood']);
-  match(flood.stderr, /--faults takes kill, stop, .*, not 'flood'/);
+  match(flood.stderr, /^drill: --faults .*kill, stop, .*"flood"/);
 });

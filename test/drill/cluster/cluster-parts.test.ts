@@ -46,8 +46,8 @@ void test('answers: 5xx for a known recipient and 250 for an unknown one are wro
   const mail = { number: 7, to: ['a@x', 'nobody@x'], mailboxOf: new Map([['a@x', 'a@x']]) };
   deepEqual(wrongIn(mail, ['a@x'], ['550 unknown']), []);
   deepEqual(wrongIn(mail, [], ['550 unknown']), []);
-  match(wrongIn(mail, [], ['550 unknown', '550 unknown']).join(), /mail 7: refused for good/);
-  match(wrongIn(mail, ['a@x', 'nobody@x'], []).join(), /mail 7: unknown nobody@x was taken/);
+  match(wrongIn(mail, [], ['550 unknown', '550 unknown']).join(), /message 7: rejected permanently/);
+  match(wrongIn(mail, ['a@x', 'nobody@x'], []).join(), /message 7: unknown recipient nobody@x/);
 });
 
 void test('percentiles: p99 of a hundred is the last but one, and nothing at all is zero', () => {
@@ -59,8 +59,8 @@ void test('percentiles: p99 of a hundred is the last but one, and nothing at all
 void test('reading: the first place where two lists differ is named', () => {
   const mail = (uid: number, messageId = `<${uid}@x>`) => ({ uid, messageId });
   equal(firstDifference([mail(1), mail(2)], [mail(1), mail(2)]), null);
-  equal(firstDifference([mail(1), mail(2)], [mail(1)]), 'at place 2, 2 <2@x> and -');
-  equal(firstDifference([mail(1)], [mail(1, '<9@x>')]), 'at place 1, 1 <1@x> and 1 <9@x>');
+  equal(firstDifference([mail(1), mail(2)], [mail(1)]), 'at position 2, 2 <2@x> and -');
+  equal(firstDifference([mail(1)], [mail(1, '<9@x>')]), 'at position 1, 1 <1@x> and 1 <9@x>');
 });
 
 void test('evidence: a lost mail is told with who took it and the fault beside it', () => {
@@ -69,8 +69,11 @@ void test('evidence: a lost mail is told with who took it and the fault beside i
   const { atMs } = books.takenBy.get(4)!;
   const fault = { nr: 3, kind: 'kill', victim: 'n1', text: 'n1', probes: [], backMs: null } as const;
   const records = [{ ...fault, atMs: atMs - 250, healedMs: atMs + 750 }];
-  const told = annotated('lost: mail 4 <4@x>, copies a:0', books, records, atMs - 2000);
-  equal(told, 'lost: mail 4 <4@x>, copies a:0; 250 from n2 at 2.000 s, 0.250 s from fault 3 (kill n1, 1.000 s long)');
+  const told = annotated('lost: message 4 <4@x>, copies a:0', books, records, atMs - 2000);
+  equal(
+    told,
+    'lost: message 4 <4@x>, copies a:0; 250 from n2 at 2.000 s, 0.250 s from fault 3 (kill n1, 1.000 s long)',
+  );
   equal(annotated('stray: x', books, records, 0), 'stray: x');
 });
 

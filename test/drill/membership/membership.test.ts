@@ -79,7 +79,7 @@ void test('report: an aim that is missed is told and fails nothing; a lost mail 
 
 void test('options: the drill of membership brings its own nodes', () => {
   equal(parseOptions(['--membership'], 1).membership, true);
-  throws(() => parseOptions(['--membership', '--nodes', '3'], 1), /leave out --nodes/);
+  throws(() => parseOptions(['--membership', '--nodes', '3'], 1), /--membership .* --nodes/);
 });
 
 void test('options: all steps, one, or several that follow one another', () => {
@@ -88,6 +88,6 @@ void test('options: all steps, one, or several that follow one another', () => {
   deepEqual(chosen('--steps', '9'), { first: 9, last: 9 });
   deepEqual(chosen('--steps', '5-7'), { first: 5, last: 7 });
   for (const wrong of ['0', '7-5', `${steps.length + 1}`, '1,2', '']) {
-    throws(() => chosen('--steps', wrong), /--steps takes one of 1 to/, wrong);
+    throws(() => chosen('--steps', wrong), /--steps must be/, wrong);
   }
 });

@@ -38,7 +38,7 @@ void test('outbound: an accepted recipient is delivered, queued, reported, or he
 void test('outbound: a recipient of whom there is nothing is lost, also when a doubt was to be tried again', () => {
   const verdict = judged(accepted, { arrived: ['a'], doubts: ['b'] });
   deepEqual([verdict.lost, isOutboundClean(verdict)], [2, false]);
-  match(verdict.faults[0] ?? '', /^lost: mail 1 \(accepted\), b, 0 copies, 0 DSNs, 1 times in doubt$/);
+  match(verdict.faults[0] ?? '', /^lost: message 1 \(accepted\), b, 0 copies, 0 DSNs, 1 times in doubt$/);
 });
 
 void test('outbound: a second copy is excused by as many lines of the in-doubt ledger, and by nothing else', () => {

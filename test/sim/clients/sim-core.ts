@@ -1,6 +1,6 @@
 /**
  * `CoreApi` as an edge has it, at one node after another: whichever it is brings what is asked to where the actor lives. Asks
- * again with the same command id, at the next node when one does not answer, until its deadline (plan §9).
+ * again with the same command id, at the next node when one does not answer, until its deadline.
  *
  * Promises: an error is `Unsure` exactly when the command may have had its effect, or may have it yet.
  */

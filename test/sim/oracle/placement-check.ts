@@ -1,4 +1,4 @@
-/** All is healed: copies and leaders are where the newest map wants them, on every node that lives (plan §8). */
+/** All is healed: copies and leaders are where the newest map wants them, on every node that lives. */
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { whatIsOff } from '../earlier-program.ts';

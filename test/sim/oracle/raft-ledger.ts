@@ -1,5 +1,5 @@
 /**
- * What replicas must not do, judged from outside: by the frames that leave them and by what their status shows (plan §15).
+ * What replicas must not do, judged from outside: by the frames that leave them and by what their status shows.
  *
  * Checked: term and acked log never go back over a restart; one vote a term; a candidate has been able to ask somebody (PreVote); one
  * configuration change at a time; a leader commits by entries of its own term, which most voters have acked; nobody votes who is being copied; a witness

@@ -1,4 +1,4 @@
-/** Replicas that have applied the same entries have the same rows (plan §15). */
+/** Replicas that have applied the same entries have the same rows. */
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';

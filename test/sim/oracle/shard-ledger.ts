@@ -1,5 +1,5 @@
 /**
- * What the logs of all nodes must agree on (plan §15): equal (shard, index, term) is an equal entry, what is committed stays,
+ * What the logs of all nodes must agree on: equal (shard, index, term) is an equal entry, what is committed stays,
  * entry time grows, and one node at most serves a shard in a term.
  */
 import { crc32 } from 'node:zlib';
