@@ -6,7 +6,7 @@
 import { describeMachine } from './measure/machine.ts';
 import { formatReport, reportJson } from './report.ts';
 import { scenarios } from './scenarios/scenarios.ts';
-import { parseSettings, UsageError, usage } from './settings.ts';
+import { parseSettings, BenchUsageError, usage } from './settings.ts';
 
 async function main(args: readonly string[]): Promise<number> {
   try {
@@ -18,7 +18,7 @@ async function main(args: readonly string[]): Promise<number> {
     process.stdout.write((settings.json ? reportJson : formatReport)(machine, settings, report));
     return 0;
   } catch (error) {
-    if (error instanceof UsageError) {
+    if (error instanceof BenchUsageError) {
       process.stderr.write(`${error.message}\n\n${usage}\nscenarios:\n${listScenarios()}`);
       return 2;
     }

@@ -67,8 +67,8 @@ export const usage = `npm run bench -- <scenario> [flags]
   --json                    print JSON instead of tables`;
 
 /** A mistake on the command line, reported without a stack trace. */
-export class UsageError extends Error {
-  override readonly name = 'UsageError';
+export class BenchUsageError extends Error {
+  override readonly name = 'BenchUsageError';
 }
 
 const flags = {
@@ -115,7 +115,7 @@ export interface ScenarioDefaults {
 
 /**
  * @param defaultsOf the defaults of a scenario, or undefined when there is none of that name
- * @throws {UsageError}
+ * @throws {BenchUsageError}
  */
 export function parseSettings(
   args: readonly string[],
@@ -125,9 +125,10 @@ export function parseSettings(
   const scenario = positionals[0] ?? '';
   const defaults = defaultsOf(scenario);
   if (defaults === undefined || positionals.length !== 1)
-    throw new UsageError(`Unknown scenario "${positionals.join(' ')}".`);
+    throw new BenchUsageError(`Unknown scenario "${positionals.join(' ')}".`);
   const peers = (values.peer ?? []).map((name) => oneOf('--peer', name, ['postfix', 'bare', 'dovecot'] as const));
-  if (values['without-ringpost'] && peers.length === 0) throw new UsageError('--without-ringpost requires --peer.');
+  if (values['without-ringpost'] && peers.length === 0)
+    throw new BenchUsageError('--without-ringpost requires --peer.');
   return {
     scenario,
     sessions: numbers('--sessions', values.sessions, 1, 10_000) ?? defaults.sessions,
@@ -161,14 +162,14 @@ function parse(args: readonly string[]) {
   try {
     return parseArgs({ args: [...args], options: flags, allowPositionals: true });
   } catch (error) {
-    throw new UsageError(error instanceof Error ? error.message : String(error));
+    throw new BenchUsageError(error instanceof Error ? error.message : String(error));
   }
 }
 
 function number(flag: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max)) {
-    throw new UsageError(`${flag} must be a number from ${min} to ${max}, not "${text}".`);
+    throw new BenchUsageError(`${flag} must be a number from ${min} to ${max}, not "${text}".`);
   }
   return value;
 }
@@ -179,14 +180,15 @@ function numbers(flag: string, text: string | undefined, min: number, max: numbe
 
 function nodesOf(scenario: string, text: string | undefined, byDefault?: readonly number[]): readonly number[] {
   if (byDefault === undefined && text !== undefined)
-    throw new UsageError(`--nodes does not apply to the scenario ${scenario}.`);
+    throw new BenchUsageError(`--nodes does not apply to the scenario ${scenario}.`);
   const counts = numbers('--nodes', text, 1, 9) ?? byDefault ?? [1];
   const [half] = counts.filter((count) => !Number.isInteger(count));
-  if (half !== undefined) throw new UsageError(`--nodes must be an integer, not ${half}.`);
+  if (half !== undefined) throw new BenchUsageError(`--nodes must be an integer, not ${half}.`);
   return counts;
 }
 
 function oneOf<const T extends readonly string[]>(flag: string, text: string, choices: T): T[number] {
-  if (!choices.includes(text)) throw new UsageError(`${flag} must be one of ${choices.join(', ')}, not "${text}".`);
+  if (!choices.includes(text))
+    throw new BenchUsageError(`${flag} must be one of ${choices.join(', ')}, not "${text}".`);
   return text;
 }

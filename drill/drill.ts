@@ -9,7 +9,7 @@ import { compare, isClean, Ledger, type StoredMail, type Verdict, vanished } fro
 import { addAccount, addAlias, listMailbox } from './harness/process-mailboxes.ts';
 import { RingpostNode } from './harness/process-node.ts';
 import { slowSync } from './harness/process-strace.ts';
-import { Chance } from './chance.ts';
+import { SeededRandom } from './seeded-random.ts';
 import { planKills } from './kill-plan.ts';
 import { KillRounds } from './kill-rounds.ts';
 import { Load } from './load.ts';
@@ -59,7 +59,7 @@ function mailboxName(i: number): string {
 
 class Drill {
   readonly #options: DrillOptions;
-  readonly #chance: Chance;
+  readonly #chance: SeededRandom;
   readonly #ledger = new Ledger();
   readonly #rounds: KillRounds;
   readonly #seen: (readonly [string, StoredMail])[] = [];
@@ -68,7 +68,7 @@ class Drill {
   constructor(options: DrillOptions, node: RingpostNode, progress: (line: string) => void) {
     this.#options = options;
     this.#rounds = new KillRounds(node, progress);
-    this.#chance = new Chance(options.seed);
+    this.#chance = new SeededRandom(options.seed);
   }
 
   async run(): Promise<DrillResult> {

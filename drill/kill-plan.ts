@@ -8,20 +8,20 @@
  * Of an outbound drill a third comes in the moment in which the far end has a mail and has not said so yet: then nobody
  * but the far end knows.
  */
-import type { Chance } from './chance.ts';
+import type { SeededRandom } from './seeded-random.ts';
 
 export type KillMoment =
   | { readonly kind: 'reply' | 'arrival'; readonly nth: number }
   | { readonly kind: 'instant'; readonly afterMs: number };
 
-export function planKills(count: number, chance: Chance): KillMoment[] {
+export function planKills(count: number, chance: SeededRandom): KillMoment[] {
   return Array.from({ length: count }, (_, round): KillMoment => {
     if (round % 2 === 0) return { kind: 'reply', nth: chance.between(1, 150) };
     return { kind: 'instant', afterMs: chance.between(50, 1500) };
   });
 }
 
-export function planOutboundKills(count: number, chance: Chance): KillMoment[] {
+export function planOutboundKills(count: number, chance: SeededRandom): KillMoment[] {
   return Array.from({ length: count }, (_, round): KillMoment => {
     if (round % 3 === 0) return { kind: 'arrival', nth: chance.between(1, 100) };
     if (round % 3 === 1) return { kind: 'reply', nth: chance.between(1, 150) };

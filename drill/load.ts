@@ -8,7 +8,7 @@ import { type Answer, isReply } from './harness/smtp-answers.ts';
 import { SmtpClient } from './harness/smtp-client.ts';
 import { type Delivery, deliver } from './harness/smtp-delivery.ts';
 import type { Ledger } from './harness/ledger.ts';
-import type { Chance } from './chance.ts';
+import type { SeededRandom } from './seeded-random.ts';
 import type { DrillMail, MailMaker } from './mails.ts';
 
 /** Of mails whose reply was lost. The others stay unknown, as when the client's own host dies. */
@@ -25,7 +25,7 @@ export interface LoadOptions {
   /** After EHLO; left out: nothing is needed. */
   readonly login?: (client: SmtpClient) => Promise<Answer>;
   readonly ledger: Ledger;
-  readonly chance: Chance;
+  readonly chance: SeededRandom;
   /** Called in the same turn in which a 250 to a mail was read. */
   readonly onAccepted: () => void;
 }

@@ -3,7 +3,7 @@
  * sent again or compared byte for byte.
  */
 import type { LedgerMail } from './harness/ledger.ts';
-import { Chance } from './chance.ts';
+import { SeededRandom } from './seeded-random.ts';
 
 /** Address -> mailbox. An account's own address leads to itself. */
 export type AddressBook = ReadonlyMap<string, string>;
@@ -38,11 +38,11 @@ export class MailMaker {
     this.#book = book;
     this.#addresses = [...book.keys()];
     this.#domain = domain;
-    this.#pool = textPool(new Chance(seed));
+    this.#pool = textPool(new SeededRandom(seed));
   }
 
   make(number: number): DrillMail {
-    const chance = new Chance(Math.imul(this.#seed, 1_000_003) + number);
+    const chance = new SeededRandom(Math.imul(this.#seed, 1_000_003) + number);
     const to = this.#recipients(chance);
     const messageId = `<${number}.${this.#seed}@drill.example>`;
     const sizes = chance.fraction();
@@ -61,7 +61,7 @@ export class MailMaker {
   }
 
   /** Mostly one; some two or three, some with an unknown user among them, a few for unknown users alone. */
-  #recipients(chance: Chance): string[] {
+  #recipients(chance: SeededRandom): string[] {
     const unknown = `nobody-${chance.between(1, 99)}@${this.#domain}`;
     if (chance.isTrue(0.03)) return [unknown];
     const draw = chance.fraction();
@@ -71,14 +71,14 @@ export class MailMaker {
 }
 
 /** A piece of the pool: whole lines, at most `sizeBytes`, at least one. */
-export function textOf(pool: Buffer, chance: Chance, sizeBytes: number): Buffer {
+export function textOf(pool: Buffer, chance: SeededRandom, sizeBytes: number): Buffer {
   const start = pool.indexOf('\r\n', chance.between(0, kibibyte)) + 2;
   const end = pool.lastIndexOf('\r\n', start + Math.max(sizeBytes, 100)) + 2;
   return pool.subarray(start, end);
 }
 
 /** Lines with what a mail path may spoil: leading dots, blanks at the end, bytes above 127, empty lines. */
-export function textPool(chance: Chance): Buffer {
+export function textPool(chance: SeededRandom): Buffer {
   const lines: Buffer[] = [];
   for (let bytes = 0; bytes < 110 * kibibyte; ) {
     const line = Buffer.alloc(chance.between(0, 90));

@@ -3,7 +3,7 @@ import { until } from './harness/wait.ts';
 import type { Ledger, Mailboxes, StoredMail } from './harness/ledger.ts';
 import { isSettled, listMailbox, nodeStatus, prefixOf, showMail } from './harness/process-mailboxes.ts';
 import type { RingpostNode } from './harness/process-node.ts';
-import type { Chance } from './chance.ts';
+import type { SeededRandom } from './seeded-random.ts';
 import type { MailMaker } from './mails.ts';
 
 const settleMsMax = 60_000;
@@ -32,7 +32,7 @@ export async function compareBytes(
   ledger: Ledger,
   mailboxes: Mailboxes,
   maker: MailMaker,
-  chance: Chance,
+  chance: SeededRandom,
   count: number,
 ): Promise<string[]> {
   const faults: string[] = [];

@@ -32,7 +32,7 @@ export async function startNodes(count: number, groups: number, directory: strin
   const nodes = members.map((self) => {
     const dataPath = join(directory, self);
     mkdirSync(dataPath);
-    return new NodeProcess({ self, members, dataPath, meshPath: directory, groups });
+    return new BenchNodeProcess({ self, members, dataPath, meshPath: directory, groups });
   });
   try {
     for (const node of nodes) await node.next();
@@ -44,7 +44,7 @@ export async function startNodes(count: number, groups: number, directory: strin
   return nodes;
 }
 
-class NodeProcess implements RunningNode {
+class BenchNodeProcess implements RunningNode {
   readonly name: string;
   readonly pid: number;
   readonly #child;

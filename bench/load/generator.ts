@@ -5,7 +5,7 @@
  * in the result, and makes `failures` more than zero; it ends even if the server does not answer.
  */
 import { type Clock, systemClock } from '../../runtime/base/clock.ts';
-import { Histogram, type LatencySummary } from '../../drill/harness/histogram.ts';
+import { LatencyHistogram, type LatencySummary } from '../../drill/harness/histogram.ts';
 import { MessageTemplate } from '../../drill/harness/message.ts';
 import { type Accepted, LoadSession, type Recipient, type SessionMode, type SessionPlan } from './session.ts';
 
@@ -77,8 +77,8 @@ class LoadRun implements SessionPlan {
   readonly #done: (result: LoadResult) => void;
   readonly #recipients: readonly Recipient[];
   readonly #sessions: LoadSession[] = [];
-  readonly #latency = new Histogram();
-  readonly #sinceDue = new Histogram();
+  readonly #latency = new LatencyHistogram();
+  readonly #sinceDue = new LatencyHistogram();
   readonly #copies = new Map<number, number>();
   readonly #failureTexts: string[] = [];
   #failures = 0;

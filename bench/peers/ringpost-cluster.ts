@@ -39,17 +39,17 @@ const settleOptions = { shareMax: 0.1, timeoutMs: 5_000 };
 export async function startRingpostCluster(options: StartOptions, nodeCount: number): Promise<RunningServer> {
   if (options.outbound !== undefined) throw new Error('Cluster benchmarks support only inbound mail.');
   const startedMs = systemClock.monotonicMs();
-  const nodes: ClusterNode[] = [];
+  const nodes: BenchClusterMember[] = [];
   try {
     for (let number = 1; number <= nodeCount; number++) {
-      const node = await ClusterNode.place(options.dataDir, `n${number}`);
+      const node = await BenchClusterMember.place(options.dataDir, `n${number}`);
       nodes.push(node);
       const [first] = nodes;
       if (first === node) await node.init();
-      else await node.join(first as ClusterNode);
+      else await node.join(first as BenchClusterMember);
       await node.start(options.sets);
     }
-    const [first] = nodes as [ClusterNode];
+    const [first] = nodes as [BenchClusterMember];
     await untilWhole(first, nodes);
     const startMs = systemClock.monotonicMs() - startedMs;
     await addDomain(first.socketPath);
@@ -62,8 +62,13 @@ export async function startRingpostCluster(options: StartOptions, nodeCount: num
   }
 }
 
-function runningServer(nodes: ClusterNode[], dataDir: string, sets: readonly string[], startMs: number): RunningServer {
-  const [first] = nodes as [ClusterNode];
+function runningServer(
+  nodes: BenchClusterMember[],
+  dataDir: string,
+  sets: readonly string[],
+  startMs: number,
+): RunningServer {
+  const [first] = nodes as [BenchClusterMember];
   const pids = nodes.map(({ pid }) => pid);
   return {
     name: 'ringpost',
@@ -78,7 +83,7 @@ function runningServer(nodes: ClusterNode[], dataDir: string, sets: readonly str
     })),
     leaders: () => leadersOf(first),
     grow: async () => {
-      const node = await ClusterNode.place(dataDir, `n${nodes.length + 1}`);
+      const node = await BenchClusterMember.place(dataDir, `n${nodes.length + 1}`);
       await node.join(first);
       // From here on whoever ends the others ends it.
       nodes.push(node);
@@ -97,7 +102,7 @@ async function all(work: readonly Promise<void>[]): Promise<void> {
   await Promise.all(work);
 }
 
-async function untilWhole(first: ClusterNode, nodes: readonly ClusterNode[]): Promise<void> {
+async function untilWhole(first: BenchClusterMember, nodes: readonly BenchClusterMember[]): Promise<void> {
   let missing = 'no status received yet';
   const told = (error: unknown): never => {
     throw new Error(`${error instanceof Error ? error.message : String(error)}: ${missing}`);
@@ -123,11 +128,11 @@ async function untilWhole(first: ClusterNode, nodes: readonly ClusterNode[]): Pr
   await until('leaders are spread over the nodes', isEven, spreadMsMax).catch(told);
 }
 
-async function leadersOf(node: ClusterNode): Promise<readonly ShardLeader[]> {
+async function leadersOf(node: BenchClusterMember): Promise<readonly ShardLeader[]> {
   return (await node.facts()).shards;
 }
 
-class ClusterNode {
+class BenchClusterMember {
   readonly name: string;
   readonly dataDir: string;
   readonly smtpPort: number;
@@ -146,8 +151,8 @@ class ClusterNode {
   }
 
   /** Where it will be; nothing is made yet. */
-  static async place(root: string, name: string): Promise<ClusterNode> {
-    return new ClusterNode(root, name, [await freePort(), await freePort(), await freePort()]);
+  static async place(root: string, name: string): Promise<BenchClusterMember> {
+    return new BenchClusterMember(root, name, [await freePort(), await freePort(), await freePort()]);
   }
 
   get socketPath(): string {
@@ -162,7 +167,7 @@ class ClusterNode {
     await ringpostCli(['init', ...this.#words()]);
   }
 
-  async join(member: ClusterNode): Promise<void> {
+  async join(member: BenchClusterMember): Promise<void> {
     const token = await ringpostCli(['token', 'create', '--data', member.dataDir]);
     await ringpostCli(['join', `127.0.0.1:${member.#meshPort}`, '--token', token.trim(), ...this.#words()]);
   }

@@ -56,8 +56,8 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
 }
 
 /** Without TLS, as the peer's port: what is compared is not a cipher. */
-function clearSets(door: 'submission' | 'imap', port: number): string[] {
-  return ['--set', `${door}.listen=127.0.0.1:${port}`, '--set', `${door}.allowClearAuth=true`];
+function clearSets(listener: 'submission' | 'imap', port: number): string[] {
+  return ['--set', `${listener}.listen=127.0.0.1:${port}`, '--set', `${listener}.allowClearAuth=true`];
 }
 
 export async function isReady(httpPort: number): Promise<boolean> {

@@ -4,7 +4,7 @@
  * It has taken mail before, so that what is measured is a cluster at rest and not one that has never worked.
  */
 import { systemClock } from '../../runtime/base/clock.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { pause } from '../../drill/harness/wait.ts';
 import { changedLeaders, leadsOf } from '../peers/cluster-shape.ts';
 import type { NodeCounts } from '../peers/node-counts.ts';
@@ -112,11 +112,11 @@ function formatTraffic(node: IdleNode): string {
 }
 
 function idleVerdict(node: IdleNode): Verdict {
-  const { cpuShareMax, rssAnonMibMax, bytesPerSecondMax } = aims.clusterIdle;
+  const { cpuShareMax, rssAnonMibMax, bytesPerSecondMax } = targets.clusterIdle;
   const mib = node.rssAnonBytes / 2 ** 20;
   // What is not told is NaN, which is not less than anything, so that it does not hold.
   const holds = node.cpuShare < cpuShareMax && mib < rssAnonMibMax && bothWays(node) < bytesPerSecondMax;
   const measured = `${(node.cpuShare * 100).toFixed(2)} % of a core, RssAnon ${mib.toFixed(0)} MiB, ${formatTraffic(node)} on the mesh`;
-  const aim = `less than ${cpuShareMax * 100} %, ${rssAnonMibMax} MiB, ${bytesPerSecondMax / 1000} KB/s`;
-  return { holds, text: `${node.name} idle: ${measured} (target: ${aim})` };
+  const target = `less than ${cpuShareMax * 100} %, ${rssAnonMibMax} MiB, ${bytesPerSecondMax / 1000} KB/s`;
+  return { holds, text: `${node.name} idle: ${measured} (target: ${target})` };
 }

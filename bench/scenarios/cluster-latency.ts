@@ -4,7 +4,7 @@
  * First at the maximum rate, to find the limit; then at a steady pace below it. The pace is kept as other people's mail
  * keeps it: what a stall held up is made up for, and two times are told, that from MAIL and that from when a mail was due.
  */
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import type { Cell } from '../measure/table.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report, Verdict } from '../report.ts';
@@ -25,7 +25,7 @@ export const clusterLatency: Scenario = {
       await warmUp(settings, server);
       progress('maximum rate');
       const fastest = await roundsOf(settings, () => runRound(server, clusterLoad(settings)));
-      const perSecond = medianRound(fastest).mailsPerSecond * aims.clusterLatency.loadShare;
+      const perSecond = medianRound(fastest).mailsPerSecond * targets.clusterLatency.loadShare;
       progress(`at ${perSecond.toFixed(0)} msg/s`);
       const pace = { ...clusterLoad(settings), perSecond, makesUp: true };
       const paced = await roundsOf(settings, () => runRound(server, pace));
@@ -48,7 +48,7 @@ export function latencyReport(
   paced: readonly Round[],
 ): Report {
   const [limit, steady] = [medianRound(fastest), medianRound(paced)];
-  const share = `${(aims.clusterLatency.loadShare * 100).toFixed(0)} %`;
+  const share = `${(targets.clusterLatency.loadShare * 100).toFixed(0)} %`;
   return {
     servers: [serverLabel(server)],
     tables: [
@@ -78,7 +78,7 @@ function row(load: string, round: Round): Cell[] {
 }
 
 function latencyVerdicts(perSecond: number, { p99Ms, sinceDueP99Ms, mailsPerSecond }: Round): Verdict[] {
-  const { p99MsMax, paceShareMin } = aims.clusterLatency;
+  const { p99MsMax, paceShareMin } = targets.clusterLatency;
   const kept = mailsPerSecond / perSecond;
   return [
     {

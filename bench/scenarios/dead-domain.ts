@@ -12,7 +12,7 @@ import type { Settings } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import type { SinkCounts } from '../../drill/sink/counts.ts';
 import { spawnSink } from '../sink/spawn.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { outboundOf, submissionLoad } from './outbound-round.ts';
 import { alternate } from './round.ts';
 import { withServer } from './servers.ts';
@@ -104,7 +104,7 @@ export function deadDomainTable({ mails, without, beside }: DeadDomain): ReportT
 export function deadDomainVerdict({ mails, without, beside }: DeadDomain): Verdict {
   const p99 = (rounds: readonly SinkCounts[]): number => medianOf(rounds, ({ latency }) => latency.p99Ms);
   const value = ratio(p99(beside), p99(without));
-  const aim = aims.deadDomainP99RatioMax;
-  const text = `a dead domain with ${mails} messages: ${value.toFixed(2)} times the p99 of other mail (target: ${aim} or less)`;
-  return { holds: value <= aim, text };
+  const target = targets.deadDomainP99RatioMax;
+  const text = `a dead domain with ${mails} messages: ${value.toFixed(2)} times the p99 of other mail (target: ${target} or less)`;
+  return { holds: value <= target, text };
 }

@@ -1,14 +1,14 @@
 /** Verdicts on scaling: what a mail costs in the largest case against the smallest, in the same run, and the memory. */
 import { ratio } from '../measure/medians.ts';
 import type { Verdict } from '../report.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import type { Round } from './round.ts';
 
 /** @param what names both cases, e.g. `1000000 mails in the mailbox against none` */
 export function growthVerdicts(what: string, small: Round, large: Round): Verdict[] {
   const dearer = ratio(large.serverCpuUsPerMail, small.serverCpuUsPerMail);
   const faster = ratio(large.mailsPerSecond, small.mailsPerSecond);
-  const most = 1 + aims.growthMax;
+  const most = 1 + targets.growthMax;
   return [
     {
       holds: dearer <= most,
@@ -24,10 +24,10 @@ export function growthVerdicts(what: string, small: Round, large: Round): Verdic
 /** @param what names the largest case */
 export function memoryVerdict(what: string, rounds: readonly Round[]): Verdict {
   const rssAnonMib = Math.max(...rounds.map((round) => round.rssAnonMib));
-  const aim = aims.rssAnonMibMax;
+  const target = targets.rssAnonMibMax;
   return {
-    holds: rssAnonMib < aim,
-    text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon at most (target: less than ${aim})`,
+    holds: rssAnonMib < target,
+    text: `${what}: ${rssAnonMib.toFixed(0)} MiB RssAnon at most (target: less than ${target})`,
   };
 }
 

@@ -12,7 +12,7 @@ import { nodeProgram } from '../../drill/harness/child.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
 import type { Report, Verdict } from '../report.ts';
 import type { Settings } from '../settings.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import type { Scenario } from './scenario.ts';
 import { costOf, serverLabel, withServer } from './servers.ts';
 
@@ -70,11 +70,13 @@ async function run(settings: Settings, progress: (text: string) => void, isImap:
 
 function verdict({ connections }: Settings, { opened, lost, kibEach, after }: Held, isImap: boolean): Verdict {
   const mib = after.rssAnonBytes / 2 ** 20;
-  const isSmall = isImap ? mib < aims.rssAnonMibMax : kibEach < aims.idleConnectionKibMax;
-  const aim = isImap ? `less than ${aims.rssAnonMibMax} MiB in total` : `less than ${aims.idleConnectionKibMax} each`;
+  const isSmall = isImap ? mib < targets.rssAnonMibMax : kibEach < targets.idleConnectionKibMax;
+  const target = isImap
+    ? `less than ${targets.rssAnonMibMax} MiB in total`
+    : `less than ${targets.idleConnectionKibMax} each`;
   return {
     holds: opened === connections && lost === 0 && isSmall,
-    text: `${opened} idle connections held, ${lost} lost, ${kibEach.toFixed(1)} KiB each, ${mib.toFixed(0)} MiB in total (target: ${connections}, 0, ${aim})`,
+    text: `${opened} idle connections held, ${lost} lost, ${kibEach.toFixed(1)} KiB each, ${mib.toFixed(0)} MiB in total (target: ${connections}, 0, ${target})`,
   };
 }
 

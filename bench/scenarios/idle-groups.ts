@@ -4,7 +4,7 @@
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import type { NodeCounts } from '../cluster/bench-node.ts';
 import { type RunningNode, startNodes } from '../cluster/spawn.ts';
 import type { Commit } from '../cluster/watched-store.ts';
@@ -234,7 +234,7 @@ function sum(commits: readonly Commit[], of: 'votes' | 'noops'): number {
 }
 
 function idleVerdict({ name, cpuShare, rssAnonBytes, groupFrames, commits }: Idle): Verdict {
-  const { cpuShareMax, rssAnonMibMax } = aims.idleGroups;
+  const { cpuShareMax, rssAnonMibMax } = targets.idleGroups;
   const mib = rssAnonBytes / 2 ** 20;
   const isSilent = groupFrames === 0 && commits === 0;
   return {
@@ -244,7 +244,7 @@ function idleVerdict({ name, cpuShare, rssAnonBytes, groupFrames, commits }: Idl
 }
 
 function takeoverVerdict({ name, commits }: Takeover): Verdict {
-  const { voteTransactions, transactionsMax } = aims.idleGroups;
+  const { voteTransactions, transactionsMax } = targets.idleGroups;
   const { votes } = sorted(commits);
   return {
     holds: votes.length === voteTransactions && commits.length <= transactionsMax,

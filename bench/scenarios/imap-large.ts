@@ -4,7 +4,7 @@
  *
  * A thousand mails are appended, and then the folder is copied into itself.
  */
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { benchAddresses } from '../load/recipients.ts';
 import { mustBeClean, spawnImapLoad, spawnLoad } from '../load/spawn.ts';
 import type { LatencySummary } from '../../drill/harness/histogram.ts';
@@ -112,7 +112,7 @@ function report(
   const growth = (name: string, of: (stage: Stage) => number) => {
     const dearer = first && last ? ratio(of(last), of(first)) : 1;
     const text = `${name}: ${dearer.toFixed(2)} times as long per message in ${last?.messages} as in ${first?.messages}`;
-    return { holds: dearer <= 1 + aims.growthMax, text: `${text} (target: ${1 + aims.growthMax} or less)` };
+    return { holds: dearer <= 1 + targets.growthMax, text: `${text} (target: ${1 + targets.growthMax} or less)` };
   };
   return {
     servers: [serverLabel(server)],
@@ -133,8 +133,8 @@ function report(
       growth('FETCH FLAGS', ({ fetchUs }) => fetchUs),
       growth('STORE', ({ storeUs }) => storeUs),
       {
-        holds: delayMs <= aims.bulkDelayMsMax,
-        text: `STORE 1:* delays other mail by ${delayMs.toFixed(0)} ms at most (target: ${aims.bulkDelayMsMax})`,
+        holds: delayMs <= targets.bulkDelayMsMax,
+        text: `STORE 1:* delays other mail by ${delayMs.toFixed(0)} ms at most (target: ${targets.bulkDelayMsMax})`,
       },
     ],
     data: { stages, alone, beside },

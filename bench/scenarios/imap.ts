@@ -4,7 +4,7 @@
  * Both mailboxes are filled over IMAP and read once, which is told by itself: a server may make then what it needs later.
  * Alternating rounds follow, each with one connection for reading, then APPEND on one connection and on --sessions.
  */
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import type { ImapTask } from '../load/imap/main.ts';
 import { operations } from '../load/imap/operations.ts';
 import { spawnImapLoad } from '../load/spawn.ts';
@@ -149,7 +149,7 @@ function report(settings: Settings, measured: readonly Measured[]): Report {
 }
 
 function verdicts(ours: Measured, peer: Measured, several: string): Verdict[] {
-  const { timeRatioMax, appendRatioMin } = aims.imap;
+  const { timeRatioMax, appendRatioMin } = targets.imap;
   const times = Object.entries(timeRatioMax).map(([name, max]): Verdict => {
     const found = ratio(msOf(ours, name), msOf(peer, name));
     return {

@@ -7,7 +7,7 @@ import { until } from '../../drill/harness/wait.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Verdict } from '../report.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { outboundOf, submissionLoad } from './outbound-round.ts';
 
 export interface RestartTimes {
@@ -50,8 +50,8 @@ export async function measureRestart(
 export function restartVerdicts(restarts: readonly RestartTimes[]): Verdict[] {
   const of = (what: string, pick: (times: RestartTimes) => number): Verdict => {
     const value = median(restarts.map(pick));
-    const text = `restart after kill -9, until ${what}: ${value.toFixed(0)} ms (target: ${aims.startMsMax} or less)`;
-    return { holds: value <= aims.startMsMax, text };
+    const text = `restart after kill -9, until ${what}: ${value.toFixed(0)} ms (target: ${targets.startMsMax} or less)`;
+    return { holds: value <= targets.startMsMax, text };
   };
   return [
     of('it is ready', ({ readyMs }) => readyMs),

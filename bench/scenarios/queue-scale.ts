@@ -15,7 +15,7 @@ import type { Verdict } from '../report.ts';
 import type { Settings } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import { spawnSink } from '../sink/spawn.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import { deadDomainTable, deadDomainVerdict, measureDeadDomain } from './dead-domain.ts';
 import { medianOutbound, type OutboundRound, outboundOf, runOutboundRound, submissionLoad } from './outbound-round.ts';
@@ -173,7 +173,7 @@ function growthVerdicts(
   small: OutboundRound,
   large: OutboundRound,
 ): Verdict[] {
-  const most = 1 + aims.growthMax;
+  const most = 1 + targets.growthMax;
   const growth = (what: string, value: number): Verdict => ({
     holds: value <= most,
     text: `${what}: ${value.toFixed(2)} times the CPU per message (target: ${most} or less)`,
@@ -186,8 +186,8 @@ function growthVerdicts(
     growth(`enqueue, ${queue}`, ratio(large.submitCpuUsPerMail, small.submitCpuUsPerMail)),
     growth(`attempt, ${queue}`, ratio(large.deliverCpuUsPerMail, small.deliverCpuUsPerMail)),
     {
-      holds: rssAnonMib < aims.queueRssAnonMibMax,
-      text: `${settings.mails} messages in the queue: ${rssAnonMib.toFixed(0)} MiB RssAnon (target: less than ${aims.queueRssAnonMibMax})`,
+      holds: rssAnonMib < targets.queueRssAnonMibMax,
+      text: `${settings.mails} messages in the queue: ${rssAnonMib.toFixed(0)} MiB RssAnon (target: less than ${targets.queueRssAnonMibMax})`,
     },
   ];
 }

@@ -9,7 +9,7 @@
  */
 import { statfsSync } from 'node:fs';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { benchAddresses } from '../load/recipients.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
 import type { LoadResult } from '../load/generator.ts';
@@ -95,7 +95,7 @@ async function measure(settings: Settings, server: RunningServer, progress: (tex
   progress(`${mails} messages of ${fillBytes / 1024} KiB for ${accounts} mailboxes`);
   const filled = await load(server, { sessions: fillSessions, mails, sizeBytes: fillBytes });
   await server.settle();
-  const perSecond = Math.ceil(filled.mailsPerSecond * aims.rebalance.loadShare);
+  const perSecond = Math.ceil(filled.mailsPerSecond * targets.rebalance.loadShare);
   const pace = { sessions: settings.sessions[0] ?? 10, seconds, perSecond, makesUp: true };
   const rounds: { when: When; result: LoadResult }[] = [];
   const paced = async (when: When, of: RunningServer): Promise<void> => {
@@ -145,7 +145,7 @@ export function rebalanceReport(server: Pick<RunningServer, 'name' | 'version'>,
   const p99 = (wanted: When): number =>
     median(rounds.filter(({ when }) => when === wanted).map(({ result }) => result.latency.p99Ms));
   const slower = p99('while it joins') / p99('before');
-  const { movedRatioMax, p99RatioMax } = aims.rebalance;
+  const { movedRatioMax, p99RatioMax } = targets.rebalance;
   return {
     servers: [serverLabel(server)],
     tables: [

@@ -8,7 +8,7 @@ import { servers } from '../peers/peers.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report } from '../report.ts';
 import type { Settings } from '../settings.ts';
-import { aims } from '../aims.ts';
+import { targets } from '../targets.ts';
 import { runRound } from './round.ts';
 import type { Scenario } from './scenario.ts';
 import { makeDataDir, removeDataDir, serverLabel, syncDisks } from './servers.ts';
@@ -92,8 +92,8 @@ function report(label: string, afterStop: readonly number[], afterKill: readonly
       },
     ],
     verdicts: cases.map(([name, times]) => ({
-      holds: median(times) <= aims.startMsMax,
-      text: `start after ${name}: ${median(times).toFixed(0)} ms (target: ${aims.startMsMax} or less)`,
+      holds: median(times) <= targets.startMsMax,
+      text: `start after ${name}: ${median(times).toFixed(0)} ms (target: ${targets.startMsMax} or less)`,
     })),
     data: { startMsAfterStop: afterStop, startMsAfterKill: afterKill },
   };

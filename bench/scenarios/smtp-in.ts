@@ -12,7 +12,7 @@ import type { Cell } from '../measure/table.ts';
 import type { ServerName } from '../peers/server.ts';
 import type { Report, Verdict } from '../report.ts';
 import type { Settings } from '../settings.ts';
-import { aims, throughputAim } from '../aims.ts';
+import { targets, throughputTarget } from '../targets.ts';
 import { warmSeconds } from './cluster-load.ts';
 import { clusterVerdicts, formatCopies, nodeCells, nodeHeads } from './node-costs.ts';
 import { alternate, medianRound, type Round, runRound } from './round.ts';
@@ -163,9 +163,9 @@ function peerVerdicts(
 ): Verdict[] {
   if (first !== 'ringpost') return [];
   return ratios.flatMap(({ ours, peer, theirs }): Verdict[] => {
-    const aim = throughputAim(peer, ours);
-    if (aim === undefined) return [];
-    const { ratioMin, ratioWish } = aim;
+    const target = throughputTarget(peer, ours);
+    if (target === undefined) return [];
+    const { ratioMin, ratioWish } = target;
     const value = ratio(ours.median.mailsPerSecond, theirs.median.mailsPerSecond);
     const what = loadName(ours);
     const wish = ratioWish === undefined ? '' : `, better ${ratioWish}`;
@@ -194,11 +194,11 @@ function loadVerdicts(measured: readonly Measured[]): Verdict[] {
     .map(({ median }) => median.loadCpuUsPerMail);
   if (values.length === 0) return [];
   const worst = Math.max(...values);
-  const aim = aims.loadCpuUsPerMailMax;
+  const target = targets.loadCpuUsPerMailMax;
   return [
     {
-      holds: worst <= aim,
-      text: `load generator: ${worst.toFixed(0)} µs of CPU per message of 10 KiB, open (target: ${aim} or less)`,
+      holds: worst <= target,
+      text: `load generator: ${worst.toFixed(0)} µs of CPU per message of 10 KiB, open (target: ${target} or less)`,
     },
   ];
 }
@@ -206,10 +206,10 @@ function loadVerdicts(measured: readonly Measured[]): Verdict[] {
 /** The first thing to look at: on a busy machine even medians of alternating rounds are worth little. */
 function quietVerdict(measured: readonly Measured[]): Verdict {
   const busiest = Math.max(...measured.map(({ median }) => median.othersShare));
-  const aim = aims.othersShareMax;
+  const target = targets.othersShareMax;
   return {
-    holds: busiest <= aim,
-    text: `background load: other processes used up to ${percent(busiest)} of the cores (target: ${percent(aim)} or less)`,
+    holds: busiest <= target,
+    text: `background load: other processes used up to ${percent(busiest)} of the cores (target: ${percent(target)} or less)`,
   };
 }
 

@@ -10,7 +10,7 @@ import { outboundDomain, outboundRecipients } from '../peers/outbound.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
 import type { Report } from '../report.ts';
 import type { Settings } from '../settings.ts';
-import { UsageError } from '../settings.ts';
+import { BenchUsageError } from '../settings.ts';
 import type { RunningSink } from '../sink/running-sink.ts';
 import { hasSmtpSink, startSmtpSink } from '../sink/smtp-sink.ts';
 import { spawnSink } from '../sink/spawn.ts';
@@ -32,7 +32,8 @@ export const smtpOut: Scenario = {
   what: 'submission and delivery throughput of the outbound queue',
   defaults: { sessions: [10], sizesKib: [10], modes: ['open'], mails: 10_000, domains: 10 },
   async run(settings, progress) {
-    if (settings.peers.includes('bare')) throw new UsageError('--peer bare does not send mail. Use --peer postfix.');
+    if (settings.peers.includes('bare'))
+      throw new BenchUsageError('--peer bare does not send mail. Use --peer postfix.');
     const names: ServerName[] = [...(settings.hasRingpost ? (['ringpost'] as const) : []), ...settings.peers];
     const sink = await (hasSmtpSink() ? startSmtpSink() : spawnSink());
     try {

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs';
 import { until } from '../../drill/harness/wait.ts';
 import { answersTcp } from '../peers/bare.ts';
 import { freePort } from '../../drill/harness/child.ts';
-import { Histogram } from '../../drill/harness/histogram.ts';
+import { LatencyHistogram } from '../../drill/harness/histogram.ts';
 import { machineMs } from '../../drill/sink/counts.ts';
 import type { RunningSink } from './running-sink.ts';
 
@@ -40,7 +40,7 @@ export async function startSmtpSink(): Promise<RunningSink> {
     mails = count;
   });
   await until('smtp-sink listens', () => answersTcp(port), startMsMax);
-  const latency = new Histogram().summary();
+  const latency = new LatencyHistogram().summary();
   return {
     name: 'smtp-sink',
     port,

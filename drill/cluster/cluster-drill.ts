@@ -8,11 +8,11 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import { type ProcessCluster, startCluster } from '../harness/process-cluster.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import { addAccount } from '../harness/process-mailboxes.ts';
-import { Chance } from '../chance.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import type { DrillOptions } from '../options.ts';
 import type { ClusterDrillResult } from './cluster-report.ts';
 import { canStallDisks } from './disk-stall.ts';
-import { MailProgram } from '../mail-program/mail-program.ts';
+import { MbsyncClient } from '../mail-program/mail-program.ts';
 import { domain } from './addresses.ts';
 import { annotated, timelineOf } from './evidence.ts';
 import { type FaultKind, faultKinds } from './fault-plan.ts';
@@ -42,7 +42,7 @@ class ClusterDrill {
   readonly #startMs = systemClock.monotonicMs();
   #cluster: ProcessCluster | undefined;
   #traffic: MailTraffic | undefined;
-  #program: MailProgram | undefined;
+  #program: MbsyncClient | undefined;
 
   constructor(options: DrillOptions, progress: (line: string) => void, directory: string) {
     this.#options = options;
@@ -64,8 +64,8 @@ class ClusterDrill {
     const rounds = this.#rounds(cluster, traffic);
     await traffic.start(() => rounds.happened());
     if (this.#options.mailProgram) await this.#startProgram(nodes);
-    // Chance of its own: the load draws as often as time allows.
-    const chance = new Chance(seed + 3);
+    // A separate generator: the load draws as often as time allows.
+    const chance = new SeededRandom(seed + 3);
     let looks = 0;
     await rounds.runUntil(systemClock.monotonicMs() + minutes * 60_000, async () => {
       if (++looks % lookEvery === 0) await traffic.look(chance.pick(nodes));
@@ -88,7 +88,7 @@ class ClusterDrill {
       directory: this.#directory,
       proxies: true,
       sets: ['submission.allowClearAuth=true', ...imapSets],
-      doors: mailProgram ? ['imap'] : [],
+      listeners: mailProgram ? ['imap'] : [],
       spec: { program: this.#options.program },
     });
     return this.#cluster;
@@ -103,7 +103,7 @@ class ClusterDrill {
       kinds: this.#kinds().kinds,
       shardOfBox: addresses.shardOfBox,
       makeProbeMail: (address) => maker.makeProbe(address),
-      chance: new Chance(this.#options.seed + 1),
+      chance: new SeededRandom(this.#options.seed + 1),
       counts: () => traffic.counts(),
     });
   }
@@ -133,7 +133,7 @@ class ClusterDrill {
   async #startProgram(nodes: readonly ClusterNode[]): Promise<void> {
     const address = `program@${domain}`;
     await addAccount(nodes[0]!.life, address);
-    this.#program = new MailProgram({
+    this.#program = new MbsyncClient({
       address,
       directory: join(this.#directory, 'mail-program'),
       nodes: () => nodes.filter(({ isRunning }) => isRunning),

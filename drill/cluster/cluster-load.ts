@@ -8,9 +8,9 @@ import { pause } from '../harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { type Answer, formatAnswer } from '../harness/smtp-answers.ts';
 import type { SmtpClient } from '../harness/smtp-client.ts';
-import type { Chance } from '../chance.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import type { DrillMail } from '../mails.ts';
-import { type Books, type Door, Sender } from './sending.ts';
+import { type SendRecords, type Endpoint, Sender } from './sending.ts';
 
 /** Of mails that were put off, or whose reply was lost. The others stay unknown, as when the client's own host dies. */
 const resendShare = 0.8;
@@ -27,14 +27,14 @@ const wrongKeptMax = 50;
 
 export interface ClusterLoadOptions {
   /** Asked before each connection. */
-  readonly doors: () => readonly Door[];
+  readonly endpoints: () => readonly Endpoint[];
   readonly sessions: number;
   /** Between two mails of a session, on average. */
   readonly thinkMs: number;
   readonly maker: { make(number: number): DrillMail };
   readonly login?: (client: SmtpClient) => Promise<Answer>;
-  readonly books: Books;
-  readonly chance: Chance;
+  readonly books: SendRecords;
+  readonly chance: SeededRandom;
   /** Called in the same turn in which a 250 to a mail was read. */
   readonly onAccepted: () => void;
 }
@@ -99,12 +99,16 @@ export class ClusterLoad {
 
   /** Null when the node is not there, or does not let us in now. */
   async #greet(): Promise<Sender | null> {
-    const { chance, doors, onAccepted, login } = this.#o;
-    const door = chance.pick(doors());
-    const greeted = await Sender.greet(door, { silenceMsMax, onAccepted, ...(login === undefined ? {} : { login }) });
+    const { chance, endpoints, onAccepted, login } = this.#o;
+    const endpoint = chance.pick(endpoints());
+    const greeted = await Sender.greet(endpoint, {
+      silenceMsMax,
+      onAccepted,
+      ...(login === undefined ? {} : { login }),
+    });
     if (greeted instanceof Sender) return greeted;
     this.#notePutOff(`greeting ${formatAnswer(greeted)}`);
-    if (greeted.kind === 'reply' && greeted.code >= 500) this.#noteWrong(`${door.node}: ${greeted.text}`);
+    if (greeted.kind === 'reply' && greeted.code >= 500) this.#noteWrong(`${endpoint.node}: ${greeted.text}`);
     return null;
   }
 

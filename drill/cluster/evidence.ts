@@ -1,6 +1,6 @@
 /** What is looked at when the drill fails: what happened when, and to which node each mail was given. */
 import type { FaultRecord } from './fault-rounds.ts';
-import type { Books } from './sending.ts';
+import type { SendRecords } from './sending.ts';
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(3);
 
@@ -23,7 +23,7 @@ export function messageNumberOf(fault: string): number | undefined {
 }
 
 /** A fault of the ledger that names a mail, with who took it, when, and the faults just before and after. */
-export function annotated(fault: string, books: Books, records: readonly FaultRecord[], startMs: number): string {
+export function annotated(fault: string, books: SendRecords, records: readonly FaultRecord[], startMs: number): string {
   const number = messageNumberOf(fault);
   const taken = number === undefined ? undefined : books.takenBy.get(number);
   if (taken === undefined) return fault;

@@ -8,7 +8,7 @@ import { pause } from '../harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { formatAnswer } from '../harness/smtp-answers.ts';
 import type { DrillMail } from '../mails.ts';
-import { type Books, type Door, Sender } from './sending.ts';
+import { type SendRecords, type Endpoint, Sender } from './sending.ts';
 
 /** Then it is given up, and counts with this time. */
 const probeMsMax = 30_000;
@@ -20,9 +20,9 @@ const againMsMax = 250;
 
 export interface ProbeOptions {
   /** Which node is asked next. */
-  readonly door: () => Door;
+  readonly endpoint: () => Endpoint;
   readonly mail: DrillMail;
-  readonly books: Books;
+  readonly books: SendRecords;
 }
 
 export interface ProbeResult {
@@ -46,10 +46,10 @@ export class Probe {
 
   /** Connects and says EHLO, so that the time that this takes is not counted. */
   async prepare(): Promise<void> {
-    const door = this.#o.door();
-    const greeted = await Sender.greet(door, { silenceMsMax, onAccepted: () => undefined });
+    const endpoint = this.#o.endpoint();
+    const greeted = await Sender.greet(endpoint, { silenceMsMax, onAccepted: () => undefined });
     if (greeted instanceof Sender) this.#sender = greeted;
-    else this.#told.push(`${door.node}: greeting ${formatAnswer(greeted)}`);
+    else this.#told.push(`${endpoint.node}: greeting ${formatAnswer(greeted)}`);
   }
 
   /** To be called in the turn of the fault. */
@@ -79,13 +79,13 @@ export class Probe {
 }
 
 /** One after the other, over and over. */
-export function inTurn(doors: () => readonly Door[], first = 0): () => Door {
+export function inTurn(endpoints: () => readonly Endpoint[], first = 0): () => Endpoint {
   let turn = first;
   return () => {
-    const all = doors();
-    const door = all[turn++ % all.length];
-    if (door === undefined) throw new Error('No node is available for the probe.');
-    return door;
+    const all = endpoints();
+    const endpoint = all[turn++ % all.length];
+    if (endpoint === undefined) throw new Error('No node is available for the probe.');
+    return endpoint;
   };
 }
 

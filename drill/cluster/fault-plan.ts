@@ -4,7 +4,7 @@
  * Never more than one node, one pair of nodes, or one node's links at a time: a majority is always whole.
  */
 import type { Healing } from '../harness/mesh-proxy.ts';
-import type { Chance } from '../chance.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 
 /** In the order of the table. What each does is in `faults.ts`. */
 export const faultKinds = ['kill', 'stop', 'restart', 'partition', 'cutPair', 'oneWay', 'delay', 'diskStall'] as const;
@@ -55,7 +55,7 @@ const delaysMs = [20, 60, 120, 250, 600] as const;
 const diskStallsMs = [40, 200, 1000, 2500] as const;
 
 /** @param kinds those that may come; the shares of the others fall away */
-export function drawFault(chance: Chance, kinds: readonly FaultKind[]): PlannedFault {
+export function drawFault(chance: SeededRandom, kinds: readonly FaultKind[]): PlannedFault {
   const kind = drawKind(chance, kinds);
   const [min, max] = holdMsOf[kind];
   return {
@@ -72,7 +72,7 @@ export function drawFault(chance: Chance, kinds: readonly FaultKind[]): PlannedF
   };
 }
 
-function drawKind(chance: Chance, kinds: readonly FaultKind[]): FaultKind {
+function drawKind(chance: SeededRandom, kinds: readonly FaultKind[]): FaultKind {
   const all = kinds.reduce((sum, kind) => sum + shares[kind], 0);
   let draw = chance.fraction() * all;
   return kinds.find((kind) => (draw -= shares[kind]) < 0) ?? (kinds[0] as FaultKind);

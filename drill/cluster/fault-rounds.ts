@@ -10,13 +10,13 @@ import { systemClock } from '../../runtime/base/clock.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import type { ProcessCluster } from '../harness/process-cluster.ts';
 import { formatExit } from '../harness/process-node.ts';
-import type { Chance } from '../chance.ts';
+import type { SeededRandom } from '../seeded-random.ts';
 import type { DrillMail } from '../mails.ts';
 import { ledBoxes } from './addresses.ts';
 import { inTurn, Probe, type ProbeResult } from './failover.ts';
 import { drawFault, type FaultKind, type PlannedFault } from './fault-plan.ts';
 import { inflict } from './faults.ts';
-import type { Books } from './sending.ts';
+import type { SendRecords } from './sending.ts';
 
 export interface FaultRecord {
   readonly nr: number;
@@ -35,8 +35,8 @@ export interface FaultRoundsOptions {
   /** Mailbox address -> its shard. */
   readonly shardOfBox: ReadonlyMap<string, number>;
   readonly makeProbeMail: (address: string) => DrillMail;
-  readonly books: Books;
-  readonly chance: Chance;
+  readonly books: SendRecords;
+  readonly chance: SeededRandom;
   readonly kinds: readonly FaultKind[];
   readonly progress: (line: string) => void;
   /** Told with the progress. */
@@ -139,10 +139,10 @@ export class FaultRounds {
   async #prepareProbes(boxes: readonly string[], first: ClusterNode, others: readonly ClusterNode[]): Promise<Probe[]> {
     const { chance, makeProbeMail, books } = this.#o;
     const through = [first, ...others.filter((node) => node !== first)];
-    const doors = through.map(({ id, smtpPort }) => ({ node: id, port: smtpPort }));
+    const endpoints = through.map(({ id, smtpPort }) => ({ node: id, port: smtpPort }));
     const probes = chance
       .pickSome(boxes, probesMax)
-      .map((box) => new Probe({ door: inTurn(() => doors), mail: makeProbeMail(box), books }));
+      .map((box) => new Probe({ endpoint: inTurn(() => endpoints), mail: makeProbeMail(box), books }));
     await Promise.all(probes.map((probe) => probe.prepare()));
     return probes;
   }

@@ -7,7 +7,7 @@
 import { compare, type StoredMail, vanished } from '../harness/ledger.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import { listMailbox } from '../harness/process-mailboxes.ts';
-import { Chance } from '../chance.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import { compareBytes } from '../reading.ts';
 import { type Addresses, boxName, domain, makeAddresses } from './addresses.ts';
 import { ClusterLoad } from './cluster-load.ts';
@@ -16,18 +16,18 @@ import { readTwice, untilAllSettled } from './cluster-reading.ts';
 import type { MailOutcome } from './mail-outcome.ts';
 import { OutboundSide } from './outbound-side.ts';
 import type { Sandbox } from './sandbox.ts';
-import { Books } from './sending.ts';
+import { SendRecords } from './sending.ts';
 
 /** Of a session, between two mails: about 35 mails a second from eight sessions. */
 const thinkMs = 200;
 const faultsToldMax = 5;
 
 export class MailTraffic {
-  readonly books = new Books();
+  readonly books = new SendRecords();
   readonly addresses: Addresses;
   readonly maker: ClusterMailMaker;
   readonly #place: Sandbox;
-  readonly #chance: Chance;
+  readonly #chance: SeededRandom;
   readonly #seen: (readonly [string, StoredMail])[] = [];
   #load: ClusterLoad | undefined;
   #out: OutboundSide | undefined;
@@ -37,7 +37,7 @@ export class MailTraffic {
     this.#place = place;
     this.addresses = addresses;
     this.maker = new ClusterMailMaker(seed, addresses.book, domain);
-    this.#chance = new Chance(seed);
+    this.#chance = new SeededRandom(seed);
   }
 
   /** Makes the mailboxes; nothing is sent yet. */
@@ -49,7 +49,7 @@ export class MailTraffic {
   async start(onAccepted: () => void = () => undefined): Promise<void> {
     const { options, open } = this.#place;
     this.#load = new ClusterLoad({
-      doors: () => open().map(({ id, smtpPort }) => ({ node: id, port: smtpPort })),
+      endpoints: () => open().map(({ id, smtpPort }) => ({ node: id, port: smtpPort })),
       sessions: options.sessions,
       thinkMs,
       maker: this.maker,

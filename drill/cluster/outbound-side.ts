@@ -12,7 +12,7 @@ import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import { expectDone } from '../harness/process-command.ts';
 import { addAccount, testPassword } from '../harness/process-mailboxes.ts';
 import type { RingpostNode } from '../harness/process-node.ts';
-import { Chance } from '../chance.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import { sinkRules } from '../outbound/fates.ts';
 import { OutboundMailMaker } from '../outbound/outbound-mails.ts';
 import { readTraces, untilQueuesAreEmpty } from '../outbound/outbound-reading.ts';
@@ -20,7 +20,7 @@ import { judgeOutbound, type OutboundVerdict } from '../outbound/outbound-verdic
 import { domain } from './addresses.ts';
 import { ClusterLoad } from './cluster-load.ts';
 import type { Sandbox } from './sandbox.ts';
-import { Books } from './sending.ts';
+import { SendRecords } from './sending.ts';
 
 const sender = `out@${domain}`;
 /** So short that what is in doubt is tried again while the drill lasts. */
@@ -43,10 +43,10 @@ export class OutboundSide {
   readonly #sink: Sink;
   readonly #arrived: LedgerFile;
   readonly #directory: string;
-  readonly #books: Books;
+  readonly #books: SendRecords;
   readonly #load: ClusterLoad;
 
-  private constructor(sink: Sink, arrived: LedgerFile, directory: string, books: Books, load: ClusterLoad) {
+  private constructor(sink: Sink, arrived: LedgerFile, directory: string, books: SendRecords, load: ClusterLoad) {
     this.#sink = sink;
     this.#arrived = arrived;
     this.#directory = directory;
@@ -69,13 +69,13 @@ export class OutboundSide {
       await sink.close();
       throw error;
     }
-    const books = new Books();
+    const books = new SendRecords();
     const load = new ClusterLoad({
-      doors: () => open().map(({ id, submissionPort }) => ({ node: id, port: submissionPort })),
+      endpoints: () => open().map(({ id, submissionPort }) => ({ node: id, port: submissionPort })),
       sessions: Math.ceil(options.sessions * sessionShare),
       // Another seed: its Message-IDs are not those of the inbound mails.
       maker: new OutboundMailMaker(options.seed + 1, sender, domains),
-      chance: new Chance(options.seed + 2),
+      chance: new SeededRandom(options.seed + 2),
       thinkMs,
       login,
       books,

@@ -14,7 +14,7 @@ import { type Delivery, deliver, type DeliveryOptions, type Outcome } from '../h
 import type { DrillMail } from '../mails.ts';
 
 /** The ledger, and for each accepted mail who took it and when: what is looked at first when it is lost. */
-export class Books {
+export class SendRecords {
   readonly ledger = new Ledger();
   readonly takenBy = new Map<number, { readonly node: string; readonly atMs: number }>();
 
@@ -24,8 +24,8 @@ export class Books {
   }
 }
 
-/** A node's door. */
-export interface Door {
+/** The port of one listener on one node. */
+export interface Endpoint {
   readonly node: string;
   readonly port: number;
 }
@@ -62,7 +62,10 @@ export class Sender {
   }
 
   /** @returns what it said when it does not let us in */
-  static async greet({ node, port }: Door, { silenceMsMax, login, onAccepted }: Greeting): Promise<Sender | Answer> {
+  static async greet(
+    { node, port }: Endpoint,
+    { silenceMsMax, login, onAccepted }: Greeting,
+  ): Promise<Sender | Answer> {
     const refusals: string[] = [];
     const onReply = ({ code, text }: { readonly code: number; readonly text: string }): void => {
       if (code >= 500) refusals.push(text);
@@ -81,7 +84,7 @@ export class Sender {
     return this.#node;
   }
 
-  async send(mail: DrillMail, books: Books, options: DeliveryOptions = {}): Promise<Sent> {
+  async send(mail: DrillMail, books: SendRecords, options: DeliveryOptions = {}): Promise<Sent> {
     this.#refusals.length = 0;
     const { client } = this;
     const delivery = await deliver(client, mail, mail.bytes, { parameters: ' BODY=8BITMIME', ...options });

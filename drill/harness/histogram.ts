@@ -20,7 +20,7 @@ export interface LatencySummary {
   readonly maxMs: number;
 }
 
-export class Histogram {
+export class LatencyHistogram {
   readonly #buckets = new Uint32Array(bucketCount);
   #count = 0;
   #maxUs = 0;

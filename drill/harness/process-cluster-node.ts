@@ -20,7 +20,7 @@ export interface ClusterNodeFacts {
   readonly submissionPort: number;
   readonly httpPort: number;
   readonly meshPort: number;
-  /** Of further doors, by their key. */
+  /** Of further listeners, by their key. */
   readonly morePorts: ReadonlyMap<string, number>;
   /** It joins as one, and opens no port for mail or HTTP. */
   readonly isWitness: boolean;
@@ -72,10 +72,10 @@ export class ClusterNode {
     return this.#o.meshPort;
   }
 
-  /** @throws {Error} when the cluster was laid without this door */
-  portOf(door: string): number {
-    const port = this.#o.morePorts.get(door);
-    if (port === undefined) throw new Error(`${this.id} has no ${door} listener.`);
+  /** @throws {Error} when the cluster was laid without this listener */
+  portOf(listener: string): number {
+    const port = this.#o.morePorts.get(listener);
+    if (port === undefined) throw new Error(`${this.id} has no ${listener} listener.`);
     return port;
   }
 

@@ -28,8 +28,8 @@ export interface ClusterSpec {
   readonly formed?: number;
   /** Each node's data directory and log go into it. */
   readonly directory: string;
-  /** Further doors, each on a port of its own: keys such as `pop3s`, for `listen`. */
-  readonly doors?: readonly string[];
+  /** Further listeners, each on a port of its own: keys such as `pop3s`, for `listen`. */
+  readonly listeners?: readonly string[];
   /** A proxy on every directed link. */
   readonly proxies: boolean;
   /** The node that holds no mail; default: all do. */
@@ -100,7 +100,7 @@ export class ProcessCluster {
     witness,
     sets = [],
     setsOf = {},
-    doors = [],
+    listeners = [],
     spec = {},
   }: ClusterSpec): Promise<ProcessCluster> {
     const places: {
@@ -114,7 +114,7 @@ export class ProcessCluster {
     for (let i = 1; i <= count; i++) {
       const [mesh, smtp] = [await steadyPort(), await steadyPort()];
       const more = new Map<string, number>();
-      for (const door of doors) more.set(door, await steadyPort());
+      for (const listener of listeners) more.set(listener, await steadyPort());
       places.push({ id: `n${i}`, mesh, smtp, submission: await steadyPort(), http: await steadyPort(), more });
     }
     const links: Link[] = [];
@@ -140,7 +140,7 @@ export class ProcessCluster {
         morePorts: more,
         sets: [
           ...[`mesh.listen=127.0.0.1:${mesh}`, `submission.listen=127.0.0.1:${submission}`],
-          ...[...more].map(([door, port]) => `${door}.listen=127.0.0.1:${port}`),
+          ...[...more].map(([listener, port]) => `${listener}.listen=127.0.0.1:${port}`),
           ...(dials.length === 0 ? [] : [`mesh.dial=${dials.join(',')}`]),
           ...sets,
           ...(setsOf[id] ?? []),

@@ -17,7 +17,7 @@ import { type SeenFolder, UidWatch } from './uid-watch.ts';
 export interface MailProgramOptions {
   readonly directory: string;
   readonly address: string;
-  /** Nodes with a door `imap`, as the DNS would tell them. */
+  /** Nodes with a listener `imap`, as the DNS would tell them. */
   readonly nodes: () => readonly ClusterNode[];
 }
 
@@ -40,7 +40,7 @@ const restMs = 100;
 const writtenEach = 5;
 const deletedEach = 2;
 
-export class MailProgram {
+export class MbsyncClient {
   readonly #o: MailProgramOptions;
   readonly #inbox: string;
   readonly #watch = new UidWatch();

@@ -13,7 +13,7 @@ import type { DrillOptions } from '../options.ts';
 import type { MembershipResult, StepRecord } from './membership-report.ts';
 import { copiesMsMax, joinAll, lookMs, Stage } from './stage.ts';
 import { nodesInAll, type Step, steps, witness } from './steps.ts';
-import { longest, Watch } from './watch.ts';
+import { longest, PauseMonitor } from './watch.ts';
 import { messageNumberOf } from '../cluster/evidence.ts';
 
 /** A step that takes longer says how far it is. */
@@ -66,9 +66,9 @@ interface Drill {
 async function run(seed: number, drill: Drill): Promise<MembershipResult> {
   const { chosen, cluster, members, open, traffic, progress } = drill;
   const { maker, books, addresses } = traffic;
-  const watch = new Watch({
+  const watch = new PauseMonitor({
     boxes: [...addresses.shardOfBox.keys()],
-    doors: () => open().map(({ id, smtpPort }) => ({ node: id, port: smtpPort })),
+    endpoints: () => open().map(({ id, smtpPort }) => ({ node: id, port: smtpPort })),
     makeMail: (box) => maker.makeProbe(box),
     books,
   });

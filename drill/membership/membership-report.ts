@@ -25,7 +25,7 @@ export interface MembershipResult extends MailOutcome {
 }
 
 /** What the numbers should be, in seconds. They are told, and fail nothing. */
-const aims = { moveP99: 0.3, drainMax: 1 } as const;
+const targets = { moveP99: 0.3, drainMax: 1 } as const;
 
 export function isMembershipPassed(result: MembershipResult): boolean {
   return isMailRight(result) && result.failures.length === 0;
@@ -63,8 +63,8 @@ export function formatMembershipTable(result: MembershipResult): string {
     }),
     'pause: longest time a mailbox accepted no mail; short: share of its runnable time that the drill waited for a CPU',
     '',
-    `leader moves  ${told(moved)}; target: p99 under ${aims.moveP99} s${verdict(moved.p99 <= aims.moveP99)}`,
-    `drains        ${told(drained)}; target: all under ${aims.drainMax} s${verdict(drained.max <= aims.drainMax)}`,
+    `leader moves  ${told(moved)}; target: p99 under ${targets.moveP99} s${verdict(moved.p99 <= targets.moveP99)}`,
+    `drains        ${told(drained)}; target: all under ${targets.drainMax} s${verdict(drained.max <= targets.drainMax)}`,
     '',
     ...formatRows([...mailRows(result), ['failures', failures.length, 'steps that did not complete; must be 0']]),
     ...putOffLines(result),

@@ -7,7 +7,7 @@ import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import { expectDone } from '../harness/process-command.ts';
 import { ledBoxes } from '../cluster/addresses.ts';
 import type { MailTraffic } from '../cluster/mail-traffic.ts';
-import type { Watch } from './watch.ts';
+import type { PauseMonitor } from './watch.ts';
 
 /** Copies of 256 shards are made, on few cores, beside the load and what else the machine does. */
 export const copiesMsMax = 600_000;
@@ -22,7 +22,7 @@ export interface StageOptions {
   /** In this order they joined. The first one stays through all steps. */
   readonly members: ClusterNode[];
   readonly traffic: MailTraffic;
-  readonly watch: Watch;
+  readonly watch: PauseMonitor;
   readonly progress: (line: string) => void;
 }
 
@@ -46,7 +46,7 @@ export class Stage {
     this.#o = options;
   }
 
-  get watch(): Watch {
+  get watch(): PauseMonitor {
     return this.#o.watch;
   }
 

@@ -8,7 +8,7 @@
 import { awakeMs } from '../harness/awake.ts';
 import { pause, until } from '../harness/wait.ts';
 import { inTurn, Probe } from '../cluster/failover.ts';
-import type { Books, Door } from '../cluster/sending.ts';
+import type { SendRecords, Endpoint } from '../cluster/sending.ts';
 import type { DrillMail } from '../mails.ts';
 
 /** Between two mails to a mailbox. */
@@ -18,9 +18,9 @@ const servedMsMax = 120_000;
 export interface WatchOptions {
   readonly boxes: readonly string[];
   /** Asked for each connection. */
-  readonly doors: () => readonly Door[];
+  readonly endpoints: () => readonly Endpoint[];
   readonly makeMail: (box: string) => DrillMail;
-  readonly books: Books;
+  readonly books: SendRecords;
 }
 
 /** From when a mail was handed in until it was taken. */
@@ -37,7 +37,7 @@ export interface Pause {
   readonly told: readonly string[];
 }
 
-export class Watch {
+export class PauseMonitor {
   readonly #o: WatchOptions;
   readonly #waits = new Map<string, Wait[]>();
   /** Box -> since when its mail is on its way, and what it was told. */
@@ -78,9 +78,9 @@ export class Watch {
   async #watch(box: string, first: number): Promise<void> {
     const waits: Wait[] = [];
     this.#waits.set(box, waits);
-    const door = inTurn(this.#o.doors, first);
+    const endpoint = inTurn(this.#o.endpoints, first);
     while (this.#isOn) {
-      const probe = new Probe({ door, mail: this.#o.makeMail(box), books: this.#o.books });
+      const probe = new Probe({ endpoint, mail: this.#o.makeMail(box), books: this.#o.books });
       await probe.prepare();
       const open = this.#open.get(box) ?? { fromMs: awakeMs(), told: [] };
       this.#open.set(box, open);

@@ -15,7 +15,7 @@ import { RingpostNode } from '../harness/process-node.ts';
 import { steadyPort } from '../harness/process-ports.ts';
 import { slowSync } from '../harness/process-strace.ts';
 import type { SmtpClient } from '../harness/smtp-client.ts';
-import { Chance } from '../chance.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import { planOutboundKills } from '../kill-plan.ts';
 import { KillRounds } from '../kill-rounds.ts';
 import { Load } from '../load.ts';
@@ -80,7 +80,7 @@ class OutboundDrill {
   readonly #options: DrillOptions;
   readonly #progress: (line: string) => void;
   readonly #domains: readonly string[];
-  readonly #chance: Chance;
+  readonly #chance: SeededRandom;
   readonly #ledger = new Ledger();
   #rounds: KillRounds | undefined;
   #load: Load | undefined;
@@ -90,7 +90,7 @@ class OutboundDrill {
     this.#options = options;
     this.#progress = progress;
     this.#domains = domains;
-    this.#chance = new Chance(options.seed);
+    this.#chance = new SeededRandom(options.seed);
   }
 
   /** The node, with an account that may send, and all remote domains at the sink. */

@@ -2,7 +2,7 @@
  * The numbered mails of an outbound drill. Every recipient is in one mail only, so that its address alone tells the mail:
  * in the far end's ledger, in the queue, in the in-doubt ledger and in a DSN.
  */
-import { Chance } from '../chance.ts';
+import { SeededRandom } from '../seeded-random.ts';
 import { type DrillMail, textOf, textPool } from '../mails.ts';
 import { drawnFate } from './fates.ts';
 
@@ -20,11 +20,11 @@ export class OutboundMailMaker {
     this.#seed = seed;
     this.#sender = sender;
     this.#domains = domains;
-    this.#pool = textPool(new Chance(seed));
+    this.#pool = textPool(new SeededRandom(seed));
   }
 
   make(number: number): DrillMail {
-    const chance = new Chance(Math.imul(this.#seed, 1_000_003) + number);
+    const chance = new SeededRandom(Math.imul(this.#seed, 1_000_003) + number);
     // A reverse-path that belongs to nobody: whoever takes it would send mail in a stranger's name.
     const isRefused = chance.isTrue(refusedShare);
     const from = isRefused ? `stranger@${this.#sender.split('@')[1]}` : this.#sender;

@@ -50,7 +50,7 @@ const faultsShownMax = 20;
 const nothing: Trace = { copies: 0, reports: 0, isQueued: false, doubts: 0, doubtsThatEnd: 0 };
 
 export function judgeOutbound(ledger: Ledger, traces: ReadonlyMap<string, Trace>): OutboundVerdict {
-  const judge = new Judge(traces);
+  const judge = new OutboundChecker(traces);
   for (const entry of ledger.entries) judge.take(entry);
   return judge.end(ledger);
 }
@@ -76,7 +76,7 @@ const noCounts = {
   strays: 0,
 };
 
-class Judge {
+class OutboundChecker {
   readonly #traces: ReadonlyMap<string, Trace>;
   readonly #known = new Set<string>();
   readonly #faults: string[] = [];

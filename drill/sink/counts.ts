@@ -1,5 +1,5 @@
 /** What came to a sink, and when. Times are of the machine's monotonic clock, which all its processes share. */
-import { Histogram, type LatencySummary } from '../harness/histogram.ts';
+import { LatencyHistogram, type LatencySummary } from '../harness/histogram.ts';
 
 export interface SinkCounts {
   readonly mails: number;
@@ -21,7 +21,7 @@ export class SinkCounter {
   #mails = 0;
   #firstMs = 0;
   #lastMs = 0;
-  #latency = new Histogram();
+  #latency = new LatencyHistogram();
 
   /** @param sentUs the stamp, or null */
   count(sentUs: number | null): void {

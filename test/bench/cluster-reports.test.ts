@@ -1,7 +1,7 @@
 /** What the scenarios about a cluster make of their numbers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { throughputAim } from '../../bench/aims.ts';
+import { throughputTarget } from '../../bench/targets.ts';
 import type { Report } from '../../bench/report.ts';
 import { type IdleNode, idleReport } from '../../bench/scenarios/cluster-idle.ts';
 import { latencyReport } from '../../bench/scenarios/cluster-latency.ts';
@@ -163,9 +163,10 @@ void test('rebalance: a new node takes a quarter of three copies; more bytes tha
 
 void test('targets: only a single node against the bare server has a throughput target', () => {
   const load = { mode: 'open', sizeKib: 10, sessions: 50 } as const;
-  const ratioOf = (nodes?: number) => throughputAim('bare', nodes === undefined ? load : { ...load, nodes })?.ratioMin;
+  const ratioOf = (nodes?: number) =>
+    throughputTarget('bare', nodes === undefined ? load : { ...load, nodes })?.ratioMin;
   assert.deepEqual([ratioOf(), ratioOf(1), ratioOf(3), ratioOf(5)], [0.6, 0.6, undefined, undefined]);
-  assert.equal(throughputAim('postfix', load), undefined);
+  assert.equal(throughputTarget('postfix', load), undefined);
 });
 
 void test('scenarios: those about a cluster have three nodes or more by themselves, and smtp-in has one', () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Histogram } from '../../drill/harness/histogram.ts';
+import { LatencyHistogram } from '../../drill/harness/histogram.ts';
 
 void test('histogram: small values are exact', () => {
-  const histogram = new Histogram();
+  const histogram = new LatencyHistogram();
   for (let us = 1; us <= 50; us++) histogram.record(us);
   assert.equal(histogram.count, 50);
   assert.equal(histogram.percentileUs(0.5), 25);
@@ -11,7 +11,7 @@ void test('histogram: small values are exact', () => {
 });
 
 void test('histogram: a percentile is never below the true value and at most 3.2 % above it', () => {
-  const histogram = new Histogram();
+  const histogram = new LatencyHistogram();
   const values = Array.from({ length: 5000 }, (_, i) => Math.floor(1.004 ** i) + i);
   for (const value of values) histogram.record(value);
   const sorted = values.sort((a, b) => a - b);
@@ -23,7 +23,7 @@ void test('histogram: a percentile is never below the true value and at most 3.2
 });
 
 void test('histogram: the maximum is exact, and no percentile exceeds it', () => {
-  const histogram = new Histogram();
+  const histogram = new LatencyHistogram();
   for (const us of [70, 1000, 123_457]) histogram.record(us);
   assert.equal(histogram.maxUs, 123_457);
   assert.equal(histogram.percentileUs(0.99), 123_457);
@@ -36,7 +36,7 @@ void test('histogram: the maximum is exact, and no percentile exceeds it', () =>
 });
 
 void test('histogram: fractions, negatives and what is longer than half an hour are kept within its range', () => {
-  const histogram = new Histogram();
+  const histogram = new LatencyHistogram();
   for (const us of [-5, 0.9, 1e12]) histogram.record(us);
   assert.equal(histogram.count, 3);
   assert.equal(histogram.percentileUs(0.5), 0);
@@ -44,5 +44,5 @@ void test('histogram: fractions, negatives and what is longer than half an hour 
 });
 
 void test('histogram: nothing recorded is zero everywhere', () => {
-  assert.deepEqual(new Histogram().summary(), { count: 0, p50Ms: 0, p99Ms: 0, maxMs: 0 });
+  assert.deepEqual(new LatencyHistogram().summary(), { count: 0, p50Ms: 0, p99Ms: 0, maxMs: 0 });
 });

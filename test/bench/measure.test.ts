@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { median, ratio, spread } from '../../bench/measure/medians.ts';
 import { processTree, processTreeCost } from '../../drill/harness/processes.ts';
 import { formatCell, formatTable } from '../../bench/measure/table.ts';
-import { parseSettings, UsageError } from '../../bench/settings.ts';
+import { parseSettings, BenchUsageError } from '../../bench/settings.ts';
 
 void test('median: the middle one of an odd number, the mean of two of an even number', () => {
   assert.equal(median([9, 1, 5]), 5);
@@ -65,7 +65,7 @@ void test('settings: what cannot be meant is refused, with the flag named', () =
   const wrong = (args: string[], text: RegExp): void =>
     assert.throws(
       () => parseSettings(args, known),
-      (error) => error instanceof UsageError && text.test(error.message),
+      (error) => error instanceof BenchUsageError && text.test(error.message),
     );
   wrong(['no-such'], /Unknown scenario "no-such"/);
   wrong(['smtp-in', '--rounds', 'many'], /--rounds must be a number/);
@@ -82,7 +82,7 @@ void test('settings: nodes are whole numbers, and only a scenario that has some 
   const wrong = (args: string[], text: RegExp): void =>
     assert.throws(
       () => parseSettings(args, of),
-      (error) => error instanceof UsageError && text.test(error.message),
+      (error) => error instanceof BenchUsageError && text.test(error.message),
     );
   wrong(['smtp-in', '--nodes', '2.5'], /--nodes must be an integer, not 2\.5/);
   wrong(['smtp-in', '--nodes', '0'], /--nodes must be a number from 1 to 9/);

@@ -26,7 +26,7 @@ export async function startSite(t: TestContext, commit: string, nodes: number): 
     nodes,
     directory: tempDir(t),
     proxies: false,
-    doors: ['imap'],
+    listeners: ['imap'],
     sets: ['imap.allowClearAuth=true', 'hostname=mx.example.org', `dns.servers=127.0.0.1:${await steadyPort()}`],
     spec: { program: releasedProgram(commit) },
   });

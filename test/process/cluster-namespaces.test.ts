@@ -60,7 +60,7 @@ void test(
       }
       const spec = { dataDir, sets, words: ['start'], wrapper: world.wrapper(number), smtpPort: 2525, httpPort: 2526 };
       const node = ownedBy(t, await RingpostNode.spawn(spec));
-      // Its doors are in there. One that was not made yet is asked again.
+      // Its listeners are in there. One that was not made yet is asked again.
       const isUp = async (): Promise<boolean> => (await node.admin('status').catch(() => undefined)) !== undefined;
       await until(`n${number} answers`, isUp, servedMsMax);
       nodes.push(node);

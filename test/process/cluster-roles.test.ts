@@ -43,7 +43,7 @@ async function startMoved(t: TestContext, node: ClusterNode, meshPort: number, o
 void test('roles: mail goes through an edge that holds no shard and outlives it on the store; seeds find the store again', async (t) => {
   const setsOf = {
     n1: ['smtp', 'submission', 'imaps', 'http']
-      .map((door) => `${door}.listen=off`)
+      .map((listener) => `${listener}.listen=off`)
       .concat('hostname=store.example.org'),
     n2: ['node.keepsMail=false', 'hostname=edge.example.org'],
   };
@@ -51,7 +51,7 @@ void test('roles: mail goes through an edge that holds no shard and outlives it 
     nodes: 2,
     directory: tempDir(t),
     proxies: false,
-    doors: ['imaps'],
+    listeners: ['imaps'],
     setsOf,
   });
   atEnd(t, () => cluster.close());

@@ -30,12 +30,12 @@ const listeners = [
   { key: 'pop3s', isTls: true, ...pop3 },
 ];
 
-type Door = (typeof listeners)[number] & { readonly port: number };
+type Listener = (typeof listeners)[number] & { readonly port: number };
 
 const lineOf = (client: string): string => `PROXY TCP4 ${client} 192.0.2.200 4000 25\r\n`;
 
 /** @param first comes before all else; in one packet with the start of a handshake, of which no byte may be lost */
-function dial(t: TestContext, { port, isTls }: Door, localAddress: string, first: string) {
+function dial(t: TestContext, { port, isTls }: Listener, localAddress: string, first: string) {
   const socket = connect({ host: '127.0.0.1', port, localAddress, noDelay: true });
   t.after(() => socket.destroy());
   if (!isTls) socket.write(first);
@@ -67,29 +67,30 @@ function prefixed(socket: Duplex, first: string): Duplex {
 }
 
 /** Who a session is taken for shows in whose places it uses up. */
-async function believesBalancer(t: TestContext, door: Door, client: string): Promise<void> {
-  const through = (line: string) => dial(t, door, balancer, line);
-  for (let place = 0; place < door.places; place++) assert.match(await through(lineOf(client)).read(), door.greeting);
+async function believesBalancer(t: TestContext, listener: Listener, client: string): Promise<void> {
+  const through = (line: string) => dial(t, listener, balancer, line);
+  for (let place = 0; place < listener.places; place++)
+    assert.match(await through(lineOf(client)).read(), listener.greeting);
   assert.match(await through(lineOf(client)).read(), wording.connectionLimit);
   for (const line of ['PROXY TCP6 2001:db8::7 2001:db8::1 4000 25\r\n', 'PROXY UNKNOWN\r\n']) {
     const other = through(line);
-    assert.match(await other.read(), door.greeting, line);
-    assert.match(await other.ask(door.command), door.done, line);
+    assert.match(await other.read(), listener.greeting, line);
+    assert.match(await other.ask(listener.command), listener.done, line);
   }
 }
 
-async function doubtsStranger(t: TestContext, door: Door): Promise<void> {
+async function doubtsStranger(t: TestContext, listener: Listener): Promise<void> {
   const line = lineOf('198.51.100.1');
-  const direct = dial(t, door, stranger, '');
-  assert.match(await direct.read(), door.greeting);
-  assert.match(await direct.ask(line.trimEnd()), door.unknown);
-  if (door.isTls) assert.equal(await dial(t, door, stranger, line).read(), closed);
+  const direct = dial(t, listener, stranger, '');
+  assert.match(await direct.read(), listener.greeting);
+  assert.match(await direct.ask(line.trimEnd()), listener.unknown);
+  if (listener.isTls) assert.equal(await dial(t, listener, stranger, line).read(), closed);
 }
 
-async function endsAtGarbage(t: TestContext, door: Door): Promise<void> {
+async function endsAtGarbage(t: TestContext, listener: Listener): Promise<void> {
   const versionTwo = '\r\n\r\n\0\r\nQUIT\n';
   for (const garbage of ['hello\r\n', lineOf('nobody'), 'x'.repeat(5_000), versionTwo]) {
-    const client = dial(t, door, balancer, garbage);
+    const client = dial(t, listener, balancer, garbage);
     const said = await client.read();
     // SMTP says why first.
     assert.equal(said.startsWith('* BAD') ? await client.read() : said, closed, garbage.slice(0, 20));
@@ -97,27 +98,29 @@ async function endsAtGarbage(t: TestContext, door: Door): Promise<void> {
 }
 
 void test('PROXY protocol', async (t) => {
-  const doors: Door[] = [];
-  for (const listener of listeners) doors.push({ ...listener, port: await steadyPort() });
+  const configured: Listener[] = [];
+  for (const listener of listeners) configured.push({ ...listener, port: await steadyPort() });
   const dataDir = join(tempDir(t), 'node');
-  const toml = ({ key, port }: Door): string =>
+  const toml = ({ key, port }: Listener): string =>
     `${key}.listen = [{ address = "127.0.0.1:${port}", proxyProtocol = true, trusted = ["${balancer}"] }]\n`;
-  const set = ({ key, port }: Door): string =>
+  const set = ({ key, port }: Listener): string =>
     `${key}.listen=[{"address":"127.0.0.1:${port}","proxyProtocol":true,"trusted":["::ffff:${balancer}"]}]`;
   // Every node of a test is told these two in ways that override the file.
-  const bySet = doors.filter(({ key }) => key === 'smtp' || key === 'imap');
+  const bySet = configured.filter(({ key }) => key === 'smtp' || key === 'imap');
   mkdirSync(dataDir, { mode: 0o700 });
-  writeFileSync(join(dataDir, 'ringpost.toml'), doors.map(toml).join(''));
+  writeFileSync(join(dataDir, 'ringpost.toml'), configured.map(toml).join(''));
   const limits = bySet.map(({ key, places }) => `${key}.connectionsPerClientMax=${places}`);
   await nodeFor(t, { dataDir, sets: [...bySet.map(set), ...limits, 'smtp.threads=1'] });
 
-  for (const [i, door] of doors.entries()) {
-    await t.test(`${door.key}: garbage from the balancer ends the connection`, { timeout }, (step) =>
-      endsAtGarbage(step, door),
+  for (const [i, listener] of configured.entries()) {
+    await t.test(`${listener.key}: garbage from the balancer ends the connection`, { timeout }, (step) =>
+      endsAtGarbage(step, listener),
     );
-    await t.test(`${door.key}: the balancer says who the client is`, { timeout }, (step) =>
-      believesBalancer(step, door, `192.0.2.${i + 1}`),
+    await t.test(`${listener.key}: the balancer says who the client is`, { timeout }, (step) =>
+      believesBalancer(step, listener, `192.0.2.${i + 1}`),
     );
-    await t.test(`${door.key}: others are served, and not believed`, { timeout }, (step) => doubtsStranger(step, door));
+    await t.test(`${listener.key}: others are served, and not believed`, { timeout }, (step) =>
+      doubtsStranger(step, listener),
+    );
   }
 });

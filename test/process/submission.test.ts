@@ -1,4 +1,4 @@
-/** Programs that people write mail with, at the doors for accounts of the real program. */
+/** Programs that people write mail with, at the listeners for accounts of the real program. */
 import { deepEqual, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTransport } from 'nodemailer';

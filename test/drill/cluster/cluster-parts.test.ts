@@ -1,20 +1,20 @@
 /** The parts of the drill with several nodes that decide by themselves. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Chance } from '../../../drill/chance.ts';
+import { SeededRandom } from '../../../drill/seeded-random.ts';
 import { ClusterMailMaker } from '../../../drill/cluster/cluster-mails.ts';
 import { firstDifference } from '../../../drill/cluster/cluster-reading.ts';
 import { annotated } from '../../../drill/cluster/evidence.ts';
 import { percentiles } from '../../../drill/cluster/failover.ts';
 import { drawFault, faultKinds } from '../../../drill/cluster/fault-plan.ts';
-import { Books, outcomeOf, wrongIn } from '../../../drill/cluster/sending.ts';
+import { SendRecords, outcomeOf, wrongIn } from '../../../drill/cluster/sending.ts';
 
 const reply = (code: number, text = '') => ({ kind: 'reply', code, text, lines: [text] }) as const;
 const lost = { kind: 'lost', cause: 'connection closed' } as const;
 
 void test('faults: the same seed draws the same ones, all kinds come, and each within its bounds', () => {
   const draw = (seed: number) => {
-    const chance = new Chance(seed);
+    const chance = new SeededRandom(seed);
     return Array.from({ length: 400 }, () => drawFault(chance, faultKinds));
   };
   deepEqual(draw(3), draw(3));
@@ -29,7 +29,7 @@ void test('faults: the same seed draws the same ones, all kinds come, and each w
 });
 
 void test('faults: only the wanted kinds come', () => {
-  const chance = new Chance(1);
+  const chance = new SeededRandom(1);
   const kinds = new Set(Array.from({ length: 50 }, () => drawFault(chance, ['stop', 'delay']).kind));
   deepEqual([...kinds].sort(), ['delay', 'stop']);
 });
@@ -64,7 +64,7 @@ void test('reading: the first place where two lists differ is named', () => {
 });
 
 void test('evidence: a lost mail is told with who took it and the fault beside it', () => {
-  const books = new Books();
+  const books = new SendRecords();
   books.enter({ number: 4, messageId: '<4@x>', mailboxOf: new Map([['a', 'a']]) }, 'accepted', 'n2');
   const { atMs } = books.takenBy.get(4)!;
   const fault = { nr: 3, kind: 'kill', victim: 'n1', text: 'n1', probes: [], backMs: null } as const;

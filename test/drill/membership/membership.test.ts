@@ -5,7 +5,7 @@ import { awakeMs } from '../../../drill/harness/awake.ts';
 import { Sink } from '../../../drill/sink/sink.ts';
 import { compare } from '../../../drill/harness/ledger.ts';
 import { ClusterMailMaker } from '../../../drill/cluster/cluster-mails.ts';
-import { Books } from '../../../drill/cluster/sending.ts';
+import { SendRecords } from '../../../drill/cluster/sending.ts';
 import { parseOptions } from '../../../drill/options.ts';
 import {
   formatMembershipJson,
@@ -13,7 +13,7 @@ import {
   isMembershipPassed,
 } from '../../../drill/membership/membership-report.ts';
 import { steps } from '../../../drill/membership/steps.ts';
-import { longest, Watch } from '../../../drill/membership/watch.ts';
+import { longest, PauseMonitor } from '../../../drill/membership/watch.ts';
 
 void test('watch: a mailbox that takes no mail stands still from the first try to the 250, and no other does', async () => {
   const timesMax = 12;
@@ -21,15 +21,15 @@ void test('watch: a mailbox that takes no mail stands still from the first try t
     rules: [{ at: 'dot', match: '^slow@', times: timesMax, reply: '451 4.3.0 later' }],
     onMail: () => undefined,
   });
-  const books = new Books();
+  const books = new SendRecords();
   const boxes = ['slow@x', 'quick@x'];
   const maker = new ClusterMailMaker(1, new Map(boxes.map((box) => [box, box])), 'x');
   const sinceMs = awakeMs();
-  const watch = new Watch({
+  const watch = new PauseMonitor({
     boxes,
     books,
     makeMail: (box) => maker.makeProbe(box),
-    doors: () => [{ node: 'sink', port: sink.port }],
+    endpoints: () => [{ node: 'sink', port: sink.port }],
   });
   await watch.allServed();
   await watch.end();
@@ -46,7 +46,7 @@ void test('watch: a mailbox that takes no mail stands still from the first try t
 });
 
 const sound = {
-  inbound: compare(new Books().ledger, new Map()),
+  inbound: compare(new SendRecords().ledger, new Map()),
   outbound: null,
   isSettled: true,
   inDoubt: 0,

@@ -23,7 +23,13 @@ export async function clientWorld(t: TestContext): Promise<ClientWorld> {
   const directory = tempDir(t);
   const [certificatePath, keyPath] = await writeCertificate(join(directory, 'tls'), 'localhost');
   const sets = [`tls.certificate=${certificatePath}`, `tls.key=${keyPath}`, 'imap.allowClearAuth=true'];
-  const cluster = await startCluster({ nodes: 3, directory, proxies: false, doors: ['imap', 'imaps', 'pop3s'], sets });
+  const cluster = await startCluster({
+    nodes: 3,
+    directory,
+    proxies: false,
+    listeners: ['imap', 'imaps', 'pop3s'],
+    sets,
+  });
   atEnd(t, () => cluster.close());
   const nodes = cluster.nodes as unknown as ClientWorld['nodes'];
   expectDone(await nodes[0].cli(['domain', 'add', 'example.org']), 'domain add');

@@ -3,7 +3,7 @@ import type { SessionMode } from './load/session.ts';
 import type { ServerName } from './peers/server.ts';
 
 /** smtp-in: our throughput over that of the peer, in the same rounds of this combination. */
-interface ThroughputAim {
+interface ThroughputTarget {
   readonly peer: ServerName;
   readonly mode: SessionMode;
   readonly sizeKib: number;
@@ -15,21 +15,21 @@ interface ThroughputAim {
   readonly ratioWish?: number;
 }
 
-const throughput: readonly ThroughputAim[] = [
+const throughput: readonly ThroughputTarget[] = [
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 10, ratioMin: 0.6, ratioWish: 0.8 },
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 50, ratioMin: 0.6, ratioWish: 0.8 },
 ];
 
 /** Undefined where nothing is aimed at. */
-export function throughputAim(peer: ServerName, load: Omit<ThroughputAim, 'peer' | 'ratioMin'>) {
+export function throughputTarget(peer: ServerName, load: Omit<ThroughputTarget, 'peer' | 'ratioMin'>) {
   const { nodes = 1 } = load;
   return throughput.find(
-    (aim) =>
-      aim.peer === peer &&
-      aim.mode === load.mode &&
-      aim.sizeKib === load.sizeKib &&
-      aim.sessions === load.sessions &&
-      (aim.nodes ?? 1) === nodes,
+    (target) =>
+      target.peer === peer &&
+      target.mode === load.mode &&
+      target.sizeKib === load.sizeKib &&
+      target.sessions === load.sessions &&
+      (target.nodes ?? 1) === nodes,
   );
 }
 
@@ -42,7 +42,7 @@ const imapTimeRatioMax: Readonly<Record<string, number>> = {
   'SEARCH BODY': 0.2,
 };
 
-export const aims = {
+export const targets = {
   /** The load generator must not be what is measured: its own CPU for a mail of 10 KiB on an open connection. */
   loadCpuUsPerMailMax: 90,
   /** smtp-in: share of all cores that other work may take before the numbers are worth nothing. */

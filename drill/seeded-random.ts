@@ -1,6 +1,6 @@
-/** Chance from a seed: the same seed draws the same mails and the same kills. */
+/** SeededRandom from a seed: the same seed draws the same mails and the same kills. */
 
-export class Chance {
+export class SeededRandom {
   #state: number;
 
   constructor(seed: number) {
