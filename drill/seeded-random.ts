@@ -1,4 +1,4 @@
-/** SeededRandom from a seed: the same seed draws the same mails and the same kills. */
+/** Seeded random numbers: the same seed draws the same messages and kills. */
 
 export class SeededRandom {
   #state: number;

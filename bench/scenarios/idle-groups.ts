@@ -180,7 +180,7 @@ function total(counts: readonly NodeCounts[], of: 'served' | 'misplaced' | 'grou
   return counts.reduce((sum, each) => sum + each[of], 0);
 }
 
-function reportOf(settings: Settings, idle: readonly Idle[], failover: readonly Takeover[]): Report {
+function reportOf(settings: Settings, idle: readonly Idle[], takeover: readonly Takeover[]): Report {
   return {
     servers: [`${nodeCount} nodes over Unix sockets, without an engine`],
     tables: [idleTable(settings.groups, idle), takeoverTable(takeover)],

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { until } from '../../../drill/harness/wait.ts';
-import { MailProgram } from '../../../drill/mail-program/mail-program.ts';
+import { MbsyncClient } from '../../../drill/mail-program/mail-program.ts';
 import { account, type ClientWorld } from './world.ts';
 
 const runsMsMax = 120_000;
 
 export async function deaths(world: ClientWorld, t: TestContext): Promise<void> {
-  const program = new MailProgram({
+  const program = new MbsyncClient({
     address: await account(world, 'program', 20),
     directory: join(world.directory, 'program'),
     nodes: () => world.nodes.filter(({ isRunning }) => isRunning),
