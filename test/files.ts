@@ -1,4 +1,4 @@
-/** What `npm test` runs, each in a process of its own: the rooms whose test files share one, and all files that do not. */
+/** What `npm test` runs, each in a process of its own: the folders whose test files share one, and all files that do not. */
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { isAlone, testFiles } from './support/together.ts';

@@ -1,7 +1,7 @@
 /**
- * The house checks itself: reads the repository and holds it to the plan (§3) and the style.
+ * Checks the repository against the rules in `tidy/`.
  *
- * Each rule is one test, and fails with file, line and cure. That each can fail is shown in `tidy/*.test.ts`.
+ * Each rule is one test, which fails with the file, line and fix. `tidy/*.test.ts` shows that each rule can fail.
  */
 import { fail } from 'node:assert/strict';
 import { test } from 'node:test';

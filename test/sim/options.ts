@@ -15,21 +15,21 @@ export interface SimOptions {
 }
 
 export const usage = `npm run sim -- [options]            many seeds
-SEED=k npm run sim -- [--verbose]   one seed, to the byte; its last line is "trace <hash>"
+SEED=k npm run sim -- [--verbose]   replay one seed; the last line is "trace <hash>"
 
-Runs the real code over virtual time, network and disks, with faults drawn from a seed, and holds what is there against a
-ledger of all answers. Exit status 0: nothing found; 1: something was, or a kind of fault was too rare; 2: wrong usage.
+Runs the real code over virtual time, network and disks, with faults drawn from a seed, and compares the result with a
+ledger of all replies. Exit status: 0 if all seeds pass; 1 on a failure or if a kind of fault was too rare; 2 on a usage error.
 
-  --seeds N      how many (100); without --nodes, --mix and --forming a tenth as many promotions come on top
-  --from K       the first one (1)
-  --fresh        the first one is drawn by chance, and printed
-  --nodes N      nodes of each cluster, 1 to 7 (each seed draws its own)
-  --mix NAME     usual, quiet, elections or long (each seed draws its own); or promotion
-  --forming NAME founded, configured or mapless (each seed draws its own)
-  --workers N    processes (2)
-  --verbose      prints what happens (of one seed)
+  --seeds N      number of seeds (default 100); without --nodes, --mix and --forming, adds one promotion per ten seeds
+  --from K       first seed (default 1)
+  --fresh        start at a random seed, and print it
+  --nodes N      nodes of each cluster, 1 to 7 (default: drawn per seed)
+  --mix NAME     usual, quiet, elections or long (default: drawn per seed); or promotion
+  --forming NAME founded, configured or mapless (default: drawn per seed)
+  --workers N    number of processes (default 2)
+  --verbose      with SEED: print every event
 
-  WITHOUT=3,5    with SEED: leaves these faults out`;
+  WITHOUT=3,5    with SEED: omit these faults`;
 
 /** @throws {TypeError} saying what is wrong with the words */
 export function parseOptions(
@@ -52,7 +52,7 @@ export function parseOptions(
     },
   });
   if (values.mix === 'promotion' && (Number(values.nodes) === 1 || (values.forming ?? 'founded') !== 'founded'))
-    throw new TypeError('--mix promotion is of clusters that were founded, with 2 nodes or more');
+    throw new TypeError('--mix promotion requires a founded cluster of 2 or more nodes.');
   const without = environment['WITHOUT'] ?? '';
   return {
     seeds: wholeNumber('--seeds', values.seeds, 1) ?? 100,
@@ -77,7 +77,7 @@ function oneOf<Name extends string, Value extends string>(
 ): { readonly [name in Name]?: Value } {
   if (text === undefined) return {};
   const value = values.find((each) => each === text);
-  if (value === undefined) throw new TypeError(`${option} is ${values.join(', ')}, not ${text}`);
+  if (value === undefined) throw new TypeError(`${option} must be one of ${values.join(', ')}, not "${text}".`);
   return { [name]: value } as { readonly [name in Name]?: Value };
 }
 
@@ -85,6 +85,6 @@ function wholeNumber(name: string, text: string | undefined, min: number): numbe
   if (text === undefined || text === '') return null;
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < min)
-    throw new TypeError(`${name} is a whole number from ${min} on, not ${text}`);
+    throw new TypeError(`${name} must be an integer of at least ${min}, not "${text}".`);
   return value;
 }

@@ -65,7 +65,7 @@ void test('every mutant fits into the sources as they are', async () => {
 });
 
 void test('what the command does not know it refuses', () => {
-  assert.throws(() => parseOptions(['--seeds', 'many'], {}, () => 1), /--seeds is a whole number/);
-  assert.throws(() => parseOptions(['--mix', 'paper'], {}, () => 1), /--mix is usual, quiet/);
+  assert.throws(() => parseOptions(['--seeds', 'many'], {}, () => 1), /--seeds must be an integer/);
+  assert.throws(() => parseOptions(['--mix', 'paper'], {}, () => 1), /--mix must be one of usual, quiet/);
   assert.deepEqual(parseOptions([], { SEED: '7', WITHOUT: '1,2' }, () => 1).without, [1, 2]);
 });

@@ -12,12 +12,12 @@ void test("rule: reaching behind an actor's protocol is found, also from an edge
     'actors/admin/a.ts': "import '../account/account.ts';",
   });
   deepEqual(found, [
-    'actors/mailbox/a.ts:2 imports actors/spool/spool.ts: only actors/spool/protocol.ts is for others',
-    'actors/edge/imap/a.ts:1 imports actors/mailbox/keys.ts: only actors/mailbox/protocol.ts is for others',
-    'actors/mail/a.ts:1 actors/mail imports actors/mailbox/protocol.ts: the vocabulary knows nobody',
-    'actors/spool/a.ts:1 actors/spool imports actors/courier/courier.ts: nothing in actors/ looks out of its doors',
-    'actors/spool/a.ts:2 actors/spool imports actors/admin/rows.ts: nothing in actors/ looks out of its doors',
-    'actors/admin/a.ts:1 imports actors/account/account.ts: only actors/account/protocol.ts is for others',
+    'actors/mailbox/a.ts:2 imports actors/spool/spool.ts: only actors/spool/protocol.ts is public',
+    'actors/edge/imap/a.ts:1 imports actors/mailbox/keys.ts: only actors/mailbox/protocol.ts is public',
+    'actors/mail/a.ts:1 actors/mail imports actors/mailbox/protocol.ts: shared code must not depend on actors',
+    'actors/spool/a.ts:1 actors/spool imports actors/courier/courier.ts: an actor must not depend on its callers',
+    'actors/spool/a.ts:2 actors/spool imports actors/admin/rows.ts: an actor must not depend on its callers',
+    'actors/admin/a.ts:1 imports actors/account/account.ts: only actors/account/protocol.ts is public',
   ]);
 });
 

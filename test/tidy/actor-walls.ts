@@ -1,4 +1,4 @@
-/** An actor is known by its protocol file alone (style, rule 7). */
+/** Other code may import only an actor's protocol file. */
 import { isCompositionRoot } from './import-directions.ts';
 import { productFiles } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
@@ -6,13 +6,13 @@ import { importsOf } from './syntax.ts';
 
 /** Folders of actors/ that are no actor; every other one is. */
 const notAnActor: ReadonlyMap<string, string> = new Map([
-  ['mail', 'vocabulary, for all to use'],
-  ['edge', 'the protocol servers at the doors'],
-  ['admin', 'the tables of the admin API and the command line: for the edge that serves them and for main'],
+  ['mail', 'shared mail types and parsers'],
+  ['edge', 'the protocol servers'],
+  ['admin', 'the admin API and CLI commands'],
   ['inspect', 'the stage between DATA and commit'],
   ['courier', 'the outbound SMTP client'],
-  ['dkim', 'signatures: for whoever hands in a mail, in its own thread'],
-  ['routing', 'where a mail goes and the one commit that takes it: for edges, and for whoever writes a mail'],
+  ['dkim', 'DKIM signing, which runs in the submitting thread'],
+  ['routing', 'recipient routing, and the commit that accepts a message'],
 ]);
 
 /** Tables that collect what the actors and edges declare. */
@@ -25,20 +25,20 @@ const doorsteps = ['edge', 'admin', 'courier'];
 const openToEdges: ReadonlyMap<string, string> = new Map([
   [
     'actors/account/password.ts',
-    'a hash takes longer than a turn may, so whoever asks makes it; how, stands in one place',
+    'hashing takes longer than a turn, so the caller does it',
   ],
-  ['actors/delivery-domain/lanes.ts', 'how the queues of a domain are called, for those who ask all of them'],
-  ['actors/delivery-domain/policy.ts', 'what the settings say, for the courier, which brings it to the queue'],
+  ['actors/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
+  ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
-  ['actors/account/authenticate.ts', 'one way in for all edges'],
-  ['actors/account/authenticate-token.ts', 'the way in for who brings an API token'],
-  ['actors/account/token.ts', 'the text of a token: whoever makes one or is shown one needs its form'],
-  ['actors/account/login-throttle.ts', 'each thread with log-ins has one'],
+  ['actors/account/authenticate.ts', 'password authentication for all listeners'],
+  ['actors/account/authenticate-token.ts', 'API token authentication'],
+  ['actors/account/token.ts', 'the text format of a token'],
+  ['actors/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],
 ]);
 
 export const actorWalls: Rule = {
-  claim: "an actor's protocol.ts is all that others import of it",
-  cure: 'move what others need into protocol.ts, or what all share into actors/mail/; ask or tell the actor otherwise',
+  claim: "other code imports only an actor's protocol.ts",
+  fix: 'move the code to protocol.ts or to actors/mail/, or send the actor a request',
   find(repository) {
     return productFiles(repository).flatMap((file) =>
       importsOf(file).flatMap(({ target, line }): Finding[] => {
@@ -54,14 +54,14 @@ function brokenWall(from: string, to: string): string | null {
   const [here, there] = [actorsFolder(from), actorsFolder(to)];
   if (there === null || here === there) return null;
   if (here !== null && doorsteps.includes(there) && !doorsteps.includes(here)) {
-    return `actors/${here} imports ${to}: nothing in actors/ looks out of its doors`;
+    return `actors/${here} imports ${to}: an actor must not depend on its callers`;
   }
-  if (here === 'mail') return `actors/mail imports ${to}: the vocabulary knows nobody`;
+  if (here === 'mail') return `actors/mail imports ${to}: shared code must not depend on actors`;
   const isOpen =
     notAnActor.has(there) ||
     to === `actors/${there}/protocol.ts` ||
     (here !== null && doorsteps.includes(here) && openToEdges.has(to));
-  return isOpen ? null : `imports ${to}: only actors/${there}/protocol.ts is for others`;
+  return isOpen ? null : `imports ${to}: only actors/${there}/protocol.ts is public`;
 }
 
 function actorsFolder(path: string): string | null {

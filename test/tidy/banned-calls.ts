@@ -19,7 +19,7 @@ for (const [door, { modules, calls }] of Object.entries(doors) as [Door, (typeof
 
 export const bannedCalls: Rule = {
   claim: 'time, chance and I/O come in by the door',
-  cure: 'use what the finding names; a new wrapper is a row, with its reason, in test/tidy/doors.ts',
+  fix: 'use what the finding names; a new wrapper is a row, with its reason, in test/tidy/doors.ts',
   find(repository) {
     return productFiles(repository).flatMap((file) =>
       usesOf(file)
@@ -33,7 +33,7 @@ export const bannedCalls: Rule = {
 
 export const neededAllowances: Rule = {
   claim: 'every row of the allowances is needed',
-  cure: 'remove the row (or the door in it) from test/tidy/doors.ts',
+  fix: 'remove the row (or the door in it) from test/tidy/doors.ts',
   find(repository) {
     return allowances.flatMap(({ place, doors: allowed }) =>
       allowed

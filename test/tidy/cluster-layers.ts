@@ -18,7 +18,7 @@ const layerOf = (part: string): number => layers.findIndex((layer) => layer.incl
 
 export const clusterLayers: Rule = {
   claim: `a part of cluster/ imports only lower layers: ${layers.map((layer) => layer.join(', ')).join(' < ')}`,
-  cure: 'move the shared type or module down, or pass it in as an option; list a new folder in test/tidy/cluster-layers.ts',
+  fix: 'move the shared type or module down, or pass it in as an option; list a new folder in test/tidy/cluster-layers.ts',
   find(repository) {
     return productFiles(repository).flatMap((file): Finding[] => {
       const from = partOf(file.path);

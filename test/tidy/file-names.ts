@@ -7,8 +7,8 @@ const sayNothing = ['index', 'utils', 'util', 'helpers', 'helper', 'types', 'com
 const kebabCase = /^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z0-9]+)*$/;
 
 export const tellingNames: Rule = {
-  claim: 'no file has a name that says nothing',
-  cure: 'name it after the concept in it; if there are several, split it',
+  claim: 'no file has a generic name',
+  fix: 'name the file after its concept; split it if it has several',
   find(repository) {
     return filesOfRooms(repository)
       .filter((file) => sayNothing.includes(fileName(file.path).replace(/(\.test)?\.[a-z]+$/, '')))
@@ -18,7 +18,7 @@ export const tellingNames: Rule = {
 
 export const kebabNames: Rule = {
   claim: 'files and folders are named in kebab-case',
-  cure: 'rename it with git mv: lower-case words, joined by hyphens',
+  fix: 'rename it with git mv: lower-case words, joined by hyphens',
   find(repository) {
     return filesOfRooms(repository)
       .filter((file) => fileName(file.path) !== 'README.md')

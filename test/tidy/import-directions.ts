@@ -22,7 +22,7 @@ export const isCompositionRoot = (path: string): boolean =>
 
 export const importDirections: Rule = {
   claim: 'imports between top-level folders go one way, and runtime/base imports no other folder',
-  cure: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in runtime/main.ts',
+  fix: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in runtime/main.ts',
   find(repository) {
     return codeFiles(repository).flatMap((file) =>
       importsOf(file).flatMap(({ target, line }): Finding[] => {

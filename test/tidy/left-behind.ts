@@ -12,32 +12,32 @@ const switchedOff = /\.(?:skip|only|todo)[(]|\b(?:skip|only|todo): true\b/g;
 const sleep = /\bsetTimeout\b|['"](?:node:)?timers\/promises['"]/g;
 
 export const stopMarks: Rule = {
-  claim: 'no mark of unfinished work is left',
-  cure: 'finish it, or say in the README what is not there',
+  claim: 'no marker of unfinished work remains',
+  fix: 'finish the work, or document the limitation',
   find: (repository) => findingsOf(filesNotData(repository), stopMark, 'has the mark'),
 };
 
 export const machinePaths: Rule = {
-  claim: "no path of one person's machine is in the repository",
-  cure: 'make it relative to import.meta.url, or take os.tmpdir() and mkdtemp',
+  claim: "the repository has no machine-specific path",
+  fix: 'make it relative to import.meta.url, or use os.tmpdir() and mkdtemp',
   find: (repository) => findingsOf(filesOfRooms(repository), machinePath, 'has the path'),
 };
 
 export const registryHosts: Rule = {
-  claim: 'no host of a package registry is in the repository',
-  cure: "remove it; where packages come from is the business of the user's own .npmrc",
+  claim: 'the repository names no package registry host',
+  fix: "remove it; the user's own .npmrc chooses the registry",
   find: (repository) => findingsOf(filesNotData(repository), registryHost, 'has the host'),
 };
 
 export const testsSwitchedOff: Rule = {
-  claim: 'no test is switched off or run alone',
-  cure: 'mend it or remove it; what needs a tool of the machine asks requiresTool (drill/harness/tools.ts)',
+  claim: 'no test is skipped or marked as only',
+  fix: 'repair or remove the test; if it needs a system tool, use requiresTool (drill/harness/tools.ts)',
   find: (repository) => findingsOf(testFiles(repository), switchedOff, 'has'),
 };
 
 export const sleepingTests: Rule = {
   claim: 'no test sleeps',
-  cure: 'wait for the condition itself, or hand in a clock that the test moves',
+  fix: 'wait for the condition itself, or inject a fake clock',
   find: (repository) => findingsOf(testFiles(repository), sleep, 'uses'),
 };
 

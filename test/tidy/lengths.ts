@@ -1,4 +1,4 @@
-/** Files and functions that a reader can hold in the head. */
+/** Length limits for files and functions. */
 import { codeFiles, lineAt } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { codeLines, nodesOf } from './syntax.ts';
@@ -8,7 +8,7 @@ const functionLinesMax = 100;
 
 export const fileLength: Rule = {
   claim: `no file is longer than ${fileLinesMax} lines`,
-  cure: 'keep one job per file, and move the other jobs to files of their own',
+  fix: 'keep one job per file, and move the other jobs to files of their own',
   find(repository) {
     return codeFiles(repository)
       .map((file) => ({ path: file.path, lines: lineCount(file.text) }))
@@ -19,7 +19,7 @@ export const fileLength: Rule = {
 
 export const functionLength: Rule = {
   claim: `no function has more than ${functionLinesMax} lines of code`,
-  cure: 'name its parts and let it call them',
+  fix: 'extract named functions',
   find(repository) {
     return codeFiles(repository)
       .filter((file) => !file.path.startsWith('test/'))

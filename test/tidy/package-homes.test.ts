@@ -11,10 +11,10 @@ void test('rule: a package away from home, one without a home and a test package
     'test/a.test.ts': "import 'unheard-of';",
   });
   deepEqual(found, [
-    'runtime/actor/a.ts:1 imports msgpackr, whose home is runtime/codec/codec.ts',
-    'actors/mail/a.ts:1 imports @scope/left-pad, which has no home yet',
-    'cluster/raft/a.ts:1 imports fast-check, whose home is test/',
-    'test/a.test.ts:1 imports unheard-of, which has no home yet',
+    'runtime/actor/a.ts:1 imports msgpackr, which is allowed only in runtime/codec/codec.ts',
+    'actors/mail/a.ts:1 imports @scope/left-pad, which is not in the table',
+    'cluster/raft/a.ts:1 imports fast-check, which is allowed only in test/',
+    'test/a.test.ts:1 imports unheard-of, which is not in the table',
   ]);
 });
 

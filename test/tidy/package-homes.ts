@@ -45,18 +45,18 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
 };
 
 export const packageHomes: Rule = {
-  claim: 'each npm package is imported at its home alone',
-  cure: 'import our wrapper of it; a new package (or a home that moved) is a row in test/tidy/package-homes.ts',
+  claim: 'each npm package is imported only where it is allowed',
+  fix: 'import its wrapper instead, or update the table in test/tidy/package-homes.ts',
   find(repository) {
     return codeFiles(repository).flatMap((file) =>
       importsOf(file).flatMap(({ specifier, line }): Finding[] => {
         if (specifier.startsWith('.') || specifier.startsWith('node:')) return [];
         const name = packageName(specifier);
         const home = homes[name];
-        if (home === undefined) return [{ path: file.path, line, what: `imports ${name}, which has no home yet` }];
+        if (home === undefined) return [{ path: file.path, line, what: `imports ${name}, which is not in the table` }];
         const places = [home].flat();
         const isHome = places.some((place) => isIn(file.path, place)) || /^(test|bench|drill)\//.test(file.path);
-        return isHome ? [] : [{ path: file.path, line, what: `imports ${name}, whose home is ${places.join(', ')}` }];
+        return isHome ? [] : [{ path: file.path, line, what: `imports ${name}, which is allowed only in ${places.join(', ')}` }];
       }),
     );
   },

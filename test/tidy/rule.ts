@@ -1,4 +1,4 @@
-/** What a rule of the house is: a claim about the repository that can be seen failing. */
+/** A repository rule: a claim, a function that finds violations, and the fix for them. */
 import type { Repository } from './repository.ts';
 
 export interface Finding {
@@ -9,15 +9,15 @@ export interface Finding {
 }
 
 export interface Rule {
-  /** In plain words; the title of its test. */
+  /** The title of the rule's test. */
   readonly claim: string;
   /** What to do about a finding. */
-  readonly cure: string;
+  readonly fix: string;
   find(repository: Repository): Finding[];
 }
 
-/** One line a finding, then the cure. */
+/** Formats one line per finding, followed by the fix. */
 export function report(rule: Rule, findings: readonly Finding[]): string {
   const lines = findings.map((finding) => `  ${finding.path}:${finding.line} ${finding.what}`);
-  return `${rule.claim}, but\n${lines.join('\n')}\ncure: ${rule.cure}`;
+  return `Rule violated: ${rule.claim}.\n${lines.join('\n')}\nFix: ${rule.fix}`;
 }
