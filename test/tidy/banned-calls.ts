@@ -1,5 +1,5 @@
 /** Time, chance and I/O come in by the door: finds who goes another way. bench/ and test/ are free. */
-import { allowances, chanceOfCrypto, type Door, doors, pureNames } from './doors.ts';
+import { allowances, chanceOfCrypto, type Door, doors, pureNames } from './effects.ts';
 import { isIn, lineAt, productFiles, type Repository, type SourceFile } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { dottedName, globalsRead, importsOf, type Node, nodesOf } from './syntax.ts';
@@ -19,7 +19,7 @@ for (const [door, { modules, calls }] of Object.entries(doors) as [Door, (typeof
 
 export const bannedCalls: Rule = {
   claim: 'time, chance and I/O come in by the door',
-  fix: 'use what the finding names; a new wrapper is a row, with its reason, in test/tidy/doors.ts',
+  fix: 'use what the finding names; a new wrapper is a row, with its reason, in test/tidy/effects.ts',
   find(repository) {
     return productFiles(repository).flatMap((file) =>
       usesOf(file)
@@ -33,7 +33,7 @@ export const bannedCalls: Rule = {
 
 export const neededAllowances: Rule = {
   claim: 'every row of the allowances is needed',
-  fix: 'remove the row (or the door in it) from test/tidy/doors.ts',
+  fix: 'remove the row (or the door in it) from test/tidy/effects.ts',
   find(repository) {
     return allowances.flatMap(({ place, doors: allowed }) =>
       allowed
