@@ -23,10 +23,7 @@ const doorsteps = ['edge', 'admin', 'courier'];
 
 /** Beside its protocol: files of an actor that an edge or another doorstep may import, with the reason. */
 const openToEdges: ReadonlyMap<string, string> = new Map([
-  [
-    'actors/account/password.ts',
-    'hashing takes longer than a turn, so the caller does it',
-  ],
+  ['actors/account/password.ts', 'hashing takes longer than a turn, so the caller does it'],
   ['actors/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
   ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],

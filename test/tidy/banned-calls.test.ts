@@ -6,7 +6,7 @@ import { plant } from './plant.ts';
 const names = (findings: readonly string[]): (string | undefined)[] =>
   findings.map((finding) => /:(\d+ uses .*);/.exec(finding)?.[1]);
 
-void test('rule: time, chance and I/O beside the door are found, however they are written', () => {
+void test('rule: direct use of time, randomness and I/O is found, however it is written', () => {
   const source = [
     "import { readFile } from 'node:fs/promises';",
     "import { createHash, randomBytes } from 'node:crypto';",
@@ -53,8 +53,8 @@ void test('rule: the wrappers, tests and benchmarks may', () => {
   deepEqual(found, []);
 });
 
-void test('rule: an allowance for one door opens no other, and one that nobody uses is found', () => {
+void test('rule: an allowance for one effect allows no other, and one that nobody uses is found', () => {
   deepEqual(names(plant(bannedCalls, { 'runtime/base/clock.ts': 'Math.random();' })), ['1 uses Math.random']);
   const found = plant(neededAllowances, { 'runtime/base/clock.ts': 'Math.random();' });
-  deepEqual(found[0], "runtime/base/clock.ts:1 has the door 'time' open and does not use it");
+  deepEqual(found[0], "runtime/base/clock.ts:1 is allowed 'time' but does not use it");
 });

@@ -1,55 +1,55 @@
-/** Time, chance and I/O come in by the door: finds who goes another way. bench/ and test/ are free. */
-import { allowances, chanceOfCrypto, type Door, doors, pureNames } from './effects.ts';
+/** Finds production code that uses time, randomness or I/O directly. drill/, bench/ and test/ are exempt. */
+import { allowances, randomOfCrypto, type Effect, effects, pureNames } from './effects.ts';
 import { isIn, lineAt, productFiles, type Repository, type SourceFile } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { dottedName, globalsRead, importsOf, type Node, nodesOf } from './syntax.ts';
 
 interface Use {
-  readonly door: Door;
+  readonly effect: Effect;
   readonly line: number;
   readonly name: string;
 }
 
-const doorOfModule = new Map<string, Door>();
-const doorOfCall = new Map<string, Door>();
-for (const [door, { modules, calls }] of Object.entries(doors) as [Door, (typeof doors)[Door]][]) {
-  for (const name of modules) doorOfModule.set(name, door);
-  for (const name of calls) doorOfCall.set(name, door);
+const doorOfModule = new Map<string, Effect>();
+const doorOfCall = new Map<string, Effect>();
+for (const [effect, { modules, calls }] of Object.entries(effects) as [Effect, (typeof effects)[Effect]][]) {
+  for (const name of modules) doorOfModule.set(name, effect);
+  for (const name of calls) doorOfCall.set(name, effect);
 }
 
 export const bannedCalls: Rule = {
-  claim: 'time, chance and I/O come in by the door',
-  fix: 'use what the finding names; a new wrapper is a row, with its reason, in test/tidy/effects.ts',
+  claim: 'time, randomness and I/O are injected',
+  fix: 'use what the finding names; for a new wrapper, add a row with its reason to test/tidy/effects.ts',
   find(repository) {
     return productFiles(repository).flatMap((file) =>
       usesOf(file)
-        .filter((use) => !isAllowed(file.path, use.door))
-        .map(({ door, line, name }): Finding => {
-          return { path: file.path, line, what: `uses ${name}; instead: ${doors[door].instead}` };
+        .filter((use) => !isAllowed(file.path, use.effect))
+        .map(({ effect, line, name }): Finding => {
+          return { path: file.path, line, what: `uses ${name}; instead: ${effects[effect].instead}` };
         }),
     );
   },
 };
 
 export const neededAllowances: Rule = {
-  claim: 'every row of the allowances is needed',
-  fix: 'remove the row (or the door in it) from test/tidy/effects.ts',
+  claim: 'every allowance is used',
+  fix: 'remove the row (or the unused effect) from test/tidy/effects.ts',
   find(repository) {
-    return allowances.flatMap(({ place, doors: allowed }) =>
+    return allowances.flatMap(({ place, effects: allowed }) =>
       allowed
-        .filter((door) => !isUsed(repository, place, door))
-        .map((door): Finding => ({ path: place, line: 1, what: `has the door '${door}' open and does not use it` })),
+        .filter((effect) => !isUsed(repository, place, effect))
+        .map((effect): Finding => ({ path: place, line: 1, what: `is allowed '${effect}' but does not use it` })),
     );
   },
 };
 
-function isUsed(repository: Repository, place: string, door: Door): boolean {
+function isUsed(repository: Repository, place: string, effect: Effect): boolean {
   const there = productFiles(repository).filter((file) => isIn(file.path, place));
-  return there.some((file) => usesOf(file).some((use) => use.door === door));
+  return there.some((file) => usesOf(file).some((use) => use.effect === effect));
 }
 
-function isAllowed(path: string, door: Door): boolean {
-  return allowances.some((row) => isIn(path, row.place) && row.doors.includes(door));
+function isAllowed(path: string, effect: Effect): boolean {
+  return allowances.some((row) => isIn(path, row.place) && row.effects.includes(effect));
 }
 
 function usesOf(file: SourceFile): Use[] {
@@ -60,12 +60,12 @@ function importedUses(file: SourceFile): Use[] {
   return importsOf(file).flatMap(({ specifier, line, names, isTypeOnly }): Use[] => {
     if (isTypeOnly) return [];
     const module = specifier.replace(/^node:/, '');
-    const door = doorOfModule.get(module);
+    const effect = doorOfModule.get(module);
     const isPure = names.length > 0 && names.every((name) => pureNames[module]?.includes(name));
-    if (door !== undefined) return isPure ? [] : [{ door, line, name: specifier }];
+    if (effect !== undefined) return isPure ? [] : [{ effect, line, name: specifier }];
     if (module !== 'crypto') return [];
-    const chance = names.filter((name) => chanceOfCrypto.includes(name));
-    return chance.map((name) => ({ door: 'chance', line, name: `${name} of ${specifier}` }));
+    const randomness = names.filter((name) => randomOfCrypto.includes(name));
+    return randomness.map((name) => ({ effect: 'randomness', line, name: `${name} of ${specifier}` }));
   });
 }
 
@@ -75,8 +75,8 @@ function calledUses(file: SourceFile): Use[] {
     return name === null ? [] : [{ name, line: lineAt(file.text, node.start) }];
   });
   return [...globalsRead(file), ...members].flatMap(({ name, line }): Use[] => {
-    const door = doorOfCall.get(name);
-    return door === undefined ? [] : [{ door, line, name }];
+    const effect = doorOfCall.get(name);
+    return effect === undefined ? [] : [{ effect, line, name }];
   });
 }
 

@@ -18,7 +18,7 @@ export const stopMarks: Rule = {
 };
 
 export const machinePaths: Rule = {
-  claim: "the repository has no machine-specific path",
+  claim: 'the repository has no machine-specific path',
   fix: 'make it relative to import.meta.url, or use os.tmpdir() and mkdtemp',
   find: (repository) => findingsOf(filesOfRooms(repository), machinePath, 'has the path'),
 };

@@ -56,7 +56,9 @@ export const packageHomes: Rule = {
         if (home === undefined) return [{ path: file.path, line, what: `imports ${name}, which is not in the table` }];
         const places = [home].flat();
         const isHome = places.some((place) => isIn(file.path, place)) || /^(test|bench|drill)\//.test(file.path);
-        return isHome ? [] : [{ path: file.path, line, what: `imports ${name}, which is allowed only in ${places.join(', ')}` }];
+        return isHome
+          ? []
+          : [{ path: file.path, line, what: `imports ${name}, which is allowed only in ${places.join(', ')}` }];
       }),
     );
   },
