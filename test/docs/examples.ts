@@ -1,0 +1,56 @@
+/**
+ * `npm run test:docs`: runs the command examples of the README and of each page in docs/ against real nodes.
+ *
+ * It takes minutes, so `npm test` leaves it out. The README of this folder has the conventions for examples.
+ */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { requiresTool } from '../../drill/harness/tools.ts';
+import { readRepository, type SourceFile } from '../tidy/repository.ts';
+import { type Example, examplesOf, manualPages, startingStateOf } from './markdown.ts';
+import { Sandbox } from './sandbox.ts';
+
+const firstNode = [
+  'ringpost init --node n1 --data /var/lib/ringpost --set mesh.listen=192.0.2.1:2580',
+  'ringpost start',
+  'ringpost domain add example.org',
+  'ringpost account add bob@example.org',
+  'ringpost account add ann@example.org',
+];
+
+const joining = (k: number): string[] => [
+  'ringpost token create',
+  `n${k}$ ringpost join 192.0.2.1:2580 --token rp1.… --node n${k} --data /var/lib/ringpost --set mesh.listen=192.0.2.${k}:2580`,
+  `n${k}$ ringpost start`,
+];
+
+/** The commands that lead to each state that a page can start with. */
+const startingStates: Readonly<Record<string, readonly string[]>> = {
+  nothing: [],
+  'one node': firstNode,
+  'three nodes': [...firstNode, ...joining(2), ...joining(3), 'settle'],
+};
+
+async function runPage(page: SourceFile, examples: readonly Example[]): Promise<void> {
+  const state = startingStateOf(page) ?? 'one node';
+  const commands = startingStates[state];
+  assert.ok(commands !== undefined, `Unknown starting state "${state}".`);
+  const setUp = examplesOf({ path: state, text: ['```sh', ...commands, '```'].join('\n') });
+  const sandbox = new Sandbox(commands.length > 0);
+  try {
+    for (const example of setUp) await sandbox.run(example);
+    for (const example of examples) {
+      await sandbox.run(example).catch((error: Error) => assert.fail(`${page.path}:${example.line}: ${error.message}`));
+    }
+  } finally {
+    await sandbox.close();
+  }
+}
+
+void describe('command examples', { concurrency: 2 }, () => {
+  // The reference shows each command on its own, not a sequence. `pages.test.ts` parses those.
+  for (const page of manualPages(readRepository()).filter(({ path }) => !path.startsWith('docs/reference/'))) {
+    const examples = examplesOf(page).filter(({ notRun }) => notRun === null);
+    if (examples.length > 0) void test(page.path, requiresTool('curl', 'swaks'), () => runPage(page, examples));
+  }
+});

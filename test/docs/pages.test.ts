@@ -1,0 +1,107 @@
+/** Checks of the documentation that need no running node: links, paths, the syntax of commands, and the README. */
+import assert from 'node:assert/strict';
+import { posix } from 'node:path';
+import { test } from 'node:test';
+import { readRepository, type SourceFile } from '../tidy/repository.ts';
+import { isUnknownName, ringpostCallsIn, usageErrorOf } from './commands.ts';
+import { anchorsOf, examplesOf, inlineCodeOf, manualPages, relativeLinksOf } from './markdown.ts';
+
+const repository = readRepository();
+const pages = manualPages(repository);
+const markdownFiles = repository.files.filter(({ path }) => path.endsWith('.md'));
+const fileAt = (path: string): SourceFile | undefined => repository.files.find((file) => file.path === path);
+const exists = (path: string): boolean =>
+  repository.files.some((file) => file.path === path || file.path.startsWith(path.replace(/\/?$/, '/')));
+
+function isBrokenLink(page: SourceFile, link: string): boolean {
+  const [path = '', anchor] = link.split('#');
+  const target = path === '' ? page.path : posix.join(posix.dirname(page.path), path);
+  if (anchor === undefined) return !exists(target);
+  const file = fileAt(target);
+  return file === undefined || !anchorsOf(file).includes(anchor);
+}
+
+void test('docs: relative links lead to a file and a heading that exist', () => {
+  const broken = markdownFiles.flatMap((page) =>
+    relativeLinksOf(page)
+      .filter(({ text }) => isBrokenLink(page, text))
+      .map(({ line, text }) => `${page.path}:${line}: ${text}`),
+  );
+  assert.deepEqual(broken, []);
+});
+
+void test('docs: repository paths in backticks exist', () => {
+  const repositoryPath = /^(?:\.ci|actors|bench|bin|cluster|docs|drill|runtime|test)\/[\w./-]*$/;
+  const missing = markdownFiles.flatMap((page) =>
+    inlineCodeOf(page)
+      .filter(({ text }) => repositoryPath.test(text))
+      .filter(({ text }) => !exists(text) && !exists(posix.join(posix.dirname(page.path), text)))
+      .map(({ line, text }) => `${page.path}:${line}: ${text}`),
+  );
+  assert.deepEqual(missing, []);
+});
+
+void test('docs: the parser accepts every ringpost command in a code block', async () => {
+  const rejected: string[] = [];
+  for (const page of pages) {
+    for (const { line, command } of examplesOf(page)) {
+      for (const words of ringpostCallsIn(command)) {
+        const error = await usageErrorOf(words);
+        if (error !== null) rejected.push(`${page.path}:${line}: ${error.message}`);
+      }
+    }
+  }
+  assert.deepEqual(rejected, []);
+});
+
+void test('docs: the ringpost commands and flags that the prose names exist', async () => {
+  const unknown: string[] = [];
+  for (const page of pages) {
+    for (const { line, text } of inlineCodeOf(page).filter((code) => /^ringpost [a-z]/.test(code.text))) {
+      const error = await usageErrorOf(ringpostCallsIn(text)[0] ?? []);
+      if (error !== null && isUnknownName(error)) unknown.push(`${page.path}:${line}: ${error.message}`);
+    }
+  }
+  assert.deepEqual(unknown, []);
+});
+
+void test('docs: the README is under 7,000 bytes and links to every page', () => {
+  const readme = fileAt('README.md')!;
+  assert.ok(Buffer.byteLength(readme.text) < 7_000, `README.md has ${Buffer.byteLength(readme.text)} bytes.`);
+  const linked = new Set(['README.md', ...relativeLinksOf(readme).map(({ text }) => text)]);
+  assert.deepEqual(
+    pages.map(({ path }) => path).filter((path) => !linked.has(path)),
+    [],
+  );
+});
+
+void test('docs: examples are read with their host, continuation lines, output and markers', () => {
+  const lines = [
+    '<!-- run: n3$ crash -->',
+    '```console',
+    'n2$ ringpost remove \\',
+    '  n1',
+    'ringpost: No. [nodeLives]',
+    '```',
+    '<!-- not run: needs systemd -->',
+    '```sh',
+    '# a comment',
+    'systemctl start ringpost',
+    '```',
+    '```sh',
+    'ringpost status',
+    '```',
+  ];
+  assert.deepEqual(examplesOf({ path: 'page.md', text: lines.join('\n') }), [
+    { line: 1, host: 'n3', command: 'crash', output: '', notRun: null },
+    { line: 3, host: 'n2', command: 'ringpost remove \\\nn1', output: 'ringpost: No. [nodeLives]\n', notRun: null },
+    { line: 10, host: 'n1', command: 'systemctl start ringpost', output: '', notRun: 'needs systemd' },
+    { line: 13, host: 'n1', command: 'ringpost status', output: '', notRun: null },
+  ]);
+});
+
+void test('docs: a misspelt flag inside a pipeline is found', async () => {
+  const calls = ringpostCallsIn(`echo hi | sudo -u ringpost ringpost trace 'a b' --jsno > out # ringpost nothing`);
+  assert.deepEqual(calls, [['trace', 'a b', '--jsno']]);
+  assert.ok(isUnknownName((await usageErrorOf(calls[0]!))!));
+});
