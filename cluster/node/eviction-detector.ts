@@ -1,8 +1,8 @@
 /**
- * Whether this node has to stop because the others want nothing of it any more: then going on would only be in their way.
+ * Stops this node when the cluster rejects it permanently.
  *
- * One that refuses it may be wrong; half of the others are believed. A newer generation is believed from anybody who was not removed
- * from this one: only an operator makes one, and never where the older one is to go on.
+ * A single peer may be wrong, so half of the other nodes must agree. A newer generation is believed from any peer that was not removed,
+ * because only an operator creates one, and only to replace the older one.
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
@@ -24,7 +24,7 @@ export interface DisowningOptions {
 
 export class EvictionDetector {
   readonly #o: DisowningOptions;
-  /** Who refuses this node for good. */
+  /** Peers that reject this node permanently. */
   readonly #by = new Set<string>();
 
   constructor(options: DisowningOptions) {

@@ -1,5 +1,5 @@
 /**
- * Watches what an order has set going, until it is done. The nodes do it by themselves, so this may be interrupted at any time.
+ * Polls the cluster report until a membership operation is done. The nodes do the work, so polling can be interrupted at any time.
  *
  *     order answered ─> report, again and again ─> what is left of it ─> 0: done
  *                                      └─ of a node that leaves: it goes away, and its directory says so

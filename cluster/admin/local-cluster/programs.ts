@@ -1,8 +1,5 @@
 /**
- * `ringpost` as other processes: commands that end, and nodes that run.
- *
- * Promises: a node's end is told with its status; what it wrote last can be read; none outlives this process.
- * Leaves to others: which commands, in which order (`trial.ts`).
+ * Runs `ringpost` commands and nodes as child processes. No child outlives this process.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';

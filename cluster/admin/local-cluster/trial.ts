@@ -1,10 +1,9 @@
 /**
- * A cluster of three on this machine, made and started by the very commands that an operator types.
+ * Creates and starts a three-node cluster on this machine with the same commands that an operator types.
  *
- *     init n1 · start n1 · token create, join, start n2 · token create, join, start n3 · wait for three copies · an account
+ *     init n1 · start n1 · token create, join, start n2 · token create, join, start n3 · wait for three replicas · add an account
  *
- * Promises: what is there is not made again; a step that fails says which and with what; nothing is left running.
- * Leaves to others: where they listen (`layout.ts`), what is printed (`instructions.ts`).
+ * Existing nodes are reused. A failed step reports its command and error, and leaves no process running.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';

@@ -1,15 +1,14 @@
 /**
- * The promotion itself, at the start of each node that goes on, before it hears or serves anybody.
+ * Applies a promotion when a surviving node starts, before it talks to any peer or client.
  *
- *     order on disk ─> all shards whole? ─> each group has one member ─> ends of channels fit ─> new generation ─> served, open to joins
- *                           └─ no: refused,      (one transaction)                              in mesh.json       └─> map: generation, others
- *                              the order goes                                                                          removed; the order goes
+ *     order on disk ─> all shards intact? ─> one voter per group ─> channels aligned ─> new generation ─> serving, open to joins
+ *                            └─ no: refused,  (one transaction)                          in mesh.json       └─> map updated,
+ *                               order deleted                                                                   order deleted
  *
- * With a division, each node does so with the shards that it is the heir of, whole or not, and needs no other node for it.
+ * With several survivors, each does this alone for the shards it is the recovery source of, intact or not.
  *
- * Promises: cut off anywhere, the next start goes on with it, and once `mesh.json` has the generation it is not done again; the node
- * hears nobody before that, and refuses nodes of the older generation from then on. No actor gives out a number (UIDs of mails) that
- * it may have given out before and forgotten.
+ * After an interruption the next start resumes. Once `mesh.json` has the new generation the promotion is not repeated, and nodes of the
+ * older generation are rejected. No actor reissues a number, such as a UID, that it may have issued in the lost part of its log.
  */
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { mendedChannels, raisedChannels } from '../../../runtime/actor/channel-repair.ts';
@@ -69,17 +68,17 @@ export interface StandingAlone {
 export async function standAlone(o: StandingAlone): Promise<void> {
   const shards = Array.from({ length: groupCount(o.shardCount) }, (_, shard) => shardId(shard));
   o.host.standAlone();
-  await mend(o, shards, () => mendedChannels(o.store, o.shardCount));
+  await repairShards(o, shards, () => mendedChannels(o.store, o.shardCount));
 }
 
-/** The same for the shards that this node is the heir of. It has no part in the others then. */
+/** The same for the shards whose recovery source is this node. It drops its replicas of the others. */
 export async function takeShare(o: StandingAlone, self: NodeId, { heirs, floors }: Division): Promise<void> {
   const shards = heirs.flatMap(({ node }, shard) => (node === self ? [shardId(shard)] : []));
   await o.host.inherit(heirs);
-  await mend(o, shards, () => raisedChannels(o.store, shards, floors));
+  await repairShards(o, shards, () => raisedChannels(o.store, shards, floors));
 }
 
-async function mend(
+async function repairShards(
   { host, store, shardCount, clock, kinds }: StandingAlone,
   shards: readonly ShardId[],
   channels: () => Iterable<ShardRows>,

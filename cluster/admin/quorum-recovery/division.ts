@@ -1,8 +1,7 @@
 /**
- * Which of the nodes that are left goes on with which shard.
+ * Chooses the recovery source of each shard: the replica that Raft would vote for [R §3.6.1]. Pure.
  *
- * Promises: pure; of each shard the copy is chosen that Raft would vote for [R §3.6.1].
- * Leaves to others: that nothing changes any more of what the nodes have told (`agreement.ts`).
+ * `agreement.ts` ensures that the replicas do not change after they were reported.
  */
 import { type ChannelEnds, type ChannelFloors, floorsOf } from '../../../runtime/actor/channel-repair.ts';
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';

@@ -1,4 +1,4 @@
-/** What a node that is left says of itself, so that the best copy of each shard can be found. */
+/** A surviving node's report of its replicas, from which the best replica of each shard is chosen. */
 import { type ChannelEnds, channelEndsOf } from '../../../runtime/actor/channel-repair.ts';
 import { type NodeId, shardId } from '../../../runtime/base/ids.ts';
 import { LayeredStore, type ReadableStore } from '../../../runtime/store/layered-store.ts';
@@ -7,9 +7,9 @@ import type { GroupStatus } from '../../replication/status.ts';
 import type { Position } from '../../raft/protocol.ts';
 
 /**
- * The worst first. `none`: there is no whole state here. `older`: later entries are rotten, or never came. `newest`: what others accepted
- * in this node's last moments, or without it, is lost. `led`: this node led it last, as far as it knows, so only the latter is. `all`:
- * nothing that was accepted can be missing here.
+ * How much of a shard a replica has, worst first. `none`: no complete state. `older`: later entries are corrupt or never arrived.
+ * `newest`: changes accepted just before or after it lost contact may be missing. `led`: it was the last known leader, so only changes
+ * accepted after it lost contact may be missing. `all`: no accepted change can be missing.
  */
 export const keptKinds = ['none', 'older', 'newest', 'led', 'all'] as const;
 
@@ -81,7 +81,7 @@ export function keptOf(group: GroupStatus, self: NodeId): Kept {
   const { voters, learners, witness } = configuration;
   const isMember = [...voters, ...learners].includes(self);
   if (isInstalling || isPurged || (!isMember && last === 0)) return 'none';
-  // Who is no member has the log up to some entry, on his way in or out: better than nothing, and no more than that.
+  // A replica that is being added or removed has only a prefix of the log.
   if (damagedFrom !== null || !isMember) return 'older';
   if (!voters.includes(self)) return 'newest';
   // Of two voters both had to have it. A learner may have become the third without this node.

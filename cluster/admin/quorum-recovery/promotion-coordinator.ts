@@ -39,7 +39,7 @@ export interface PromotionsOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-/** The answer to whoever asked leaves first. */
+/** Gives the answer to the operator time to leave before the restart. */
 const restartAfterMs = 200;
 const againMs = 500;
 
@@ -80,7 +80,7 @@ export class PromotionCoordinator {
   }
 
   /**
-   * Unless only the plan is wanted, the nodes that are left begin anew and go on.
+   * Unless only the plan is wanted, the surviving nodes restart in a new generation.
    * @throws {OperationError} `promotionRefused`, `promotionCutOff`
    */
   async asked(wish: PromotionWish): Promise<PromotionPlan | PromotionUnderWay> {
@@ -100,7 +100,7 @@ export class PromotionCoordinator {
     return plan;
   }
 
-  /** @returns whether the other end has only gone ahead with a promotion that this node is part of: then it begins anew, too */
+  /** @returns whether the other end has only gone ahead with a promotion that this node is part of: then this node restarts too */
   follows(refusal: LinkRefusal): boolean {
     const order = this.#agreement.decidedBy(refusal);
     if (order !== null) this.#agreement.order(order).catch(this.#o.parts.fatal);

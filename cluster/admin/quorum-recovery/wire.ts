@@ -1,7 +1,7 @@
 /**
- * What the nodes that are left tell each other (`cluster/mesh/contract.md`). A division is on disk as it is on the wire.
+ * Wire format of the promotion protocol (`cluster/mesh/contract.md`). A division is stored on disk in the same format.
  *
- * Promises: what `decode…` gives is of the right shape in every field; anything else is refused with `frameRefused`.
+ * The decoders validate every field and throw `frameRefused` otherwise.
  */
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';

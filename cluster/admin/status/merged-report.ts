@@ -1,8 +1,8 @@
 /**
- * A node's report, completed by the leaders of all shards: only a leader knows whose copy lacks something. Above three nodes every node
- * misses some shards, too, and a replica that was taken out of one is not told, so its own view of it is of the past.
+ * Completes a node's report with the views of all shard leaders.
  *
- * Promises: who does not answer in a moment is left out, and the report is then what this node knows by itself.
+ * Only a leader knows which replicas are behind. Above three nodes, every node also lacks some shards, and a removed replica has a stale
+ * view. A leader that does not answer within a second is left out.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -17,7 +17,7 @@ import type { ClusterReport, GroupReport } from './report.ts';
 
 const lackingOnly = 'lacking';
 
-/** Whoever looks at a screen waits no longer for a node that may be dying. */
+/** How long a status screen waits for a node that may be failing. */
 const askMsMax = 1_000;
 
 export function withWholeReports(

@@ -1,10 +1,8 @@
 /**
- * What a node says of the cluster when it is asked (`clusterApi.report`): the contract between the façade, which fills it,
- * and the screens of `cli/`, which read it.
+ * One node's view of the cluster: filled by `status-reporter.ts` and read by the CLI, possibly of another version.
  *
- * Promises: plain data (it crosses a thread and travels as JSON), bounded by nodes and shards; times are this node's wall
- * clock in milliseconds. It is one node's view: what others do is told by their claims and by the logs that this node has.
- * Leaves to others: finding problems and their fixes (`problems.ts`).
+ * It is plain data, because it crosses a thread and travels as JSON, and its size is bounded by the numbers of nodes and shards. Times
+ * are this node's wall clock in milliseconds.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';

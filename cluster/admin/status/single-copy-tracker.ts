@@ -1,13 +1,13 @@
 /**
- * Which shards may have their newest mail on one disk only: two nodes and a witness go on when one of the two is away, and what
- * is accepted then waits for it.
+ * Finds the shards whose newest mail may be on one disk only. With two nodes and a witness, the cluster keeps accepting mail while one
+ * full node is down.
  *
  *     the other one acked less than is committed ───────────────────────────> on one disk
  *     this leader has not heard of its log (it took over, or restarted):
  *         the newest change is younger than the other's absence, or that is not known ──> maybe on one disk
  *
- * Promises: of one leader's shards none is left out; some may be named that are whole.
- * Leaves to others: keeping it right while a full node is away (`cluster/raft/witness.ts`).
+ * It may report a shard that is fully replicated, but never misses one that this node leads. The safety rules for this state are in
+ * `cluster/raft/witness.ts`.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { GroupStatus } from '../../replication/status.ts';

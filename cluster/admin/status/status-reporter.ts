@@ -1,7 +1,4 @@
-/**
- * What a node says of the cluster when it is asked (`report.ts`), put together from the parts; and the little history that
- * no part keeps: when a peer was lost, when what it led was led again, and which of its frames were refused.
- */
+/** Builds a node's `ClusterReport`, and keeps the history it needs: when peers failed, how long failover took, and rejected frames. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
