@@ -1,22 +1,22 @@
 /**
- * The whole actor contract, on one screen.
+ * The contract between an actor and the engine.
  *
  *      ask(ref, command)                                    answer
  *            |                                                ^
- *            v                                                |   output gate: leaves only when every
- *        [backlog] --> turn: handler(turn, command)           |   entry it could have seen is committed
+ *            v                                                |   output gate: released only when every
+ *        [backlog] --> turn: handler(turn, command)           |   entry the turn could have read is committed
  *                        | get / range   see the overlay      |
  *                        | put / delete                       |
  *                        | tell / after / record              |
  *                        v                                    |
  *                   [write-set] --> log entry --> committed --+--> outbox sends, timers, events
  *
- *      query(ref, query): sees committed rows only, changes nothing; answers once a majority confirms the leader.
+ *      query(ref, query): reads committed rows only; answers after a majority has confirmed the leader.
  *
- * A handler is a plain synchronous function: no I/O, no promise, no clock of its own. If it throws, nothing of its
- * turn is kept; an `OperationError` reaches whoever asked, anything else is answered as `internal` and logged.
+ * A handler is a synchronous function without I/O, promises or its own clock. If it throws, its turn is discarded. An
+ * `OperationError` is returned to the caller; any other error is logged and returned as `internal`.
  *
- * Leaves to others: which node runs an actor (`cluster/`), how a write-set becomes durable (`log.ts`).
+ * `cluster/` decides which node runs an actor. `log.ts` defines how a write-set becomes durable.
  */
 import type { KeyPart } from '../store/keys.ts';
 import type { CommandId, Copies } from './request.ts';
@@ -25,13 +25,13 @@ interface Kinded {
   readonly kind: string;
 }
 
-/** What an actor can be asked and told. An actor's `protocol.ts` declares one of these, and `defineActor`s it. */
+/** The messages that an actor accepts. Each actor declares them in its `protocol.ts` and passes them to `defineActor`. */
 export interface Protocol {
-  /** Changes the actor. Retried with the same id it has its effect once. */
+  /** Changes the actor. A retry with the same ID takes effect only once. */
   readonly command: Kinded;
   /** Reads committed state. */
   readonly query: Kinded;
-  /** Told by another actor, exactly once and in order per pair of shards; it has no answer. */
+  /** A one-way message from another actor, delivered exactly once and in order for each pair of shards. */
   readonly notice: Kinded;
   /** Kind of command or query -> its answer. */
   readonly answers: object;
@@ -59,13 +59,13 @@ export function defineActor<P extends Protocol>(kind: string): ActorName<P> {
   return { kind, ref: (key) => ({ kind, key }) };
 }
 
-/** Who asks. Edges and the admin API make it; actors decide by it. */
+/** The identity of the caller. Edges and the admin API set it, and actors authorize by it. */
 export interface Principal {
   readonly kind: 'node' | 'operator' | 'account' | 'anonymous';
   readonly id: string;
 }
 
-/** A line of a subject's history (for a mail: its id). Rides in the write-set, so it is as durable as the effect. */
+/** An event in the history of a subject, such as a message ID. It is part of the write-set, so it is as durable as the effect. */
 export interface ActorEvent {
   readonly subject: string;
   readonly kind: string;
@@ -81,9 +81,9 @@ export interface BodyRef {
 export interface RangeQuery {
   /** All rows whose keys begin with these parts and have at least one more. Empty: all rows of the actor. */
   readonly prefix: readonly KeyPart[];
-  /** Read on behind this key (in front of it when `reverse`). */
+  /** Starts after this key (before it when `reverse`). */
   readonly from?: readonly KeyPart[];
-  /** Stop in front of this key (behind it when `reverse`). */
+  /** Stops before this key (after it when `reverse`). */
   readonly to?: readonly KeyPart[];
   readonly limit: number;
   readonly reverse?: boolean;
@@ -94,48 +94,49 @@ export interface ActorRow<T> {
   readonly value: T;
 }
 
-/** What a query sees: the actor's own committed rows. A value that was read must not be changed in place. */
+/** A query's view of the actor's own committed rows. A value that was read must not be modified in place. */
 export interface View {
   readonly key: string;
-  /** Time of the turn, in ms since 1970: for a command the entry's time, which strictly grows per shard. */
+  /** The time of the turn in ms since 1970. For a command it is the entry time, which increases within a shard. */
   readonly nowMs: number;
   readonly principal: Principal;
   get<T>(key: readonly KeyPart[]): T | undefined;
   range<T>(query: RangeQuery): ActorRow<T>[];
 }
 
-/** What a command sees and may do. Reads include what earlier turns wrote, committed or not. */
+/** A command's view and operations. Reads include the writes of earlier turns, whether committed or not. */
 export interface Turn extends View {
   /** Ties log lines and events to one request. */
   readonly trace: string;
-  /** Of the command: the same in all turns of a chain, and when it is sent again. Null for a notice and for a timer. */
+  /** The command's ID, which is the same in every turn of a chain and in a retry. Null for a notice or a timer. */
   readonly commandId: CommandId | null;
-  /** A cluster-unique id, its text order being its time order. */
+  /** Returns a cluster-unique ID. IDs sort by creation time. */
   newId(): string;
   put(key: readonly KeyPart[], value: unknown): void;
   delete(key: readonly KeyPart[]): void;
-  /** Sends a notice once this turn is committed. `bodies` stay referenced while it is on its way. */
+  /** Sends a notice after this turn is committed. `bodies` stay referenced until it is delivered. */
   tell<P extends Protocol>(ref: ActorRef<P>, notice: P['notice'], bodies?: readonly BodyRef[]): void;
   /** Sets (or moves) the timer of that name. Survives restarts; fires once, not before `dueMs`. */
   setTimer(name: string, dueMs: number): void;
   clearTimer(name: string): void;
   record(event: ActorEvent): void;
   /**
-   * Once this turn is committed, tells whoever watches the kind that there is work here for somebody outside (a courier).
-   * Not kept: a timer has to say it again, and after a crash whoever watches is told of all that have one soon.
+   * After this turn is committed, notifies the watchers of the kind that the actor has work for an outside party (a courier).
+   * The announcement is not stored, so a timer must repeat it. After a crash, watchers are notified of every actor whose timer
+   * is due soon.
    */
   announce(): void;
-  /** Keeps a body alive under a tag of the actor's own until `releaseBody` with the same tag. */
+  /** Holds a reference to a body until `releaseBody` is called with the same tag. */
   holdBody(body: BodyRef, tag: string): void;
   releaseBody(hash: string, tag: string): void;
-  /** Rows that the turn may still read before its budget is spent: bulk work stops early and continues. */
+  /** The remaining read budget in rows. Bulk work should stop early and return `Continue`. */
   readonly rowsLeft: number;
 }
 
 /**
- * Returned by a handler instead of an answer: commit what was done, let others have a turn, then run `command`. A chain
- * that a crash or a new leader cuts off begins anew with its first command when that is sent again: each turn must bear
- * being repeated, or keep in a row under `commandId` that it is done.
+ * Returned by a handler instead of an answer: commit this turn, let other commands run, then run `command`. If a crash or a
+ * leader change interrupts the chain, a retry restarts it from the first command. Each turn must therefore be idempotent, or
+ * record its progress in a row keyed by `commandId`.
  */
 export class Continue<C> {
   readonly command: C;
@@ -144,19 +145,19 @@ export class Continue<C> {
   }
 }
 
-/** One kind of actor. `A` is what an activation keeps in memory: a cache or volatile state, never the truth. */
+/** A kind of actor. `A` is the in-memory state of an activation. It can be dropped at any time, so it is never authoritative. */
 export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   readonly kind: string;
   /** Version given to rows written now (0 … 255). */
   readonly rowVersion: number;
-  /** Makes a row of an older version look like one of `rowVersion`. Needed from `rowVersion` 2 on. */
+  /** Converts a row of an older version to `rowVersion`. Required when `rowVersion` is 2 or more. */
   upgradeRow?(value: unknown, fromVersion: number, key: readonly KeyPart[]): unknown;
   /**
-   * Rows with numbers that are given out once and remembered outside, by the first part of their keys. After an unsafe recovery
-   * the newest may be forgotten here: each row is put as this makes it, so far ahead that none is given out again. It may be twice.
+   * Rows with counters whose values clients remember, by the first part of their key. An unsafe recovery can lose the latest
+   * values, so each function advances its row far enough that no value is issued twice. It may be applied more than once.
    */
   readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
-  /** Volatile parts of a new activation. */
+  /** Creates the in-memory state of a new activation. */
   activate?(): A;
   command(turn: Turn, command: P['command'], activation: A): unknown;
   query(view: View, query: P['query']): unknown;
@@ -167,30 +168,30 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
 export interface BodyAttachment {
   readonly hash: string;
   readonly bytes: Uint8Array;
-  /** Nobody else has the bytes or their buffer: once they are written, the engine may end them. */
+  /** True if the engine owns the buffer and may detach it after writing it. */
   readonly isOwn?: boolean;
 }
 
 export interface AskOptions {
   readonly principal: Principal;
   readonly trace?: string;
-  /** After this the caller gets `deadlinePassed` (transient); the command may still happen. Default 30 s. */
+  /** After this time the caller gets `deadlinePassed` (transient), but the command may still take effect. Default: 30 s. */
   readonly timeoutMs?: number;
-  /** Bodies that the command names and that the store may not have yet. */
+  /** Bodies that the command references and that the store may not have yet. */
   readonly bodies?: readonly BodyAttachment[];
-  /** Told with the answer to a command, before the promise settles. */
+  /** Called with the replica count of a command's entry before the promise settles. */
   readonly onCopies?: (copies: Copies) => void;
   /**
-   * A query only: answered from a copy near by, whoever leads, without asking whether it is the newest. It may be old; told
-   * with the answer is the time (ms since 1970) of the newest change in the state that it comes from. All that was committed
-   * up to then is in the answer.
+   * For queries only: read from a nearby replica without confirming that it is current. The result may be stale. The callback
+   * receives the time (ms since 1970) of the replica's latest change; the result includes everything committed up to that
+   * time.
    */
   readonly local?: (asOfMs: number) => void;
 }
 
-/** What edges and tools hold of the actor world; the same in the core and in a worker. */
+/** The interface through which edges and tools call actors. It is the same in the core and in a worker. */
 export interface Actors {
-  /** @throws {OperationError} what the actor refused, or a transient code: the effect is then unknown or none */
+  /** @throws {OperationError} the actor's refusal, or a transient error after which the command may or may not have run */
   ask<P extends Protocol, const C extends P['command']>(
     ref: ActorRef<P>,
     command: C,

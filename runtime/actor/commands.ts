@@ -1,9 +1,9 @@
 /**
- * Commands: bounded backlogs, one turn at a time, each effect once, answers behind the gate.
+ * Runs commands: queues them in bounded backlogs, deduplicates them by ID, and releases their answers through the output gate.
  *
- * What a turn answers without an entry of its own rests on what it read: a majority confirms first that nobody else
- * writes there (plan §6). When the shard is lost everybody who waits is told `notLeader`: the effect is unknown, and
- * the same id finds out where the shard is led now.
+ * A turn that writes no entry answers from what it read, so a majority must first confirm that this node is still the leader.
+ * When the shard is lost, waiting callers get `notLeader`. The outcome is then unknown, and a retry with the same ID at the
+ * new leader resolves it.
  */
 import type { Clock } from '../base/clock.ts';
 import { errorData, OperationError } from '../base/errors.ts';
@@ -39,7 +39,7 @@ export interface CommandsOptions {
 
 export class Commands {
   readonly #o: CommandsOptions;
-  /** Commands that go on in a chain of turns, by id, with those who sent the same one again meanwhile. */
+  /** Multi-turn commands in progress, by ID, each with the callers that retried it meanwhile. */
   readonly #chains = new Map<string, Settle[]>();
 
   constructor(options: CommandsOptions) {
@@ -69,7 +69,7 @@ export class Commands {
     this.#enqueue(activation, state, () => this.#begin(activation, state, request, deadlineMs, settle));
   }
 
-  /** What waits for its turn at an actor that was forgotten with its shard: run now, each finds that out and settles. */
+  /** Drains the backlog of an actor whose shard was lost. Each command detects the loss and settles with `notLeader`. */
   lost(activation: Activation): void {
     for (const run of activation.backlog.splice(0)) run();
   }
@@ -80,7 +80,7 @@ export class Commands {
     this.#o.makeReady(activation);
   }
 
-  /** The first turn of a command, unless it was begun or done before. */
+  /** Runs the first turn of a command, unless the command is already in progress or finished. */
   #begin(activation: Activation, state: ShardState, request: CommandRequest, deadlineMs: number, settle: Settle): void {
     state.backlogCommands--;
     if (!state.isServed) return settle(ledElsewhere);
@@ -95,7 +95,7 @@ export class Commands {
     }
     const known = state.dedup.lookup(request.id);
     if (known.state === 'known') {
-      // The same answer, and not before its effect is durable.
+      // Return the recorded answer, but only after its effect is durable.
       const { answer, index } = known;
       const { log } = this.#o;
       state.gate.afterOrLost(log.lastIndex(activation.shard), (isCommitted) =>
@@ -111,7 +111,7 @@ export class Commands {
     this.#run(activation, state, request, request.command, settle);
   }
 
-  /** @param chain when it is not the first turn: who asked for the same command again since */
+  /** @param chain in a continued turn, the callers that retried the command since it started */
   #run(
     activation: Activation,
     state: ShardState,
@@ -132,7 +132,7 @@ export class Commands {
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       if (chain !== undefined) this.#chains.delete(chainName(request.id));
-      // A refusal, too, may rest on what is not committed yet: it waits like any answer.
+      // A refusal may also depend on uncommitted state, so it waits at the gate like any answer.
       const refusal: Outcome = { ok: false, error: this.#refusal(activation, command, error) };
       this.#answerAfter(state, log.lastIndex(activation.shard), refusal, false, settle, chain);
     }
@@ -142,8 +142,8 @@ export class Commands {
   }
 
   /**
-   * What was begun goes on to its end, whatever its deadline and its caller say: half of it would help nobody. It goes on when
-   * its last turn is committed, so that a mail of somebody else never waits behind a whole chain on its way to the disk.
+   * Schedules the next turn of a chain. A started chain ignores its deadline, because stopping would leave it half done. The
+   * next turn waits for the previous commit, so that other messages never queue behind an entire chain on the way to disk.
    */
   #goOn(
     state: ShardState,
@@ -161,7 +161,7 @@ export class Commands {
     };
     state.gate.afterOrLost(index, (isCommitted) => {
       if (!isCommitted) return isLost();
-      // With nothing under way the one of before may have been forgotten by now.
+      // The earlier activation may have been evicted while it was idle.
       const activation = this.#o.activations.of(kind, key);
       this.#enqueue(activation, state, () => {
         state.backlogCommands--;
@@ -182,20 +182,20 @@ export class Commands {
     const { id, settledBelow, bodies } = request;
     const turn = runner.begin(activation, request.principal, request.trace, id);
     const answer = activation.kind.command(turn, command, activation.volatile);
-    // Only what had an effect needs a record: asking again for nothing does nothing.
+    // Only a command that had an effect needs a dedup record. Repeating any other command is harmless.
     const isRecorded = !(answer instanceof Continue) && (isContinued || turn.hasChanges);
     try {
       const rows = isRecorded ? state.dedup.record(id, settledBelow, answer, turn.nowMs) : undefined;
       const index = runner.seal(activation, turn, rows === undefined ? { bodies } : { bodies, rows });
       return { index, answer, isRecorded };
     } catch (error) {
-      // The handler believes that its turn was kept, and so does what it left in memory.
+      // The handler's in-memory state assumes that the turn was kept.
       activation.resetVolatile();
       throw error;
     }
   }
 
-  /** @param isOwn whether entry `index` is of this very turn: its commit says that this node led until then */
+  /** @param isOwn true if this turn wrote entry `index`, whose commit then proves that this node was the leader */
   #answerAfter(
     state: ShardState,
     index: LogIndex,
@@ -214,7 +214,7 @@ export class Commands {
 
   #refusal(activation: Activation, command: { readonly kind: string }, error: unknown): ReturnType<typeof errorData> {
     if (isRowDamaged(error)) {
-      // Where another node has the row, that one is to lead.
+      // If another replica has the row, leadership moves there.
       this.#o.shards.of(activation.shard).damaged(`a row of ${activation.kind.kind} ${activation.key}`, error);
     }
     if (error instanceof OperationError) return error.data;
@@ -226,10 +226,10 @@ export class Commands {
 
 const chainName = ({ caller, seq }: CommandRequest['id']): string => `${caller} ${seq}`;
 
-/** Made once: thousands may be told it at a time. */
+/** Created once, because thousands of callers may receive it at the same time. */
 export const ledElsewhere: Outcome = { ok: false, error: notLeader().data };
 
-/** @param chain who asked for the same command again while it went on */
+/** @param chain the callers that retried the command while it was in progress */
 function tell(outcome: Outcome, settle: Settle, chain: readonly Settle[] | undefined): void {
   settle(outcome);
   if (chain !== undefined) for (const other of chain) other(outcome);

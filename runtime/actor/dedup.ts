@@ -1,13 +1,13 @@
 /**
- * Which commands had their effect already, and what they were answered (plan §9).
+ * Records which commands have taken effect, and their answers, so that a retry does not run twice.
  *
- * A record is written with the effect it stands for. Records go only below the lowest sequence that their caller still
- * waits for (which every command carries), or by `janitor.ts` when the caller was silent for a day. An id below that
- * watermark is refused, never executed.
+ * A record is written in the same entry as the effect. Every command carries a watermark: the lowest sequence number that its
+ * caller is still waiting for. Records are removed only below the watermark, or by `janitor.ts` after the caller has been
+ * silent for a day. An ID below the watermark is refused and never executed.
  *
- * A record lies in a *slot* of its caller, ['d', shard, caller, slot], and the next one takes the slot of one that went: a
- * caller has as many rows as it had commands in flight, and a command costs one row, not a second one that deletes the first.
- * While a program of before may lead the shard next (`mayReuse`), each record lies where that one looks: at its sequence.
+ * Each record occupies a slot, ['d', shard, caller, slot], and a new record reuses the slot of a removed one. A caller thus
+ * has as many rows as it had commands in flight, and a command writes one row instead of a row and a deletion. While an older
+ * release could become leader (`mayReuse` is false), records are keyed by sequence number, as that release expects.
  */
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
@@ -26,9 +26,9 @@ export interface DedupRecord {
   readonly index: LogIndex;
 }
 
-/** As stored: `settledBelow` of the command makes the watermark survive a restart. */
+/** The stored form. It includes `settledBelow` so that the watermark survives a restart. */
 export interface StoredDedup {
-  /** Of the command; left out in rows of before, whose slot it is. */
+  /** The command's sequence number. Absent in rows of older releases, where the slot is the sequence number. */
   readonly seq?: number;
   readonly answer: unknown;
   readonly settledBelow: number;
@@ -41,23 +41,23 @@ interface SlottedRecord extends DedupRecord {
 
 interface CallerRecords {
   settledBelow: number;
-  /** By the sequence of their commands. */
+  /** Keyed by the command's sequence number. */
   readonly answers: Map<number, SlottedRecord>;
-  /** Slots whose records went. */
+  /** Slots whose records were removed. */
   readonly free: number[];
-  /** The lowest slot that was never taken. */
+  /** The lowest slot that has never been used. */
   next: number;
 }
 
-/** Rows of one read. A caller has about as many as it had calls in flight at once, and one that forgot any would run again. */
+/** Rows per range read. All of a caller's records must be loaded, because a missing one would let its command run again. */
 const recordsAtOnce = 10_000;
-/** Slots lie between whole numbers: a program of before takes that part of a key for the sequence of a command. */
+/** Slots are not integers, because older releases interpret this key part as a command's sequence number. */
 const firstSlot = 0.5;
 
 export type Lookup =
   | { readonly state: 'new' }
   | { readonly state: 'settled' }
-  /** A record has rotted here, and may be of this very command: another node, which has it, is to lead. */
+  /** A local record is corrupt and may belong to this command. Leadership moves to a replica that has the record. */
   | { readonly state: 'elsewhere' }
   | ({ readonly state: 'known' } & DedupRecord);
 
@@ -84,8 +84,8 @@ export class DedupTable {
   }
 
   /**
-   * What gives the rows to write with the effect of `id`, which gets entry `index`. Only when that is called the record is
-   * there: an answer that cannot be stored throws here, and leaves nothing behind that a retry could take for an effect.
+   * Returns a function that registers the record under entry `index` and returns its rows. The answer is encoded first: if it
+   * cannot be stored, this method throws and leaves no record that a retry could mistake for an effect.
    */
   record(id: CommandId, settledBelow: number, answer: unknown, atMs: number): (index: LogIndex) => StoreOp[] {
     const records = this.#records(id.caller);
@@ -106,10 +106,9 @@ export class DedupTable {
   }
 
   /**
-   * Forgets a record whose row the janitor takes away.
-   * @param stored as the row has it
-   * @param slot where it lies
-   * @returns false: the slot has a newer record, which is on its way to the store, so the row must stay
+   * Forgets a record whose row the janitor is about to delete.
+   * @param stored the content of the row
+   * @returns false if a newer record is being written to the slot, in which case the row must stay
    */
   forget(caller: string, { seq }: StoredDedup, slot: number): boolean {
     const records = this.#callers.get(caller);
@@ -123,7 +122,7 @@ export class DedupTable {
     return true;
   }
 
-  /** Null: `elsewhere`. */
+  /** Loads the caller's records. Returns null if one is corrupt and another replica takes over. */
   #records(caller: string): CallerRecords | null {
     const known = this.#callers.get(caller);
     if (known !== undefined) return known;
@@ -161,11 +160,11 @@ export class DedupTable {
   }
 }
 
-/** Lets go of the records below the lowest sequence that the caller still waits for. */
+/** Removes the records below the caller's watermark. */
 function settle(records: CallerRecords, settledBelow: number): void {
   if (settledBelow <= records.settledBelow) return;
   records.settledBelow = settledBelow;
-  // In order of insertion, not of sequence, so all are looked at; there are about as many as calls in flight.
+  // The map is in insertion order, not sequence order, so scan all of it. It has about one record per call in flight.
   for (const [seq, { slot }] of records.answers) {
     if (seq >= settledBelow) continue;
     records.answers.delete(seq);

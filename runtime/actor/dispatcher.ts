@@ -1,24 +1,23 @@
 /**
- * The loop: which turn runs next. Actors with work take turns, one command each, within a slice of time, so that a
- * long backlog never keeps input, timers or heartbeats waiting.
+ * Schedules turns. Actors with work run round-robin, one command each, within a time slice, so that a long backlog does not
+ * delay input, timers or heartbeats.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Activation } from './activation.ts';
 
 /**
- * How long one loop turn may run actors before input is looked at again. A finished commit is input too: with 8 ms, and
- * with all calls of an edge's turn in one message, edge and core waited for each other's whole batch (7 to 17 % of the
- * throughput at 50 sessions on two cores).
+ * How long actors may run before the event loop polls for input, which includes finished commits. With a longer slice, the
+ * edge and the core wait for each other's batches instead of working in parallel.
  */
 const sliceMs = 1;
 
 export interface DispatcherOptions {
   readonly clock: Clock;
-  /** False while too much waits for the disk: nothing runs until a commit wakes the loop. */
+  /** False while too many bytes are waiting for the disk. Nothing runs until a commit wakes the dispatcher. */
   readonly mayRun: () => boolean;
-  /** Notices, coming and going: each has work, and does a bounded part of it. */
+  /** The inbound and outbound notice handlers. Each `run` does a bounded amount of work. */
   readonly notices: readonly { readonly hasWork: boolean; run(): void }[];
-  /** The loop turn is over: what was appended may be written. */
+  /** Called at the end of a slice, so that the appended entries can be written together. */
   readonly endTurn: () => void;
   readonly fatal: (error: unknown) => void;
 }
@@ -44,7 +43,7 @@ export class Dispatcher {
     this.wake();
   }
 
-  /** Work of the runtime itself, e.g. due timers. */
+  /** Queues work of the runtime itself, such as due timers. */
   enqueue(work: () => void): void {
     this.#work.push(work);
     this.wake();
@@ -87,7 +86,7 @@ export class Dispatcher {
       const activation = ready[next]!;
       // Empty when its shard was lost.
       activation.backlog.shift()?.();
-      // Behind the others: a busy actor does not starve them.
+      // Requeue at the end, so that a busy actor does not starve the others.
       if (activation.backlog.length > 0) ready.push(activation);
       else activation.isReady = false;
     }

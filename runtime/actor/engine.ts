@@ -1,10 +1,11 @@
 /**
- * The actor engine of one node: runs the actors of the shards that it leads and answers for them.
+ * The actor engine of one node. It runs the actors of the shards that the node leads.
  *
- * Promises (asserted as it goes, see the plan §15): turns of an actor run one after another; an effect happens once per
- * command id; nothing leaves before what it rests on is committed; every list is bounded. Shards come and go: when one is
- * lost, all that is in memory of it is forgotten and everybody who waits for it is told so.
- * Leaves to others: making write-sets durable (`log.ts`), threads and wire (`threads/`, `cluster/`).
+ * Guarantees: the turns of an actor run one at a time; a command ID takes effect once; no output is released before the state
+ * it depends on is committed; every queue is bounded. When the node loses a shard, the engine drops the shard's in-memory
+ * state and fails its waiting callers with `notLeader`.
+ *
+ * Durability is behind `log.ts`. Threads and the network are in `threads/` and `cluster/`.
  */
 import type { Clock } from '../base/clock.ts';
 import type { ShardId } from '../base/ids.ts';
@@ -30,11 +31,11 @@ import { Timers } from './timers.ts';
 import { TurnRunner } from './turn-runner.ts';
 import { Watchers } from './watchers.ts';
 
-/** What the engine tells whoever keeps the log of the node. */
+/** Events that the engine reports to the node's logger and metrics. */
 export interface EngineReports {
-  /** A handler threw what it should not: a bug, contained to its turn. */
+  /** A handler threw an unexpected error. The bug affects only its turn. */
   bug(what: string, error: unknown): void;
-  /** Each turn of a command. */
+  /** Called after each turn of a command. */
   turn(tookMs: number): void;
   slow(kind: string, what: string, tookMs: number): void;
   noticeFailed(kind: string, what: string, error: unknown, isDead: boolean): void;
@@ -46,21 +47,21 @@ export interface EngineOptions {
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly hasBody: (hash: string) => boolean;
-  /** True while the disk is too full to take a command. One without bodies is small, and may be what makes room. */
+  /** True while the disk is too full to accept a command. Commands without bodies are accepted longer: they may free space. */
   readonly isStorageFull: (bringsBodies: boolean) => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
   readonly reports: EngineReports;
-  /** Brings notices to shards that are led elsewhere. Without one they wait until they are served here. */
+  /** Delivers notices to shards that other nodes lead. Without a route, they wait until this node serves the shard. */
   readonly route?: NoticeRoute;
-  /** Every program that may lead these shards next finds dedup records in slots (`dedup.ts`). Left out: it is so. */
+  /** True if every node that could become leader supports dedup slots (`dedup.ts`). Default: true. */
   readonly mayReuseSlots?: () => boolean;
   /** A broken invariant: the node must stop. */
   readonly fatal: (error: unknown) => void;
 }
 
-/** Of the shards that are served here. */
+/** Totals over the shards that this node serves. */
 export interface EngineStats {
   readonly shardsServed: number;
   readonly activations: number;
@@ -129,7 +130,7 @@ export class Engine {
     log.onCommitted((commits) => this.#committed(commits));
   }
 
-  /** From now on the shards that the log lets this node serve are served, and what was under way in them is taken up. */
+  /** Starts serving the shards that the log assigns to this node, and resumes their pending notices and timers. */
   start(): void {
     this.#o.log.onRole({
       served: (shard) => this.#served(shard),
@@ -139,7 +140,7 @@ export class Engine {
     this.#collectLater();
   }
 
-  /** Takes no more commands. What was taken goes on; `drained` tells when it is done. */
+  /** Rejects new commands. Accepted commands continue until `isDrained` is true. */
   stop(): void {
     this.#isStopping = true;
     this.#channels.stop();
@@ -177,41 +178,42 @@ export class Engine {
     this.#commands.take(request, settle);
   }
 
-  /** Answers from committed state: at once on a lone node, else after a majority has confirmed that this node leads. */
+  /** Answers from committed state, after a majority has confirmed that this node is the leader (immediately on a single node). */
   query(request: QueryRequest, settle: Settle): void {
     this.#queries.ask(request, settle);
   }
 
-  /** Takes a notice that came by a route from the leader of its source. */
+  /** Accepts a notice from the leader of its source shard. */
   receiveNotice(received: ReceivedNotice): void {
     if (this.#isStopping) return received.done('notLeader');
-    // It waits at its source.
+    // The source keeps the notice and sends it again.
     if (this.#o.isStorageFull(received.bodies.length > 0)) return received.done('failed');
     this.#inbox.receive(received);
   }
 
   /**
-   * Calls `changed` after each commit here that may have changed the actor, and when its shard comes to be served here,
-   * until the returned function is called. What another leader commits is not seen.
+   * Calls `changed` after each local commit that may have changed the actor, and when this node starts serving its shard.
+   * Commits of other leaders are not reported. Returns a function that ends the watch.
    */
   watch(ref: ActorRef, changed: () => void): () => void {
     return this.#watchers.watch(ref, changed);
   }
 
-  /** Each commit here of an actor of the kind. It is told before the commit's answers leave. */
+  /** Calls `changed` for each local commit of an actor of this kind, before the commit's answers are released. */
   watchKind(kind: string, changed: (key: string) => void): () => void {
     return this.#watchers.watchKind(kind, changed);
   }
 
   /**
-   * Calls `announced` with the key of each actor of the kind whose turn said `announce`, once it is committed; and at once,
-   * as when a shard comes to be served here, with each that has a timer within `repeatMsMax`: it may have said so in vain.
+   * Calls `announced` with the key of each actor of this kind whose committed turn called `announce`. At once, and whenever
+   * this node starts serving a shard, it also reports each actor with a timer due within `repeatMsMax`, because its
+   * announcement may have been missed.
    */
   watchAnnounced(kind: string, announced: (key: string) => void, repeatMsMax: number): () => void {
     return this.#announcements.watch({ kind, announced, repeatMsMax });
   }
 
-  /** Gives a dead letter to its actor once more; it stays when that fails again. */
+  /** Delivers a dead letter to its actor again. It is kept if the delivery fails. */
   retryDeadLetter(shard: number, index: number): Promise<void> {
     return this.#deadLetters.retry(shard, index);
   }
@@ -222,7 +224,7 @@ export class Engine {
 
   #served(shard: ShardId): void {
     this.#contained(() => {
-      // A leader that is elected again may not have noticed that it was none in between: memory is not believed.
+      // A re-elected leader may have missed the terms of other leaders, so its in-memory state cannot be trusted.
       if (this.#shards.find(shard) !== undefined) this.#lost(shard);
       this.#shards.becomeServed(shard);
       this.#channels.served(shard);
@@ -241,11 +243,11 @@ export class Engine {
       const forgotten = this.#activations.forgetAll(state);
       this.#channels.lost(shard);
       this.#timers.lost(shard);
-      // Last, since who is told may ask again at once.
+      // These come last, because a notified caller may retry immediately.
       state.gate.lost();
       for (const activation of forgotten) this.#commands.lost(activation);
     });
-    // What others wait for may fit in now.
+    // The lost shard no longer counts against the pending limit, so other shards may be able to continue.
     this.#dispatcher.wake();
   }
 
@@ -257,8 +259,8 @@ export class Engine {
     }
   }
 
-  // The parts call each other in a circle: a turn of the runner sends by the channels, whose notices are turns of the
-  // runner. So each is handed functions that look the other one up when they are called.
+  // The parts depend on each other: a turn sends notices through the channels, and each notice runs as a turn. They therefore
+  // receive functions that look up the other part when called.
 
   #newChannels(): NoticeChannels {
     const { store, log, clock, route } = this.#o;

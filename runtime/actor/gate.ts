@@ -1,8 +1,8 @@
 /**
- * The output gate of one shard: what must not be seen before an entry is committed waits here.
+ * The output gate of one shard. It holds back answers and other effects until the entries they depend on are committed.
  *
- * Promises: an effect runs only when every entry up to its index is committed, in the order of the calls. Once the shard
- * is lost none runs any more; who asked to be told hears that instead.
+ * Effects run in the order in which they were queued. After the shard is lost, none runs; callbacks of `afterOrLost` are told
+ * of the loss instead.
  */
 import type { LogIndex } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
@@ -10,7 +10,7 @@ import { invariant } from '../base/invariant.ts';
 interface Waiting {
   readonly index: LogIndex;
   readonly effect: (isCommitted: boolean) => void;
-  /** Whether it hears of the loss of the shard. */
+  /** True if the callback is also called when the shard is lost. */
   readonly isTold: boolean;
 }
 
@@ -27,12 +27,12 @@ export class OutputGate {
     return this.#waiting.length;
   }
 
-  /** Runs `effect` once `index` is committed: at once when it is and nothing waits in front. Forgotten with the shard. */
+  /** Runs `effect` when `index` is committed and all earlier effects have run. It is discarded if the shard is lost first. */
   after(index: LogIndex, effect: () => void): void {
     this.#wait(index, effect, false);
   }
 
-  /** As `after`, and called with false when the shard is lost before: what became of the entry is not known here. */
+  /** Like `after`, but calls `effect` with false if the shard is lost first. The fate of the entry is then unknown. */
   afterOrLost(index: LogIndex, effect: (isCommitted: boolean) => void): void {
     this.#wait(index, effect, true);
   }
@@ -42,11 +42,11 @@ export class OutputGate {
     this.#committed = index;
     let ready = 0;
     while (ready < this.#waiting.length && this.#waiting[ready]!.index <= index) ready++;
-    // Taken out first: an effect may lead to a new turn that waits at this gate.
+    // Remove them first, because an effect may start a turn that waits at this gate.
     for (const { effect } of this.#waiting.splice(0, ready)) effect(true);
   }
 
-  /** The shard is lost: a commit that may still come is not this gate's any more. */
+  /** Closes the gate permanently. An entry that commits later releases nothing here. */
   lost(): void {
     this.#isLost = true;
     for (const { effect, isTold } of this.#waiting.splice(0)) if (isTold) effect(false);

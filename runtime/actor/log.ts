@@ -1,13 +1,14 @@
 /**
- * The port between the engine and whatever makes its write-sets durable: a log of each shard, with a copy on one node or
- * on several (`cluster/replication/`). The engine never learns on how many.
+ * The interface between the engine and the log that makes its write-sets durable. Each shard has one log, replicated to one or
+ * more nodes (`cluster/replication/`). The engine works the same for any number of replicas.
  *
- * Promises asked of an implementation:
- * - entries of a shard commit in the order of `append`, without a gap, while this node serves the shard; what was
- *   appended and is not committed when it ceases to (`RoleEvents.lost`) may or may not have its effect;
- * - an entry's rows can be read, all of them or none, when it is committed and durable here; after a crash likewise;
- * - `onCommitted` is called only after that is durable, once per shard and group commit; not after `lost`, until the
- *   shard is served again.
+ * An implementation guarantees:
+ * - While this node serves a shard, its entries commit in `append` order without gaps. An entry that is uncommitted when the
+ *   shard is lost (`RoleEvents.lost`) may or may not take effect.
+ * - An entry's rows become readable atomically, once the entry is committed and durable on this node. This also holds after a
+ *   crash.
+ * - `onCommitted` is called after that point, once per shard and group commit. It is not called between `lost` and the next
+ *   `served`.
  */
 import type { Clock } from '../base/clock.ts';
 import type { LogIndex, NodeId, ShardId, Term } from '../base/ids.ts';
@@ -19,21 +20,21 @@ import type { Store, StoreOp } from '../store/store.ts';
 import type { BodyAttachment } from './actor.ts';
 import type { Copies } from './request.ts';
 
-/** A body reference that an entry adds or ends. */
+/** A body reference that an entry adds or removes. */
 export interface BodyHold {
   readonly hash: string;
-  /** Parts of its row's key behind the hash: shard, kind, actor key, tag. */
+  /** The key parts that follow the hash: shard, kind, actor key, tag. */
   readonly owner: readonly (string | number)[];
   readonly held: boolean;
 }
 
-/** What one turn changes. Absolute puts and deletes only, so that applying it twice does no harm. */
+/** The changes of one turn. It contains only absolute puts and deletes, so applying it is idempotent. */
 export interface WriteSet {
-  /** Entry time in ms, strictly growing per shard. */
+  /** The entry time in ms, strictly increasing within a shard. */
   readonly timeMs: number;
   readonly rows: readonly StoreOp[];
   readonly holds: readonly BodyHold[];
-  /** Bytes of bodies that this entry names and that may be new to a replica. */
+  /** The bodies that this entry references and that a replica may not have yet. */
   readonly bodies: readonly BodyAttachment[];
 }
 
@@ -43,17 +44,19 @@ export interface Commit {
   readonly index: LogIndex;
 }
 
-/** Which shards this node acts for. Told in loop turns of their own, never from within a call of the engine's. */
+/** Changes of leadership. They are reported in their own event loop turn, never from within a call by the engine. */
 export interface RoleEvents {
-  /** This node leads the shard, and all that earlier leaders committed is applied here: turns may run. */
+  /** This node leads the shard and has applied everything that earlier leaders committed. Turns may run. */
   served(shard: ShardId, term: Term): void;
-  /** It does not lead the shard any more. Who waits for a commit must ask again where it is led now. */
+  /** This node no longer leads the shard. Callers that wait for a commit must retry at the new leader. */
   lost(shard: ShardId): void;
 }
 
 /**
- * What a rotten row means. `gone`: nobody else has a copy. `handedOver`: others have it, and this replica is given up for a copy of
- * theirs: `lost` follows. `elsewhere`: others have it, and none of them is there now.
+ * The consequence of a corrupt row.
+ * - `gone`: there is no other replica.
+ * - `handedOver`: this replica will be replaced by a snapshot of another one, and `lost` follows.
+ * - `elsewhere`: other replicas exist, but none is reachable now.
  */
 export type Damage = 'gone' | 'elsewhere' | 'handedOver';
 
@@ -62,34 +65,37 @@ export interface ShardLog {
   term(shard: ShardId): Term;
   /** Whether turns of the shard's actors may run here: between `served` and `lost`. */
   serves(shard: ShardId): boolean;
-  /** Called once, before the first `append`; shards that are served already are told at once. */
+  /** Called once, before the first `append`. Shards that are already served are reported immediately. */
   onRole(events: RoleEvents): void;
   /**
-   * Has a majority confirm that this node still leads the shard (ReadIndex, plan §6): then what is committed here now
-   * may be shown. `done` is called once, at once where nobody else has a vote; false: ask where it is led now.
+   * Asks a majority to confirm that this node still leads the shard (Raft ReadIndex), so that its committed state may be
+   * returned. `done` is called once, immediately if this node is the only voter. False means: retry at the new leader.
    */
   confirm(shard: ShardId, done: (isLeader: boolean) => void): void;
-  /** On how many of the shard's voters the entry is durable, as far as it is known here. Only while it is served. */
+  /** Returns how many voters are known to have the entry on disk. Valid only while the shard is served. */
   copies(shard: ShardId, index: LogIndex): Copies;
   lastIndex(shard: ShardId): LogIndex;
   committedIndex(shard: ShardId): LogIndex;
   /** Time of the last entry, so that a new one can be later. */
   lastTimeMs(shard: ShardId): number;
-  /** That of the newest entry whose rows the store shows; 0 before the first. */
+  /** Time of the latest entry whose rows are readable, or 0 if there is none. */
   appliedTimeMs(shard: ShardId): number;
   /** Only while the shard is served. */
   append(shard: ShardId, writeSet: WriteSet): LogIndex;
-  /** The loop turn is over: what was appended may be written as one transaction. */
+  /** Marks the end of a dispatcher slice. The appended entries may now be written as one transaction. */
   flush(): void;
-  /** A row of the shard's state has rotted here. */
+  /** Reports that a local row of the shard is corrupt. */
   damaged(shard: ShardId): Damage;
-  /** Bytes appended and not yet committed, bodies only until they are on this disk: the engine stops taking commands above its limit. */
+  /**
+   * Bytes appended but not yet committed; bodies count only until they are on the local disk. The engine pauses above its
+   * limit.
+   */
   readonly pendingBytes: number;
   /** Called once, before the first `append`. */
   onCommitted(listener: (commits: readonly Commit[]) => void): void;
 }
 
-/** What one transaction wrote, and how long it took. */
+/** The size and duration of one transaction. */
 export interface GroupCommit {
   readonly entries: number;
   readonly rows: number;
@@ -97,29 +103,29 @@ export interface GroupCommit {
   readonly tookMs: number;
 }
 
-/** What a node hands to whoever makes its log. */
+/** The dependencies that a node passes to its log implementation. */
 export interface LogParts {
   readonly self: NodeId;
-  /** Where transactions go. */
+  /** The store that transactions are written to. */
   readonly tree: Store;
-  /** What is read: the tree, and over it what is committed only. */
+  /** The store that is read: `tree`, overlaid with committed rows that are not checkpointed yet. */
   readonly store: LayeredStore;
   readonly bodies: BodyTracker;
   readonly shardCount: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
-  /** So many bytes are about to be written: for the guard on free space. */
+  /** Reports bytes that are about to be written to the free space guard. */
   readonly writing: (bytes: number) => void;
-  /** True while there is too little room for large things that may wait. Left out: there is enough. */
+  /** True while free space is too low for large writes that can wait. Default: always false. */
   readonly isRoomLow?: (isNeeded: boolean) => boolean;
   readonly observe: (commit: GroupCommit) => void;
   readonly fatal: (error: unknown) => void;
 }
 
 export interface NodeLog extends ShardLog {
-  /** Settles when nothing is pending and all is in the tree: what starts next has nothing to catch up on. */
+  /** Resolves when nothing is pending and everything is checkpointed, so that the next start replays nothing. */
   drained(): Promise<void>;
-  /** Hears and says nothing any more. */
+  /** Stops all sending and receiving. */
   stop(): void;
 }

@@ -1,5 +1,5 @@
 /**
- * Notices between actors, exactly once and in order per pair of shards (plan §9): the sending end.
+ * Notices between actors, exactly once and in order per pair of shards: the sending end.
  *
  *   source's entry:  effect + outbox row (source, target, seq) + head   -> committed
  *   channel:         hands the notice to the target, one after another

@@ -1,4 +1,7 @@
-/** The rows of notices on their way: what a turn writes, what an acknowledgement takes away, what is read back. */
+/**
+ * The outbox rows of undelivered notices. A turn writes them in its own entry, so a notice is as durable as the change that
+ * sent it. An acknowledgement from the target shard deletes them. `notice-channels.ts` does the sending.
+ */
 import type { ShardId } from '../base/ids.ts';
 import { shardId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
@@ -18,7 +21,7 @@ export interface StoredNotice extends Tell {
   readonly trace: string;
 }
 
-/** A notice with its place in the channel to its target. */
+/** A notice with its position in the channel to its target shard. */
 export interface Sent {
   readonly target: ShardId;
   readonly seq: number;
@@ -38,9 +41,9 @@ const outboxOwner = (source: ShardId, target: ShardId, seq: number): readonly (s
 ];
 
 /**
- * Rows for the notices of one turn. Draws their sequences.
- * @param bytesMax of all rows together
- * @throws {OperationError} `turnTooLarge`, `rowDamaged`: none is drawn
+ * Returns the rows for the notices of one turn, and allocates their sequence numbers.
+ * @param bytesMax the limit for all rows together
+ * @throws {OperationError} `turnTooLarge`, `rowDamaged`; no sequence number is allocated then
  */
 export function outboxRows(
   state: ShardState,
@@ -49,7 +52,7 @@ export function outboxRows(
   bytesMax: number,
 ): OutboxChanges & { readonly sent: readonly Sent[] } {
   const source = state.shard;
-  // All of them before the first sequence is drawn: one that cannot be stored must leave no gap.
+  // Encode all notices before allocating a sequence number, so that a failure leaves no gap.
   const values = tells.map((tell) => encodeRow(runtimeRowVersion, { ...tell, trace } satisfies StoredNotice));
   if (values.reduce((bytes, value) => bytes + value.byteLength, 0) > bytesMax)
     throw turnTooLarge('sends too much data to other actors');
@@ -74,7 +77,7 @@ export function outboxRows(
   return { rows, holds, sent };
 }
 
-/** What forgets notices whose effect is committed at their target. */
+/** Returns the changes that remove notices whose effect is committed at their target. */
 export function ackRows(source: ShardId, acked: readonly Sent[]): OutboxChanges {
   const rows: StoreOp[] = [];
   const holds: BodyHold[] = [];
@@ -88,8 +91,8 @@ export function ackRows(source: ShardId, acked: readonly Sent[]): OutboxChanges 
 }
 
 /**
- * Notices of one channel from `seq` on, in order.
- * @param damaged told of one that has rotted. If others have it, it waits for them, with those behind it
+ * Reads the notices of one channel in order, starting at `seq`.
+ * @param damaged called for a corrupt notice. If another replica has it, reading stops there.
  */
 export function readOutbox(
   store: ReadableStore,
@@ -111,7 +114,7 @@ export function readOutbox(
   return sent;
 }
 
-/** First and last sequence of each channel of a source that has rows. One seek a channel, however much waits in it. */
+/** Yields the first and last sequence number of each non-empty channel of a shard. The cost does not depend on the backlog. */
 export function* keptChannels(
   store: ReadableStore,
   source: ShardId,

@@ -1,5 +1,5 @@
 /**
- * Queries: committed rows only, and only when a majority says that nobody else has committed more (ReadIndex, plan §6).
+ * Queries: committed rows only, and only when a majority says that nobody else has committed more (ReadIndex).
  * On a lone node that costs nothing and the answer comes at once.
  */
 import type { Clock } from '../base/clock.ts';

@@ -1,8 +1,8 @@
 /**
- * Runs the turns of actors and turns what they did into log entries. Commands, notices and timers all pass here,
- * so that the overlay, the budget and the output gate are kept in one place.
+ * Creates turns and converts their changes into log entries. Commands, notices and timers all pass through here, so the
+ * overlay, the budgets and the output gate are handled in one place.
  *
- * Leaves to others: when a turn runs (`dispatcher.ts`), commands' dedup (`commands.ts`), sending notices (`notice-channels.ts`).
+ * Scheduling is in `dispatcher.ts`, deduplication in `commands.ts`, and sending notices in `notice-channels.ts`.
  */
 import type { Clock } from '../base/clock.ts';
 import { type LogIndex, logIndex, timeOrderedId } from '../base/ids.ts';
@@ -33,14 +33,14 @@ export interface TurnRunnerOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: TurnLimits;
-  /** Is this body in the store, or on its way there? */
+  /** True if the body is stored or is being written. */
   readonly hasBody: (hash: string) => boolean;
-  /** Rows that carry notices, and the effect that sends them once they are committed. Refuses more bytes than it is given. */
+  /** Returns the outbox rows of a turn and a callback that sends them after the commit. Throws if they exceed `bytesMax`. */
   readonly outbox: (activation: Activation, turn: Pick<ActorTurn, 'tells' | 'trace'>, bytesMax: number) => Outgoing;
   readonly timersSet: (activation: Activation, dueMs: readonly number[]) => void;
-  /** Rows of this actor changed, durably. */
+  /** Called after changes to the actor's rows are committed. */
   readonly changed: (activation: Activation) => void;
-  /** A turn of this actor that is committed now said `announce`. */
+  /** Called after a turn that called `announce` is committed. */
   readonly announced: (activation: Activation) => void;
 }
 
@@ -56,10 +56,10 @@ export interface SealExtras {
   readonly bodies?: readonly BodyAttachment[];
 }
 
-/** The smallest step of entry time: many entries may fall into one millisecond, and each is later than the last. */
+/** The smallest increment of entry time. Entries within one millisecond must still have increasing times. */
 const entryStepMs = 0.001;
 
-/** A stored line of history: everything one entry says of one subject. */
+/** The stored events of one entry about one subject. */
 export interface StoredEvents {
   readonly atMs: number;
   readonly actor: string;
@@ -78,7 +78,7 @@ export class TurnRunner {
     const { log, clock, random, store, limits } = this.#o;
     const timeMs = this.entryTime(activation.shard);
     activation.lastUsedMs = clock.monotonicMs();
-    // Turns that changed nothing leave what they read; who waits for a commit is trimmed by it.
+    // Read-only turns leave rows in the cache and have no commit that would trim it.
     if (activation.uncommittedEntries === 0) activation.trim(log.committedIndex(activation.shard));
     return new ActorTurn({
       activation,
@@ -93,7 +93,7 @@ export class TurnRunner {
     });
   }
 
-  /** Entry time strictly grows per shard, also when the wall clock does not. */
+  /** Returns the next entry time, which strictly increases within a shard even if the wall clock does not. */
   entryTime(shard: Activation['shard']): number {
     const { clock, log, shards } = this.#o;
     const timeMs = shards.of(shard).timeMs(clock.nowMs(), clock.monotonicMs());
@@ -101,9 +101,9 @@ export class TurnRunner {
   }
 
   /**
-   * Makes the turn's changes an entry of the log. A turn that changed nothing makes none.
-   * @returns the entry after which an answer of this turn may leave
-   * @throws {OperationError} `turnTooLarge`, `nameTooLong`, `bodyNotHere`: nothing is kept
+   * Appends the turn's changes to the log as one entry. A turn without changes appends nothing.
+   * @returns the index that must be committed before the turn's answer is released
+   * @throws {OperationError} `turnTooLarge`, `nameTooLong`, `bodyNotHere`; the turn is then discarded
    */
   seal(activation: Activation, turn: ActorTurn, extras: SealExtras = {}): LogIndex {
     const { log, shards, limits } = this.#o;
@@ -122,13 +122,13 @@ export class TurnRunner {
       rows.push({ key, value: dueMs === undefined ? null : encodeRow(runtimeRowVersion, dueMs) });
     }
     this.#eventRows(activation, turn, index, rows);
-    // The keys of all other rows are made of numbers and of callers' ids. A longer one would be committed, and then stop every
-    // node that brings it into its tree.
+    // An oversized key would be committed and then stop every node that writes it to LMDB. The rows added below need no check,
+    // because their keys consist of numbers and caller IDs.
     if (rows.some(({ key }) => key.length > keyBytesMax)) throw nameTooLong();
     const bodies = this.#neededBodies(turn, extras.bodies ?? []);
     const outgoing =
       turn.tells.length === 0 ? undefined : this.#o.outbox(activation, turn, limits.turnEntryBytesMax - bytes);
-    // Nothing below this line may refuse: sequences are drawn and the overlay changes.
+    // Nothing below this line may refuse the turn: sequence numbers are allocated and the overlay changes.
     if (outgoing !== undefined) rows.push(...outgoing.rows);
     if (extras.rows !== undefined) rows.push(...extras.rows(index, turn));
     const holds = outgoing === undefined ? turn.holds : [...turn.holds, ...outgoing.holds];

@@ -1,4 +1,7 @@
-/** One turn of one actor: reads through the overlay, collects what the handler wants changed, changes nothing itself. */
+/**
+ * One turn of one actor. It reads through the overlay of uncommitted rows and collects the handler's changes. `turn-runner.ts`
+ * turns them into a log entry.
+ */
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import { joinKey, type KeyPart, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
@@ -17,14 +20,14 @@ export interface Tell {
   readonly bodies: readonly BodyRef[];
 }
 
-/** Whose timer it is; an `Activation` is one. */
+/** The owner of a timer, such as an `Activation`. */
 export interface TimedActor {
   readonly shard: ShardId;
   readonly kind: { readonly kind: string };
   readonly key: string;
 }
 
-/** The row that says when a named timer is due, and the row that orders timers by time. */
+/** Returns the keys of a timer's two rows: one for lookup by name, and one that orders timers by due time. */
 export function timerKeys(actor: TimedActor, name: string, dueMs: number): { byName: RowKey; byTime: RowKey } {
   const { shard, kind, key } = actor;
   return {
@@ -54,7 +57,7 @@ export class ActorTurn implements Turn {
   readonly trace: string;
   readonly commandId: CommandId | null;
   readonly newId: () => string;
-  /** Own rows; undefined deletes. */
+  /** Writes to the actor's own rows. `undefined` is a deletion. */
   readonly puts = new Map<RowKey, unknown>();
   /** Rows outside the actor's own range: timers. */
   readonly timerRows = new Map<RowKey, number | undefined>();
@@ -62,7 +65,7 @@ export class ActorTurn implements Turn {
   readonly tells: Tell[] = [];
   readonly events: ActorEvent[] = [];
   readonly holds: BodyHold[] = [];
-  /** Whether watchers of the kind are to be told once this turn is committed. */
+  /** True if the watchers of the kind must be notified after this turn is committed. */
   isAnnounced = false;
   /** Bodies that must be stored when this turn commits. */
   readonly bodiesNeeded = new Set<string>();
@@ -85,7 +88,7 @@ export class ActorTurn implements Turn {
     this.newId = options.newId;
   }
 
-  /** Whether running it again would do something again. */
+  /** True if the turn has an effect that a retry must not repeat. */
   get hasChanges(): boolean {
     const { puts, timerRows, tells, holds, events } = this;
     return puts.size > 0 || timerRows.size > 0 || tells.length > 0 || holds.length > 0 || events.length > 0;
@@ -113,8 +116,8 @@ export class ActorTurn implements Turn {
     if (start >= end) return [];
     const overlay = this.#overlay(start, end);
     const reverse = query.reverse ?? false;
-    // Each deletion in the overlay may hide one stored row. Those are read on top and not charged: a long chain of turns
-    // leaves many of them behind until its first entries commit.
+    // Each deletion in the overlay may hide one stored row, so read that many more. They do not count against the budget,
+    // because a long chain of turns accumulates many deletions before its first entries commit.
     let hidden = 0;
     for (const value of overlay.values()) if (value === undefined) hidden++;
     const limit = query.limit + hidden;
@@ -163,7 +166,7 @@ export class ActorTurn implements Turn {
     this.timerRows.set(byTime, undefined);
   }
 
-  /** When a timer is due, as this turn sees it. */
+  /** Returns the due time of a timer, including this turn's changes. */
   timerDue(name: string): number | undefined {
     const { byName } = timerKeys(this.#activation, name, 0);
     if (this.timerRows.has(byName)) return this.timerRows.get(byName);
@@ -205,7 +208,7 @@ export class ActorTurn implements Turn {
     return stored;
   }
 
-  /** What lies over the committed rows between two keys. */
+  /** Returns the uncommitted changes between two keys. */
   #overlay(start: RowKey, end: RowKey): Map<RowKey, unknown> {
     const overlay = new Map<RowKey, unknown>();
     for (const [key, row] of this.#activation.rows) {

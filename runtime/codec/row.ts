@@ -1,7 +1,7 @@
 /**
  * A stored row: `[crc32 of the rest, 4 bytes big-endian][version, 1 byte][msgpack]`.
  *
- * LMDB has no checksums, so each row carries one; a version lets an old row be upgraded when it is read (plan §11).
+ * LMDB has no checksums, so each row carries one; a version lets an old row be upgraded when it is read.
  */
 import { crc32 } from './checksum.ts';
 import { type PackBuffer, packAgain, packBehind, unpack } from './codec.ts';

@@ -1,18 +1,17 @@
 /**
- * Which bodies are stored, and which of them may go: kept by the one writer of the store.
+ * Tracks the stored message bodies and deletes those that are no longer referenced. Only the store's single writer uses it.
  *
- * A body is stored once however many need it. Who needs it is a row, `['r', hash, owner…]`, or an entry of the log that is
- * not compacted yet (counted in memory, since the log's rows say it already). When a row ends, or an entry that may be
- * the last of all, the hash becomes a *candidate*, `['g', hash]`; `sweep` looks at candidates and deletes the bodies that
- * nobody needs.
+ * A body is stored once, however many references it has. A reference is either a row, `['r', hash, owner…]`, or a log entry
+ * that is not compacted yet (counted in memory, because the log already records it). When a reference that may be the last one
+ * is removed, the hash becomes a garbage candidate, `['g', hash]`. `sweep` deletes the candidates that have no references.
  *
  *     for each batch:  entryHolds/attach/hold/release/entryReleases  ->  sweep  ->  store.write  ->  written
  *
- * Promises: no body is deleted while somebody needs it, whatever is on its way to the disk; a body that nobody needs is
- * deleted in the end, also after a crash. For both, everything that the methods return goes into the batch that is being
- * gathered, in order, and reference rows are changed in no other way.
+ * A referenced body is never deleted, even while writes are in flight. An unreferenced body is eventually deleted, even after
+ * a crash. Both guarantees require that the caller adds all returned ops to the pending batch in order, and changes reference
+ * rows in no other way.
  *
- * Leaves to others: what the rows of a body look like (`body-rows.ts`).
+ * The row format of a body is in `body-rows.ts`.
  */
 import { invariant } from '../base/invariant.ts';
 import { encodeRow } from '../codec/row.ts';
@@ -29,42 +28,41 @@ import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } f
 import type { ReadableStore } from './layered-store.ts';
 import type { StoreOp } from './store.ts';
 
-/** A reference or a candidate is told by its key alone. */
+/** The value of reference and candidate rows. Only their keys carry information. */
 const markRow = encodeRow(1, null);
-/** Candidates kept in memory, of about 100 bytes each; more wait in the store. */
+/** The limit for candidates in memory, at about 100 bytes each. Further candidates wait in the store. */
 const candidatesMax = 10_000;
 /** Candidates read at once when none is in memory. */
 const scanRowsMax = 256;
 const allCandidates = below(rowKey([keyspace.bodyGarbage]));
 
-/** What is on its way to the store about one body. */
+/** The changes to one body that are not durable yet. */
 interface Touch {
-  /** Number of the youngest batch that changes something about it. */
+  /** The number of the latest batch that affects the body. */
   batch: number;
-  /** Whether the body will be there; undefined: as the store says. */
+  /** Whether the body will exist after these changes. Undefined if they do not alter that. */
   isPresent: boolean | undefined;
 }
 
 export class BodyTracker {
   readonly #store: ReadableStore;
-  /** Entries of the log that name a body. */
+  /** The number of log entries that reference each body. */
   readonly #entries = new Map<string, number>();
-  /** Bodies with changes in a batch that is being gathered or is not durable yet. */
+  /** Bodies with changes in the pending batch or in a batch that is not durable yet. */
   readonly #touched = new Map<string, Touch>();
-  /** The hashes that each unwritten batch touches; the last one is being gathered. */
+  /** The hashes that each unwritten batch affects. The last set belongs to the pending batch. */
   readonly #batches: Set<string>[] = [new Set()];
   #written = 0;
   #lastNumber: number;
-  /** Bodies put by the batch being gathered that nobody has held yet. */
+  /** Bodies that the pending batch stores and that have no reference row yet. */
   readonly #unheld = new Set<string>();
   /**
-   * Bodies of `#entries` that may have lost everybody else meanwhile: they become candidates when their last entry goes.
-   * The others do not (nearly all: a mail whose entry is compacted lies in its mailbox), which spares two rows and a
-   * range a mail.
+   * Bodies in `#entries` that may have no reference row. They become candidates when their last entry is compacted. Other
+   * bodies do not, which saves two rows and a range read for almost every message, because its mailbox still references it.
    */
   readonly #suspects = new Set<string>();
   readonly #candidates = new Set<string>();
-  /** Candidates may be in the store that are not in memory: to be read when this many batches are written. */
+  /** Set if the store may have candidates that are not in memory. They are read once this many batches are written. */
   #scanWhenWritten: number | undefined = 0;
   #scanFrom: RowKey = allCandidates.start;
   #watchHold: (hash: string, owner: readonly KeyPart[]) => void = () => undefined;
@@ -74,17 +72,17 @@ export class BodyTracker {
     this.#lastNumber = lastBodyNumber(store);
   }
 
-  /** Whether the body is stored, or will be with what is on its way. */
+  /** True if the body is stored, or will be when the unwritten batches are durable. */
   has(hash: string): boolean {
     return this.#touched.get(hash)?.isPresent ?? this.#store.has(bodyHeadKey(hash));
   }
 
-  /** As `has`, and also true of a body that an entry brings which is not gathered yet. */
+  /** Like `has`, but also true for a body carried by an entry that is not in a batch yet. */
   isExpected(hash: string): boolean {
     return this.#entries.has(hash) || this.has(hash);
   }
 
-  /** Applied from the log at start, with `ops` in order: a number that they free must not be given out before they are in the tree. */
+  /** Notes ops that are replayed at startup. A body number that they free must not be reused before they reach the tree. */
   replayed(ops: readonly StoreOp[]): void {
     for (const { key } of ops) {
       if (isBodyBytes(key)) this.#lastNumber = Math.max(this.#lastNumber, keyParts(key)[1] as number);
@@ -92,8 +90,9 @@ export class BodyTracker {
   }
 
   /**
-   * Stores a body unless it is there. This alone protects nothing: hold it, or name it in an entry, in the same batch.
-   * @param hash that of `bytes`: the caller has checked it
+   * Stores a body unless it exists. This does not protect it from deletion: hold it, or reference it from an entry, in the
+   * same batch.
+   * @param hash the hash of `bytes`, which the caller has verified
    */
   attach(hash: string, bytes: Uint8Array): StoreOp[] {
     if (this.has(hash)) return [];
@@ -102,12 +101,12 @@ export class BodyTracker {
     return bodyOps(hash, ++this.#lastNumber, bytes);
   }
 
-  /** A number for a body whose bytes come in pieces, before anybody names it: they go into the tree by themselves. */
+  /** Reserves a number for a body that arrives in pieces before anything references it. The pieces are written separately. */
   reserve(): number {
     return ++this.#lastNumber;
   }
 
-  /** As `attach`, of a body whose bytes are durable under a reserved number. */
+  /** Like `attach`, for a body whose bytes are already durable under a reserved number. */
   attachReserved(hash: string, number: number, size: number, sums: readonly number[]): StoreOp[] {
     invariant(!this.has(hash), 'a body is stored once');
     this.#touch(hash, true);
@@ -115,17 +114,20 @@ export class BodyTracker {
     return [bodyHeadRow(hash, number, size, sums)];
   }
 
-  /** Called whenever somebody comes to need a body, before the row that says so is in the store. */
+  /** Sets a callback for each new reference. It runs before the reference row is stored. */
   watchHolds(watch: (hash: string, owner: readonly KeyPart[]) => void): void {
     this.#watchHold = watch;
   }
 
-  /** @param owner who needs it: shard, kind, actor key, tag. Holding twice is holding once. */
+  /**
+   * Adds a reference. Idempotent.
+   * @param owner shard, kind, actor key, tag
+   */
   hold(hash: string, owner: readonly KeyPart[]): StoreOp[] {
     invariant(this.has(hash), 'every referenced body is present');
     this.#touch(hash);
     this.#unheld.delete(hash);
-    // It has somebody now, and whoever ends this makes it a candidate.
+    // The body has a reference row now, and releasing that row will make it a candidate.
     this.#suspects.delete(hash);
     this.#watchHold(hash, owner);
     return referenceOps(hash, owner, true);
@@ -136,18 +138,18 @@ export class BodyTracker {
     return referenceOps(hash, owner, false);
   }
 
-  /** An entry of the log that is made now names the body; one that it found here must not go before it is gathered. */
+  /** Counts a reference from a new log entry, so that an existing body is not deleted before the entry reaches a batch. */
   entryHolds(hash: string): void {
     this.#entries.set(hash, (this.#entries.get(hash) ?? 0) + 1);
   }
 
-  /** The same for every kept entry at start, before the first `sweep`: what befell its body since, nobody remembers. */
+  /** Counts a retained entry at startup, before the first `sweep`. Its body may have lost its reference rows since. */
   entryKept(hash: string): void {
     this.entryHolds(hash);
     this.#suspects.add(hash);
   }
 
-  /** Such an entry is compacted by the batch being gathered. */
+  /** Removes the reference of an entry that the pending batch compacts. */
   entryReleases(hash: string): StoreOp[] {
     const count = this.#entries.get(hash);
     invariant(count !== undefined, 'an entry releases only a body that it holds');
@@ -159,14 +161,14 @@ export class BodyTracker {
     return this.#suspects.delete(hash) ? [this.#becomeCandidate(hash)] : [];
   }
 
-  /** Log entries that name the body. */
+  /** Returns the number of log entries that reference the body. */
   entryCount(hash: string): number {
     return this.#entries.get(hash) ?? 0;
   }
 
   /**
-   * Ends the batch: to be called last, once, right before it is written.
-   * @param limit candidates looked at; a body of many rows makes as many deletes
+   * Ends the pending batch. Call it once, immediately before the batch is written.
+   * @param limit the number of candidates to check; deleting a body takes one op for each of its rows
    */
   sweep(limit: number): StoreOp[] {
     const ops: StoreOp[] = [];
@@ -177,7 +179,7 @@ export class BodyTracker {
     this.#unheld.clear();
     if (this.#candidates.size === 0) this.#scan();
     for (const hash of this.#nextCandidates(limit)) {
-      // Something about it is not durable yet. It goes to the end of the line, so that it stands in nobody's way.
+      // A change to this body is not durable yet. Requeue it at the end, so that it does not block others.
       if (this.#touched.has(hash)) this.#candidates.add(hash);
       else ops.push(...this.#decide(hash));
     }
@@ -185,7 +187,7 @@ export class BodyTracker {
     return ops;
   }
 
-  /** The oldest batch that was swept and not yet written is durable now. */
+  /** Called when the oldest swept batch has become durable. */
   written(): void {
     invariant(this.#batches.length >= 2, 'a batch is swept before it is written');
     const batch = this.#written++;
@@ -194,7 +196,7 @@ export class BodyTracker {
     }
   }
 
-  /** Takes up to `limit` candidates out of the line. */
+  /** Removes up to `limit` candidates from the queue and returns them. */
   #nextCandidates(limit: number): string[] {
     const hashes: string[] = [];
     for (const hash of this.#candidates) {
@@ -205,10 +207,10 @@ export class BodyTracker {
     return hashes;
   }
 
-  /** Nothing about `hash` is on its way, so the store and the entries say all. */
+  /** Deletes the body if it is unreferenced. No change to it may be in flight, so the store and `#entries` are complete. */
   #decide(hash: string): StoreOp[] {
     const ops: StoreOp[] = [{ key: candidateKey(hash), value: null }];
-    // Whoever needs it makes it a candidate again at the end.
+    // Removing its last reference will make it a candidate again.
     if (this.#entries.has(hash)) {
       this.#suspects.add(hash);
       return ops;
@@ -223,14 +225,14 @@ export class BodyTracker {
     this.#touch(hash);
     if (this.#candidates.size < candidatesMax) this.#candidates.add(hash);
     else {
-      // Its row can be read when this batch is written, and not before.
+      // The candidate row is readable only after this batch is written.
       this.#scanWhenWritten = this.#batchNumber + 1;
       this.#scanFrom = allCandidates.start;
     }
     return { key: candidateKey(hash), value: markRow };
   }
 
-  /** Takes candidates that earlier lives of the node, or a full memory, left in the store. */
+  /** Loads candidates that were left in the store by an earlier run, or because the in-memory queue was full. */
   #scan(): void {
     if (this.#scanWhenWritten === undefined || this.#written < this.#scanWhenWritten) return;
     const rows = this.#store.range({ start: this.#scanFrom, end: allCandidates.end, limit: scanRowsMax });
@@ -250,15 +252,15 @@ export class BodyTracker {
     this.#batches.at(-1)?.add(hash);
   }
 
-  /** The batch being gathered. */
+  /** The number of the pending batch. */
   get #batchNumber(): number {
     return this.#written + this.#batches.length - 1;
   }
 }
 
 /**
- * What `hold` and `release` write. Alone for what is applied from the log at start: rows of later batches may be in the tree
- * already, and the body be gone with them.
+ * Returns the ops that `hold` and `release` write. Replay at startup calls it directly, because later batches may already be
+ * in the tree and may have deleted the body.
  */
 export function referenceOps(hash: string, owner: readonly KeyPart[], held: boolean): StoreOp[] {
   if (held) return [{ key: referenceKey(hash, owner), value: markRow }];

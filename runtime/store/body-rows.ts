@@ -37,7 +37,7 @@ export interface BodyRange {
   readonly length?: number;
 }
 
-/** What the row of a body's hash says. Codec, key and location have one meaning now; they are named so that more can come (plan §11). */
+/** What the row of a body's hash says. Codec, key and location have one meaning now; they are named so that more can come. */
 interface Head {
   readonly number: number;
   readonly size: number;

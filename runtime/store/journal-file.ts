@@ -1,8 +1,7 @@
 /**
- * The two files of a journal, written in turn: records go into one while what the other holds gets into the tree.
+ * The two journal files. They alternate: records are appended to one while the other is checkpointed.
  *
- * Promises: an append settles after `fdatasync`; one is on its way at a time.
- * Leaves to others: what records mean and when the files change places (`journaled-store.ts`).
+ * An append completes only after `fdatasync`. `journaled-store.ts` runs one append at a time and decides when to switch files.
  */
 import {
   closeSync,
@@ -20,15 +19,12 @@ import { dirname } from 'node:path';
 import { firstRecordAt } from './journal-record.ts';
 
 /**
- * Written once with zeros: a file that does not grow costs one flush a sync, and a growing one the file system's own
- * journal as well. A file that needs more grows, and stays so.
+ * A new file is filled with zeros, because syncing a growing file also flushes the file system's own journal. A file grows if
+ * it needs to, and is never truncated.
  */
 const preparedBytesDefault = 8 * 1024 * 1024;
 const zeros = Buffer.alloc(1024 * 1024);
-/**
- * A record up to this size is copied into the page cache by the caller's thread: waking a thread of the pool costs 50 to 80 us,
- * copying 100 KiB a quarter of that.
- */
+/** A record up to this size is written to the page cache synchronously, which is cheaper than waking a thread of the pool. */
 const writtenHereBytesMax = 256 * 1024;
 
 export type JournalPart = 0 | 1;
@@ -50,7 +46,7 @@ export class JournalFiles {
     });
   }
 
-  /** Not durable before the next append to this file is; it outlives the process at once. */
+  /** Writes the file header. It survives a process crash immediately, and a power loss only after the next append to this file. */
   writeFront(part: JournalPart, bytes: Buffer): void {
     writeSync(this.#files[part], bytes, 0, bytes.length, 0);
   }
@@ -67,7 +63,7 @@ export function journalExists(path: string): readonly [boolean, boolean] {
   return [existsSync(first), existsSync(second)];
 }
 
-/** Blocks; for the start of a node only. Files that are there are left as they are. */
+/** Creates the files that do not exist. Blocking; use it only at startup. */
 export function makeJournal(path: string, preparedBytes = preparedBytesDefault): void {
   for (const each of journalPaths(path)) {
     if (existsSync(each)) continue;
@@ -88,9 +84,9 @@ export function makeJournal(path: string, preparedBytes = preparedBytesDefault):
 }
 
 /**
- * All bytes of each file, or its front alone when nothing behind that is wanted: most often all is in the tree, and no memory is
- * taken then. Blocks; for the start of a node only.
- * @param isWanted asked of one piece after another; each begins where a record may begin
+ * Returns the content of each file, or only its header if nothing after it is wanted. That is the usual case, and saves
+ * memory. Blocking; use it only at startup.
+ * @param isWanted called for each piece in turn; every piece starts at a possible record boundary
  */
 export function readJournal(path: string, isWanted: (piece: Buffer) => boolean): readonly Buffer[] {
   const piece = Buffer.allocUnsafeSlow(zeros.length);
@@ -100,7 +96,7 @@ export function readJournal(path: string, isWanted: (piece: Buffer) => boolean):
       const { size } = fstatSync(file);
       for (let at = 0; at < size; at += piece.length) {
         const bytes = readSync(file, piece, 0, piece.length, at);
-        // Whatever cut the read short, nothing may be overlooked.
+        // After a short read, load the entire file so that no record is missed.
         const isWhole = bytes === Math.min(piece.length, size - at);
         if (!isWhole || isWanted(piece.subarray(0, bytes))) return readFileSync(each);
       }
@@ -127,7 +123,7 @@ function writeHere(file: number, bytes: Buffer, at: number, done: (error: Error 
   else done(null);
 }
 
-/** A write may be cut short, by a signal or a full disk: then the rest is tried, and says what is wrong. */
+/** A signal or a full disk can cause a short write. Writing the rest either succeeds or reports the error. */
 function writeWhole(file: number, bytes: Buffer, at: number, done: (error: Error | null) => void): void {
   write(file, bytes, 0, bytes.length, at, (error, written) => {
     if (error !== null) done(error);

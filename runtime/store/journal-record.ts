@@ -1,22 +1,22 @@
 /**
- * What a file of the journal holds: in front, how far its records are acknowledged; behind `firstRecordAt`, records, each
- * the ops of one durable write.
+ * The format of a journal file. The header holds the last acknowledged sequence number. Records start at `firstRecordAt`, and
+ * each holds the ops of one durable write.
  *
- *     magic 4 | crc32 of all behind it 4 | journal id 8 | sequence 8 | payload bytes 4 | ops 4 | payload | zeros to 512
- *     an op:  key bytes 2 | value bytes + 1, or 0 for a deletion 4 | key | value
+ *     record:  magic 4 | crc32 of the rest 4 | journal id 8 | sequence 8 | payload bytes 4 | ops 4 | payload | zeros to 512
+ *     op:      key bytes 2 | value bytes + 1, or 0 for a deletion 4 | key | value
  *
- * Little-endian. A record begins at a multiple of `alignBytes`, so that one behind a damaged one is found. The id is drawn
- * by chance when a journal is made and told to nobody: nothing that a mail holds can pass for a record.
+ * Numbers are little-endian. Records start at multiples of `alignBytes`, so that a record after a damaged one can be found.
+ * The journal ID is random and never disclosed, so the content of a message cannot pass for a record.
  *
- * Promises: what decodes is what was encoded, in this journal.
- * Leaves to others: files (`journal-file.ts`), what a hole means (`journal-recovery.ts`).
+ * A record decodes only if it is intact and belongs to this journal. File I/O is in `journal-file.ts`; gaps are handled by
+ * `journal-recovery.ts`.
  */
 import { crc32 } from '../codec/checksum.ts';
 import type { RowKey } from './keys.ts';
 import type { StoreOp } from './store.ts';
 
 export const alignBytes = 512;
-/** A page of its own: what is acknowledged is written often, and a torn page must not take a record with it. */
+/** The header has its own page, because it is rewritten often and a torn write must not damage a record. */
 export const firstRecordAt = 4096;
 const magic = 0x31_4a_50_52;
 const acknowledgedMagic = 0x32_4a_50_52;
@@ -28,13 +28,13 @@ const wordBits = 2 ** 32;
 
 export interface JournalRecord {
   readonly sequence: number;
-  /** Values are views of the bytes that were read. Decoded when asked for: most of what a journal holds is in the tree. */
+  /** Values are views of the source buffer. Decoded on access, because most records are already in the tree. */
   readonly ops: readonly StoreOp[];
-  /** With its padding. */
+  /** The size including padding. */
   readonly bytes: number;
 }
 
-/** Room that a record of these ops takes, with its padding. */
+/** Returns the size of a record with these ops, including padding. */
 export function recordBytes(ops: readonly StoreOp[]): number {
   let bytes = headerBytes;
   for (const { key, value } of ops) bytes += opHeaderBytes + key.length + (value?.byteLength ?? 0);
@@ -73,10 +73,9 @@ export function encodeRecord(target: Buffer, id: Uint8Array, sequence: number, o
 }
 
 /**
- * Where the next record behind `applied` may begin, from `at` on: it bears a record's marks, and may not be whole. The length of
- * `source` when there is none. A start asks this of some ten thousand places, before V8 has compiled anything: so a byte is
- * looked at first.
- * @param at a multiple of `alignBytes`, as all places are
+ * Returns the first offset from `at` that has the header of a record after `applied`, or `source.length` if there is none. The
+ * record may be damaged. Startup tests thousands of offsets before V8 has optimized anything, so one byte is compared first.
+ * @param at a multiple of `alignBytes`
  */
 export function nextRecordAt(source: Buffer, at: number, id: Uint8Array, applied: number): number {
   const firstByte = magic & 0xff;
@@ -87,7 +86,7 @@ export function nextRecordAt(source: Buffer, at: number, id: Uint8Array, applied
   return source.length;
 }
 
-/** The record at `at`; null when there is none of this journal, or one that is not whole. */
+/** Returns the record at `at`, or null if no intact record of this journal starts there. */
 export function decodeRecord(source: Buffer, at: number, id: Uint8Array): JournalRecord | null {
   if (at + headerBytes > source.length || !isRecordOf(source, at, id)) return null;
   const payloadBytes = source.readUInt32LE(at + 24);
@@ -105,7 +104,7 @@ export function decodeRecord(source: Buffer, at: number, id: Uint8Array): Journa
 const isRecordOf = (source: Buffer, at: number, id: Uint8Array): boolean =>
   source.readUInt32LE(at) === magic && source.compare(id, 0, id.length, at + 8, at + 16) === 0;
 
-/** All records up to `sequence` were durable, and somebody was told so. For the front of a file. */
+/** Encodes the file header, which states that all records up to `sequence` are durable and acknowledged. */
 export function encodeAcknowledged(target: Buffer, id: Uint8Array, sequence: number): Buffer {
   target.writeUInt32LE(acknowledgedMagic, 0);
   target.set(id, 8);
@@ -114,7 +113,7 @@ export function encodeAcknowledged(target: Buffer, id: Uint8Array, sequence: num
   return target.subarray(0, acknowledgedBytes);
 }
 
-/** 0 when it says nothing of this journal: it is written without a flush, so a power loss may leave an older one or none. */
+/** Returns 0 if there is no valid header. The header is not flushed, so a power loss may leave an older one or none. */
 export function decodeAcknowledged(source: Buffer, id: Uint8Array): number {
   if (source.length < acknowledgedBytes || source.readUInt32LE(0) !== acknowledgedMagic) return 0;
   if (source.compare(id, 0, id.length, 8, 16) !== 0) return 0;

@@ -1,10 +1,10 @@
 /**
- * What a journal holds that is not in the tree yet, found at start.
+ * Finds, at startup, the journal records that are not in the tree yet.
  *
- * Promises: a record that was acknowledged and is not whole any more is noticed wherever another one follows: then the node
- * does not start, rather than begin with a shorter memory. A last record that is not whole was never acknowledged: each is
- * durable before the next is begun, and before anybody hears of it. (After a power loss, a rotten last record cannot be told
- * from that; after a crash it can, by what the files say was acknowledged, unless it came amid a write.)
+ * If an acknowledged record is missing or corrupt, the node refuses to start instead of silently losing it. Each record is
+ * durable before the next one is written, so any gap before the last record is a loss. A damaged last record is treated as an
+ * unfinished write, unless a file header says that it was acknowledged. The header is reliable after a process crash, but may
+ * be out of date after a power loss.
  */
 import type { JournalPart } from './journal-file.ts';
 import {
@@ -19,17 +19,17 @@ import {
 export interface FoundRecords {
   /** In order. */
   readonly records: readonly JournalRecord[];
-  /** Where the next record may go: all of these stay where they are. */
+  /** The file and offset for the next record, chosen so that none of these is overwritten. */
   readonly part: JournalPart;
   readonly at: number;
-  /** The bytes of the last one, which end at `at`; empty when there is none. */
+  /** The bytes of the last record, which end at `at`. Empty if there is none. */
   readonly last: Buffer;
 }
 
 /**
- * @param parts the bytes of both files, or the front alone where `nextRecordAt` finds nothing behind it
- * @param applied the last record that is in the tree
- * @returns the records behind it
+ * @param parts the content of both files, or only the header of a file in which `nextRecordAt` finds nothing
+ * @param applied the sequence number of the last record that is in the tree
+ * @returns the records after it
  * @throws {JournalHoleError}
  */
 export function recordsBehind(parts: readonly Buffer[], id: Uint8Array, applied: number): FoundRecords {
@@ -56,7 +56,7 @@ export function recordsBehind(parts: readonly Buffer[], id: Uint8Array, applied:
   return { records: found, part: end.part, at: end.at, last: end.last };
 }
 
-/** Acknowledged writes are gone. */
+/** An acknowledged write was lost. */
 export class JournalHoleError extends Error {
   override readonly name = 'JournalHoleError';
 

@@ -1,16 +1,16 @@
 /**
- * The store with a journal in front of its tree: a write is durable when its record is, one piece at the end of a file and
- * one flush of the disk; its rows follow into the tree many writes at a time.
+ * A store with a write-ahead journal in front of LMDB (the "tree"). A write is durable after one append and one fdatasync.
+ * Checkpoints move the rows of many writes into the tree later.
  *
- *     write: ops -> record -> fdatasync -> active layer, settled
- *     checkpoint: active layer -> sealed layer -> transactions of the tree, the last with the number of its last record
- *     start: records behind that number -> sealed layer, as if their checkpoint had just begun
+ *     write:       ops -> record -> fdatasync -> active layer; the write resolves
+ *     checkpoint:  active layer -> sealed layer -> LMDB transactions; the last one stores the last record's sequence number
+ *     start:       records after that number -> sealed layer, and a checkpoint begins
  *
- * Why: a transaction of LMDB flushes the disk twice (pages, then the meta page that names them), and writes anew a page of
- * each tree level and its list of free pages, however few its rows are. @see README.md for the numbers.
+ * An LMDB transaction, however small, flushes the disk twice (the pages, then the meta page) and rewrites a page on each tree
+ * level and the free list. The journal takes that cost off the path of a message.
  *
- * Promises: what `store.ts` says; memory bounded by `checkpointBytes` and what one checkpoint lets come in meanwhile.
- * Leaves to others: the records (`journal-record.ts`), what is missing at start (`journal-recovery.ts`).
+ * It gives the guarantees of `store.ts`. Memory is bounded by `checkpointBytes` plus the writes admitted during one
+ * checkpoint. The record format is in `journal-record.ts`, and recovery in `journal-recovery.ts`.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
@@ -36,7 +36,7 @@ import type { RowKey } from './keys.ts';
 
 export interface JournaledStoreOptions {
   readonly tree: Store;
-  /** Of its files, without their endings `-1` and `-2`. */
+  /** The path of the journal files, without the suffixes `-1` and `-2`. */
   readonly path: string;
   readonly clock: Clock;
   readonly random: Random;
@@ -44,30 +44,30 @@ export interface JournaledStoreOptions {
   readonly fatal: (error: unknown) => void;
   readonly checkpointBytes?: number;
   readonly transactionRows?: number;
-  /** Of a new file. */
+  /** The size to preallocate for a new file. */
   readonly preparedBytes?: number;
 }
 
-/** Of records, before they are brought into the tree: some 600 mails. More would save a little and cost memory. */
+/** Record bytes that trigger a checkpoint: about 600 messages of 10 KiB. A larger value saves little and costs memory. */
 const checkpointBytesDefault = 8 * 1024 * 1024;
 /**
- * Rows of one transaction of the tree. Rows of a queue lie at random places, so each may change a page of its own, and LMDB
- * keeps the memory of changed pages for good: 16 MB of them.
+ * Rows per LMDB transaction. Queue rows are scattered, so each may dirty its own page, and LMDB never releases the memory of
+ * dirty pages. This limits that memory to 16 MB.
  */
 const transactionRowsDefault = 4_000;
-/** So many times as much may come in while a checkpoint is under way; then writes wait for it. */
+/** Writes wait for a running checkpoint once this multiple of `checkpointBytes` has accumulated. */
 const overrunMax = 4;
-/** A store that nobody writes to brings its tree up to date after this, and as much later lets go of its buffers. */
+/** An idle store checkpoints after this time, and releases its buffers after the same time again. */
 const idleMs = 1_000;
 const idBytes = 8;
 const markKey = rowKey([keyspace.meta, 'journal']);
 const markVersion = 1;
 
-/** Which journal belongs to the tree, and the last record that is in it. */
+/** Identifies the journal that belongs to the tree, and the last record that the tree contains. */
 interface Mark {
   readonly id: Uint8Array;
   readonly applied: number;
-  /** From the moment on at which the files exist for certain. */
+  /** True once the files are known to exist. A missing file then means data loss. */
   readonly hasFiles: boolean;
 }
 
@@ -78,8 +78,8 @@ interface PendingWrite {
 }
 
 /**
- * What an earlier life left in the journal is there at once, and gets into the tree behind that: a node with much mail under way
- * would else serve seconds later.
+ * Opens the store. Records left by the previous run are readable immediately and are checkpointed in the background, so that a
+ * full journal does not delay the start.
  * @throws {OperationError} `dataMissing`, `dataFileDamaged`, `storeFailed`
  */
 export async function openJournaledStore(options: JournaledStoreOptions): Promise<JournaledStore> {
@@ -101,9 +101,9 @@ export async function openJournaledStore(options: JournaledStoreOptions): Promis
 }
 
 /**
- * The last record may be in the memory of the system alone: its life ended, or its disk failed, before the flush did. Nothing may
- * rest on it until it is durable. Written anew, since pages whose flush has failed may count as clean. Those before it were
- * flushed before the next began.
+ * Makes the last record durable before anything depends on it. It may exist only in the page cache, if the process or the disk
+ * failed before its flush ended. It is rewritten because pages whose flush failed may be marked clean. Each earlier record was
+ * flushed before the next one was written.
  */
 async function writeLastAgain(files: JournalFiles, { last, part, at }: FoundRecords): Promise<void> {
   if (last.length === 0) return;
@@ -136,10 +136,10 @@ export class JournaledStore implements Store {
   readonly #checkpointBytes: number;
   #sequence: number;
   #part: JournalPart = 0;
-  /** Where the next record goes. What stands before it waits for a checkpoint. */
+  /** The offset of the next record. The records before it are waiting for a checkpoint. */
   #at = firstRecordAt;
   readonly #front = Buffer.alloc(64);
-  /** In the checkpoint that is under way. */
+  /** Record bytes in the running checkpoint. */
   #sealedBytes = 0;
   #waiting: PendingWrite[] = [];
   #committing: PendingWrite[] = [];
@@ -156,7 +156,7 @@ export class JournaledStore implements Store {
     this.#sequence = left.records.at(-1)?.sequence ?? mark.applied;
     this.#checkpointBytes = options.checkpointBytes ?? checkpointBytesDefault;
     if (left.records.length === 0) return;
-    // Both files may hold some of them, so the next records follow behind the last.
+    // Both files may hold records that are not checkpointed, so continue after the last record.
     this.#part = left.part;
     this.#at = left.at;
     for (const { ops } of left.records) this.#layers.apply(ops);
@@ -166,7 +166,7 @@ export class JournaledStore implements Store {
   get(key: RowKey): Uint8Array | undefined {
     const layered = this.#layers.inLayers(key);
     if (layered === undefined) return this.#o.tree.get(key);
-    // Its bytes are used again once they are in the tree.
+    // Copy the value, because the layer's buffer is reused after the checkpoint.
     return layered === null ? undefined : new Uint8Array(layered);
   }
 
@@ -187,7 +187,7 @@ export class JournaledStore implements Store {
   write(ops: readonly StoreOp[]): Promise<void> {
     if (this.#state !== 'open')
       return Promise.reject(this.#state === 'closed' ? storeClosed() : storeFailed(undefined));
-    // Nothing to wait for but those before it: writes settle in the order of their calls.
+    // An empty write only waits for the earlier ones, because writes settle in call order.
     if (ops.length === 0) return this.#lastWrite;
     requireSoundOps(ops);
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
@@ -195,26 +195,26 @@ export class JournaledStore implements Store {
     return this.#lastWrite;
   }
 
-  /** Past the journal, which would be the second one that has these rows, straight into the tree. */
+  /** Writes directly to the tree. The log already has these rows, so journaling them would store them twice. */
   async writeApart(ops: readonly StoreOp[]): Promise<void> {
     if (this.#state !== 'open') throw this.#state === 'closed' ? storeClosed() : storeFailed(undefined);
     try {
       await this.#o.tree.writeApart(ops);
     } catch (error) {
-      // Its owner is told of that by the tree.
+      // The tree has already called `fatal`.
       this.#fail(error, () => undefined);
       throw error;
     }
   }
 
-  /** Number of the last record that was begun. */
+  /** The sequence number of the last record that was started. */
   get lastSequence(): number {
     return this.#sequence;
   }
 
   stats(): StoreStats {
     const stats = this.#o.tree.stats();
-    // What waits for the tree will be in it.
+    // Include the bytes that checkpoints will add.
     return { ...stats, sizeBytes: stats.sizeBytes + this.#sealedBytes + this.#waitingBytes };
   }
 
@@ -222,9 +222,9 @@ export class JournaledStore implements Store {
     if (this.#state === 'open') {
       this.#state = 'closed';
       this.#cancelIdle?.();
-      // Whoever made a write hears of its failure; closing only waits for the end of it.
+      // The writer receives any failure. Closing only waits for the write to end.
       await this.#lastWrite.catch(() => undefined);
-      // The end of one may begin another.
+      // The end of one checkpoint may start another.
       while (this.#checkpoint !== undefined && !this.#hasFailed) await this.#checkpoint;
       if (this.#waitingBytes > 0 && !this.#hasFailed) await this.#bringIn();
       this.#files.close();
@@ -240,7 +240,7 @@ export class JournaledStore implements Store {
     return this.#at - firstRecordAt;
   }
 
-  /** Makes one record of the writes that wait, unless one is on its way or too much waits for the tree. */
+  /** Combines the waiting writes into one record, unless a record is in flight or the checkpoint is too far behind. */
   #commit(): void {
     if (this.#committing.length > 0 || this.#waiting.length === 0 || this.#state === 'failed') return;
     if (this.#checkpoint !== undefined && this.#waitingBytes >= overrunMax * this.#checkpointBytes) return;
@@ -255,7 +255,8 @@ export class JournaledStore implements Store {
     this.#at += record.length;
     this.#files.append(this.#part, at, record, (error) => {
       if (error !== null && error !== undefined) return this.#fail(error);
-      // Before anybody is told: `kill -9` right behind an answer would else make a rotten last record pass for one that was never finished.
+      // Mark the record as acknowledged before resolving. Otherwise, after `kill -9`, a corrupt last record would look like an
+      // unfinished write.
       this.#files.writeFront(this.#part, encodeAcknowledged(this.#front, this.#mark.id, this.#sequence));
       this.#committing = [];
       this.#layers.apply(ops);
@@ -268,7 +269,7 @@ export class JournaledStore implements Store {
   #checkpointIfDue(): void {
     this.#cancelIdle?.();
     this.#cancelIdle = undefined;
-    // The rows of a record that is on its way are in no layer yet; its end comes here, too.
+    // The rows of an in-flight record are not in a layer yet. This method runs again when the record is durable.
     if (this.#checkpoint !== undefined || this.#committing.length > 0) return;
     if (this.#waitingBytes >= this.#checkpointBytes) void this.#bringIn();
     else if (this.#state === 'open') {
@@ -281,7 +282,7 @@ export class JournaledStore implements Store {
     }
   }
 
-  /** What the layer holds goes into the tree. Later records go into the other file, whose own are in the tree. */
+  /** Starts a checkpoint. New records go to the other file, whose old records are already in the tree. */
   #bringIn(): Promise<void> {
     this.#part = otherPart(this.#part);
     this.#sealedBytes = this.#waitingBytes;
@@ -289,7 +290,7 @@ export class JournaledStore implements Store {
     return this.#checkpointAll(this.#slabs.endTurn());
   }
 
-  /** @param slabs hold what the layer names */
+  /** @param slabs the buffers that the layer's values point into */
   #checkpointAll(slabs: readonly Buffer[]): Promise<void> {
     const mark = { ...this.#mark, applied: this.#sequence };
     this.#layers.seal();
@@ -302,15 +303,15 @@ export class JournaledStore implements Store {
         this.#checkpointIfDue();
         this.#commit();
       },
-      // Its owner is told of that by the tree.
+      // The tree has already called `fatal`.
       (error: unknown) => this.#fail(error, () => undefined),
     );
     return this.#checkpoint;
   }
 
   /**
-   * A crash between two transactions leaves some rows newer than the mark says. All records behind the mark are replayed
-   * then, and what they put and delete is absolute, so the end is the same.
+   * A crash between two transactions leaves rows that are newer than the mark. That is safe: recovery replays all records
+   * after the mark, and their puts and deletes are idempotent.
    */
   async #writeSealed(mark: Mark): Promise<void> {
     const rowsMax = this.#o.transactionRows ?? transactionRowsDefault;

@@ -1,29 +1,29 @@
 /**
- * The store as the engine reads it: the tree on disk, and over it what is committed in the log only.
+ * The store as the engine reads it: the tree on disk, overlaid with in-memory layers of rows that are durable only in the log.
  *
- *     commit:      entries -> rows of the log, into the journal, and one fsync;  their rows -> active layer
- *     checkpoint:  active layer -> (sealed) -> in slices, in the order of keys, into the tree
+ *     commit:      entries -> log rows -> journal, one fsync;  the entries' rows -> active layer
+ *     checkpoint:  active layer -> sealed layer -> the tree, in slices in key order
  *
- * Why: a row of a B-tree dirties a page at a random place, and a mail has a dozen rows. Writing 160 scattered pages took
- * 5.4 ms where the same bytes in one piece took 0.9 ms (both with their fdatasync). Applied behind, a thousand mails
- * share their pages; and slices are written beside the group commits, so nobody waits for a checkpoint.
+ * A message changes about a dozen rows, and each dirties a B-tree page at a random position. Scattered pages are several times
+ * slower to write than one sequential record. Deferred to a checkpoint, many messages share their pages, and the slices are
+ * written alongside the group commits.
  *
- * Promises: what entries have put into a layer is durable in the log; a read sees the newest committed value of each
- * row. A crash in between is healed by applying the log again: entries are absolute puts and deletes.
- * Leaves to others: the log, and when a checkpoint goes on (`cluster/replication/`).
+ * Every row in a layer is durable in the log, and a read returns the latest committed value. After a crash the log is
+ * replayed, which is safe because entries contain only absolute puts and deletes. `cluster/replication/` owns the log and
+ * schedules checkpoints.
  */
 import type { Random } from '../base/random.ts';
 import { after, type RowKey } from './keys.ts';
 import { Layer, type LayerRow } from './layer.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 
-/** What reads rows, and nothing more. */
+/** The read-only part of a store. */
 export type ReadableStore = Pick<Store, 'get' | 'has' | 'range' | 'warm' | 'stats'>;
 
 const lowest = '' as RowKey;
 /**
- * Rows that a merge takes from a source on top of what it was asked for, since some may be hidden by deletions. Few, for most
- * reads want one row and find it. Where more are hidden, further pieces follow, each twice as long as the one before.
+ * Extra rows that a merge reads from each source, because deletions may hide some. The number is small because most reads want
+ * one row. If more are hidden, further pieces follow, each twice as long as the previous one.
  */
 const spareRows = 2;
 const furtherRows = { min: 16, max: 1_024 } as const;
@@ -33,12 +33,12 @@ export class LayeredStore implements ReadableStore {
   readonly #seed: number;
   #active: Layer;
   #sealed: Layer | undefined;
-  /** The last sealed one, empty: new memory for each would be faulted in page by page. */
+  /** The previous sealed layer, emptied for reuse, which avoids page faults on new memory. */
   #spare: Layer | undefined;
-  /** Rows of the sealed layer below this one are in the tree, or in the slice that is on its way. */
+  /** Rows of the sealed layer below this key are in the tree or in the slice being written. */
   #from: RowKey = lowest;
 
-  /** @param random needed where strangers choose parts of keys (`key-table.ts`) */
+  /** @param random seeds the key hash; required if clients can choose parts of keys (`key-table.ts`) */
   constructor(tree: ReadableStore, random?: Random) {
     this.#tree = tree;
     this.#seed = random === undefined ? 0 : Buffer.from(random.bytes(4)).readInt32LE();
@@ -50,13 +50,13 @@ export class LayeredStore implements ReadableStore {
     return layered === undefined ? this.#tree.get(key) : (layered ?? undefined);
   }
 
-  /** null: deleted; undefined: the tree knows. */
+  /** Returns null for a deleted row, and undefined if no layer has the key. */
   inLayers(key: RowKey): Uint8Array | null | undefined {
     const active = this.#active.get(key);
     return active === undefined ? this.#sealed?.get(key) : active;
   }
 
-  /** What is in the layers is there anyway. */
+  /** Only the tree needs prefetching, because the layers are in memory. */
   warm(keys: readonly RowKey[], done: () => void): void {
     this.#tree.warm(keys, done);
   }
@@ -69,7 +69,7 @@ export class LayeredStore implements ReadableStore {
     return this.rangeOf(options).rows;
   }
 
-  /** `areOwn`: all of them are the tree's, which hands out bytes of the caller's own. */
+  /** `areOwn` is true if all rows come from the tree, whose values are copies that the caller owns. */
   rangeOf(options: RangeOptions): { readonly rows: StoredRow[]; readonly areOwn: boolean } {
     const { start, end, limit, reverse = false } = options;
     if (start >= end) return { rows: [], areOwn: true };
@@ -87,8 +87,8 @@ export class LayeredStore implements ReadableStore {
   }
 
   /**
-   * Keys that the tree or a layer knows, also those that are deleted and still in the tree: whoever takes all of a range
-   * away writes their deletion once more, and need not know how much of what is deleted recovery will see.
+   * Returns the keys in the tree or a layer, including deletions that have not reached the tree. A caller that clears a range
+   * deletes those again, so that the result does not depend on which deletions recovery replays.
    */
   knownKeys({ start, end, limit }: RangeOptions): RowKey[] {
     const options = { start, end, limit };
@@ -104,12 +104,12 @@ export class LayeredStore implements ReadableStore {
     return this.#tree.stats();
   }
 
-  /** Rows of entries that have just become durable in the log. */
+  /** Applies the rows of entries that have just become durable in the log. */
   apply(ops: readonly StoreOp[]): void {
     this.#active.apply(ops);
   }
 
-  /** Rows that are in no checkpoint yet. */
+  /** The number of rows that no checkpoint covers yet. */
   get activeRows(): number {
     return this.#active.size;
   }
@@ -118,7 +118,7 @@ export class LayeredStore implements ReadableStore {
     return this.#sealed !== undefined;
   }
 
-  /** Begins a checkpoint with all rows applied so far. The one before must have ended. */
+  /** Starts a checkpoint of all rows applied so far. The previous checkpoint must have ended. */
   seal(): void {
     this.#sealed = this.#active;
     this.#active = this.#spare ?? new Layer(this.#seed);
@@ -126,7 +126,7 @@ export class LayeredStore implements ReadableStore {
     this.#from = lowest;
   }
 
-  /** The next rows of the checkpoint, whose bytes are good until it ends; `isLast` when no more follow. */
+  /** Returns the next rows of the checkpoint. Their bytes are valid until the checkpoint ends. */
   nextSlice(rowsMax: number): { readonly ops: readonly StoreOp[]; readonly isLast: boolean } {
     const ops = this.#sealed?.lend(this.#from, rowsMax) ?? [];
     const last = ops.at(-1);
@@ -134,10 +134,10 @@ export class LayeredStore implements ReadableStore {
     return { ops, isLast: ops.length < rowsMax };
   }
 
-  /** The last slice is durable in the tree. */
+  /** Called when the last slice is durable in the tree. */
   endCheckpoint(): void {
     if (this.#active.size === 0) {
-      // At rest: the memory of both goes.
+      // The store is idle, so release the memory of both layers.
       this.#active = new Layer(this.#seed);
     } else {
       this.#sealed?.clear();
@@ -147,7 +147,7 @@ export class LayeredStore implements ReadableStore {
   }
 }
 
-/** One of several ordered runs of rows that are merged. Read in pieces: nobody knows beforehand how far a merge goes. */
+/** One sorted input of a merge. It is read in pieces, because the merge does not know in advance how many rows it needs. */
 class Source {
   readonly #read: (start: RowKey, end: RowKey, limit: number) => readonly LayerRow[];
   readonly #reverse: boolean;
@@ -190,7 +190,7 @@ class Source {
   }
 }
 
-/** @param sources newest first: of rows with one key the first source's holds */
+/** @param sources newest first; for equal keys the first source wins */
 function merge(sources: readonly Source[], limit: number, reverse: boolean, withDeleted: boolean): LayerRow[] {
   const rows: LayerRow[] = [];
   while (rows.length < limit) {

@@ -1,11 +1,11 @@
 /**
- * The store on disk: the only importer of `lmdb`.
+ * The LMDB store, and the only importer of `lmdb`.
  *
- * Promises: what `store.ts` says. A `write` is one LMDB transaction, or a part of one together with those that waited
- * with it, and settles after `fdatasync`. The first failed commit is reported to `fatal` once, and the store takes nothing more.
+ * It gives the guarantees of `store.ts`. Waiting writes share one LMDB transaction, and resolve after its `fdatasync`. The
+ * first failed commit is reported to `fatal`, and the store then rejects all writes.
  *
- * Leaves to others: whether the file may be opened at all (`data-directory.ts`, `data-file.ts`: LMDB crashes on
- * garbage), and room on the disk (`space-guard.ts`: LMDB does not survive a full one).
+ * LMDB crashes on a damaged file and does not survive a full disk. `data-directory.ts` and `data-file.ts` check the file
+ * first, and `space-guard.ts` watches free space.
  */
 import { statfsSync, statSync } from 'node:fs';
 import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb';
@@ -17,12 +17,12 @@ import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './stor
 import { storeClosed, storeFailed, storeNotOpened } from './store-errors.ts';
 
 export interface LmdbStoreOptions {
-  /** The data file. LMDB puts its table of readers beside it, under the same name with `-lock`. */
+  /** The data file. LMDB creates its reader table next to it, with the suffix `-lock`. */
   readonly path: string;
   /**
-   * Address space for the map in bytes. The file grows as needed and uses no more disk than its rows, so turning this
-   * up costs nothing but address space; a file that outgrows it is mapped anew, which keeps old maps alive, so
-   * the space guard stops below it. It is less where the system has no room for that. Default: 1 TiB.
+   * The size of the memory map in bytes. It costs only address space, because the file grows on demand. A file that outgrows
+   * the map is remapped while the old maps stay alive, so the space guard refuses writes before that. Reduced if the system
+   * has less address space. Default: 1 TiB.
    */
   readonly mapBytesMax?: number;
   readonly clock: Clock;
@@ -31,22 +31,21 @@ export interface LmdbStoreOptions {
 }
 
 const mapBytesDefault = 2 ** 40;
-/** How long the native side gets to name the cause of a failed commit. It names it at once. */
+/** How long to wait for the native side to report the cause of a failed commit. It normally does so immediately. */
 const causeMsMax = 1_000;
 
 /**
- * Runs of free pages that LMDB has in hand. It looks through all of them in each commit: with the usual 50,000 a node that had given away
- * 2 GB of mails spent a third of a core on that. With 2,000 it finds no room where there is some, and a file of 2.4 GB grew by a seventh.
+ * The number of free page runs that LMDB keeps in memory. It scans them in every commit, so the default of 50,000 costs much
+ * CPU after large deletions. With far fewer, it misses reusable space and the file grows.
  */
 const freeSpace = { maxFreeSpaceToLoad: 10_000, maxFreeSpaceToRetain: 40_000 } as const;
 
 /**
- * How LMDB is opened. `noReadAhead`, since rows lie all over the file: once that is larger than the memory which is free for it, each row
- * that is not there would bring its neighbours. Three nodes of 13 GB read 800 MB a second to pass on 4, with a read-ahead of 8 MB.
- * A mail of 100 KiB that nobody has read for long takes 1.4 ms instead; `warm` spares the loop that.
+ * Returns the options for opening LMDB. `noReadAhead` is set because rows are scattered: once the file exceeds the page cache,
+ * read-ahead would multiply the disk traffic. Reading a cold body is slower as a result, so `warm` does it off the event loop.
  *
- * Never here: `noSync`, `noMetaSync`, `mapAsync` (they lose data at a power loss),
- * `useWritemap` (a full disk is a SIGBUS), `encryptionKey` (a wrong one opens an empty database), `cache`, `compression`.
+ * Never set `noSync`, `noMetaSync` or `mapAsync` (they lose data at a power loss), `useWritemap` (a full disk causes SIGBUS),
+ * `encryptionKey` (a wrong key opens an empty database), `cache` or `compression`.
  */
 export function lmdbOptions(path: string, mapBytesMax: number): RootDatabaseOptions & { path: string } {
   const options = {
@@ -59,14 +58,14 @@ export function lmdbOptions(path: string, mapBytesMax: number): RootDatabaseOpti
     mapSize: mapBytesMax,
     // With true, a row is readable before it is durable, and a failed fsync is not reported.
     overlappingSync: false,
-    // After a crash, trust only what was synced for certain.
+    // After a crash, use only transactions that are known to be synced.
     safeRestore: true,
-    // A write starts when it is called and not when the loop turns; see `write`.
+    // Start a write when it is called, not in the next event loop turn. See `#commit`.
     eventTurnBatching: false,
     txnStartThreshold: 1,
     noReadAhead: true,
     ...freeSpace,
-    // lmdb's default lets the group write and everybody read.
+    // lmdb's default mode is group-writable and world-readable.
     permissionsMode: 0o600,
   } as const;
   return options;
@@ -92,12 +91,12 @@ export class LmdbStore implements Store {
   readonly #db: RootDatabase<Uint8Array, RowKey>;
   readonly #options: LmdbStoreOptions;
   readonly #mapBytesMax: number;
-  /** Settles with the youngest write; those before it have settled by then. */
+  /** Settles with the latest write, and therefore after all earlier ones. */
   #lastWrite: Promise<void> = Promise.resolve();
-  /** In the transaction that is on its way; those behind it wait for the next one. */
+  /** The writes of the running transaction. Later writes wait for the next one. */
   #committing: readonly PendingWrite[] = [];
   readonly #waiting: PendingWrite[] = [];
-  /** Other threads read for them. */
+  /** Prefetches that are running on other threads. */
   readonly #warming = new Set<Promise<void>>();
   #state: 'open' | 'failed' | 'closed' = 'open';
   #hasFailed = false;
@@ -110,7 +109,7 @@ export class LmdbStore implements Store {
   }
 
   get(key: RowKey): Uint8Array | undefined {
-    // The buffer is lmdb's own, with a `length` laid over it, and the next read overwrites it.
+    // The buffer belongs to lmdb, has an overridden `length`, and is overwritten by the next read.
     const shared = this.#db.getBinaryFast(key);
     if (shared === undefined) return undefined;
     const row = Buffer.allocUnsafe(shared.length);
@@ -145,16 +144,16 @@ export class LmdbStore implements Store {
 
   write(ops: readonly StoreOp[]): Promise<void> {
     if (this.#state !== 'open') return Promise.reject(this.#refusal());
-    // Nothing to wait for but those before it: writes settle in the order of their calls.
+    // An empty write only waits for the earlier ones, because writes settle in call order.
     if (ops.length === 0) return this.#lastWrite;
-    // Everything that could make lmdb throw is looked at first: a throw halfway would commit the half before it.
+    // Validate first: if lmdb threw in the middle of a batch, it would commit the first part.
     requireSoundOps(ops);
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
     if (this.#committing.length === 0) this.#commit();
     return this.#lastWrite;
   }
 
-  /** There is one order here. */
+  /** This store has a single write order. */
   writeApart(ops: readonly StoreOp[]): Promise<void> {
     return this.write(ops);
   }
@@ -182,8 +181,8 @@ export class LmdbStore implements Store {
   }
 
   /**
-   * Makes one transaction of the writes that wait. There is one at a time: LMDB would go on after a failed fsync, and a
-   * later write could then become durable without the earlier one.
+   * Commits the waiting writes as one transaction. Only one runs at a time, because LMDB continues after a failed fsync, and a
+   * later write could then become durable without an earlier one.
    */
   #commit(): void {
     const writes = this.#waiting.splice(0);
@@ -191,8 +190,8 @@ export class LmdbStore implements Store {
     const committed = this.#db.batch(() => {
       for (const { ops } of writes) putAll(this.#db, ops);
     });
-    // Left alone, lmdb starts in the loop's next turn, behind all input that has arrived by then. It starts at once when
-    // there is a second call; this one is empty, and its promise is the same one or that of an empty transaction.
+    // lmdb would start the transaction in the next event loop turn, after all pending input. A second call starts it
+    // immediately. This call is empty, and returns either the same promise or that of an empty transaction.
     const started = this.#db.batch(noRows);
     if (started !== committed) started.catch((error: unknown) => this.#fail(error));
     committed.then(
@@ -205,7 +204,7 @@ export class LmdbStore implements Store {
     );
   }
 
-  /** Called for each commit that fails; the first one tells the owner and ends all that is on its way. */
+  /** Called for each failed commit. The first call reports to `fatal` and rejects all pending writes. */
   #fail(error: unknown): void {
     this.#state = 'failed';
     const cause = causeOf(error, this.#options.clock);
@@ -230,17 +229,17 @@ interface PageCounts {
   readonly overflowPages: number;
 }
 
-/** What lmdb's `getStats` answers, as far as it is read. It counts nothing for that: 20 us. */
+/** The fields of lmdb's `getStats` that are used. The call is cheap, because it reads stored counters. */
 interface TreeStats extends PageCounts {
   readonly lastPageNumber: number;
   /** The tree of free pages. */
   readonly free: PageCounts;
 }
 
-/** Two more hold the roots. */
+/** The two meta pages, which hold the tree roots. */
 const metaPages = 2;
 
-/** Of all pages up to the last that was ever used, those that are in neither tree. */
+/** Returns the size of the allocated pages that belong to neither the main tree nor the free list's tree. */
 function reusableBytes(stats: TreeStats): number {
   const used = metaPages + pagesOf(stats) + pagesOf(stats.free);
   return Math.max(0, stats.lastPageNumber + 1 - used) * stats.pageSize;
@@ -249,7 +248,7 @@ function reusableBytes(stats: TreeStats): number {
 const pagesOf = ({ treeBranchPageCount, treeLeafPageCount, overflowPages }: PageCounts): number =>
   treeBranchPageCount + treeLeafPageCount + overflowPages;
 
-/** Copies the key's bytes. lmdb hands in buffers with room for `keyBytesMax` bytes and more. */
+/** Copies the key's bytes. lmdb passes buffers with space for at least `keyBytesMax` bytes. */
 function writeKey(key: string, target: Buffer, start: number): number {
   return start + target.write(key, start, 'latin1');
 }
@@ -260,15 +259,15 @@ function readKey(source: Buffer, start: number, end: number): string {
 
 function putAll(db: RootDatabase<Uint8Array, RowKey>, ops: readonly StoreOp[]): void {
   for (const { key, value } of ops) {
-    // Inside `batch` both return one and the same settled promise: there is none per row.
+    // Inside `batch`, both calls return a shared resolved promise, so there is nothing to await.
     if (value === null) void db.remove(key);
     else void db.put(key, value);
   }
 }
 
 /**
- * lmdb rejects with a general error whose `commitError` is a promise that rejects with the real one, usually
- * before this runs. It must be handled even when nobody wants it, or the process ends by `unhandledRejection`.
+ * lmdb rejects with a generic error whose `commitError` is a promise that rejects with the real cause, usually before this
+ * runs. That promise must always be handled, or the process ends with `unhandledRejection`.
  */
 function causeOf(error: unknown, clock: Clock): Promise<unknown> {
   const named = error instanceof Error && 'commitError' in error ? error.commitError : undefined;

@@ -1,19 +1,19 @@
 /**
- * The port to the node's durable memory: one ordered keyspace, atomic durable batches, reads of committed state.
+ * The interface to a node's durable storage: one ordered keyspace with atomic, durable batches.
  *
- * Promises (kept by `journaled-store.ts`, which nodes use, `lmdb-store.ts` and `memory-store.ts`; one contract tests them all):
- * - a batch is applied whole or not at all, and `write` settles only after it would survive a power loss;
- * - nothing can be read before it is durable;
- * - batches become durable in the order of their `write` calls, and those of `writeApart` in the order of theirs;
- * - a failed `write` means that the node must stop: the store takes nothing more.
+ * `journaled-store.ts` (which nodes use), `lmdb-store.ts` and `memory-store.ts` pass the same contract test:
+ * - A batch is applied atomically, and `write` resolves only when the batch would survive a power loss.
+ * - Nothing is readable before it is durable.
+ * - Batches become durable in the order of their `write` calls. `writeApart` calls have their own order.
+ * - After a failed `write` the store accepts nothing more, and the node must stop.
  *
- * Leaves to others: what rows mean (`keys.ts`), checksums (`codec/row.ts`), grouping (`cluster/replication/log/batch-writer.ts`).
+ * `keys.ts` defines the keys, `codec/row.ts` adds checksums, and `cluster/replication/log/batch-writer.ts` forms the batches.
  */
 import type { RowKey } from './keys.ts';
 
 export interface StoreOp {
   readonly key: RowKey;
-  /** `null` deletes; deleting what is not there is fine. The bytes must not change until `write` settles. */
+  /** `null` deletes the row if it exists. The bytes must not change until `write` settles. */
   readonly value: Uint8Array | null;
 }
 
@@ -22,9 +22,9 @@ export interface RangeOptions {
   readonly start: RowKey;
   /** Exclusive. */
   readonly end: RowKey;
-  /** Required, since a long read keeps old pages alive and stalls the loop: read on from the last key. */
+  /** Required, because a long read pins old pages and blocks the event loop. Continue from the last key. */
   readonly limit: number;
-  /** From the end downwards. */
+  /** Reads in descending order. */
   readonly reverse?: boolean;
 }
 
@@ -36,29 +36,29 @@ export interface StoredRow {
 export interface StoreStats {
   /** Bytes of the store that hold data or free pages. */
   readonly sizeBytes: number;
-  /** Of these, what deleted rows have left and later ones fill again: the file does not shrink. */
+  /** The part of `sizeBytes` that deletions have freed for reuse. The file never shrinks. */
   readonly reusableBytes: number;
-  /** What the file may grow to. */
+  /** The maximum size of the file. */
   readonly sizeBytesMax: number;
-  /** Free bytes on the file system below it. */
+  /** Free bytes on the underlying file system. */
   readonly freeBytes: number;
 }
 
 export interface Store {
-  /** The committed value, as bytes of the caller's own; undefined when there is none. */
+  /** Returns a copy of the committed value, or undefined if there is none. */
   get(key: RowKey): Uint8Array | undefined;
   has(key: RowKey): boolean;
-  /** Committed rows in key order (bytewise). The array is complete: nothing stays open. */
+  /** Returns committed rows in bytewise key order. No cursor stays open. */
   range(options: RangeOptions): StoredRow[];
   /**
-   * Brings rows into memory beside the loop: whoever reads them in `done` does not wait for the disk. Those that are not there are
-   * no matter. `done` is called in any case, maybe at once.
+   * Prefetches rows off the event loop, so that reading them in `done` does not block on the disk. Missing rows are ignored.
+   * `done` is always called, possibly synchronously.
    */
   warm(keys: readonly RowKey[], done: () => void): void;
   write(ops: readonly StoreOp[]): Promise<void>;
   /**
-   * As `write`, in no order with it: a power loss may keep either without the other. For rows that what `write` made durable
-   * can bring back. A key is written in one of the two ways only.
+   * Like `write`, but not ordered with it: a power loss may keep either batch without the other. Use it for rows that can be
+   * rebuilt from what `write` made durable. A key must always be written by the same one of the two methods.
    */
   writeApart(ops: readonly StoreOp[]): Promise<void>;
   stats(): StoreStats;

@@ -1,16 +1,21 @@
 /**
- * One MessagePort between two threads, where the calls and answers of a loop turn travel as arrays of a few.
+ * Carries calls, answers and notifications between two threads over one MessagePort, in small batches.
  *
  *     call, call, answer, tell   --soon-->   postMessage([item, item, item, item])   -->   one event at the other end
  *
- * An item is an array: [id, op, ...] a call, [-id, 0, answer, copies?, as of?] or [-id, 1, code, transient, text, fix] its answer,
- * [0, op, ...] told without an answer. Structured clone of such arrays costs as much as msgpackr does, and less for
- * small batches (README.md has the numbers). Calls are sent in the loop's check phase (`clock.soon`), so that the input of all
- * sockets of a turn shares batches; a microtask would send one for each socket. Answers are, by a microtask: a commit sets
- * many free at once, and what the loop does next takes long.
+ * An item is an array:
  *
- * Promises: every call is settled exactly once; an error's code survives; both ends may call.
- * Leaves to others: what an op means (`core-wire.ts`), who is at the other end (`edge-worker.ts`).
+ *     [id, op, ...]                           call
+ *     [-id, 0, answer, copies?, asOfMs?]      answer
+ *     [-id, 1, code, transient, text, fix]    error
+ *     [0, op, ...]                            notification
+ *
+ * Calls are sent in the event loop's check phase (`clock.soon`), so that the input of all sockets shares batches; a microtask
+ * would send one batch per socket. Answers are sent in a microtask, because a commit releases many at once and the core's next
+ * step, building a transaction, would delay them.
+ *
+ * Every call settles exactly once, errors keep their code, and both ends may call. `core-wire.ts` defines the operations, and
+ * `edge-worker.ts` manages the other thread.
  */
 import type { Copies, Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
@@ -20,7 +25,7 @@ import { notSendable, workerLost } from './codes.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { transferable } from './sendable.ts';
 
-/** What is used of a MessagePort. */
+/** The part of MessagePort that this file uses. */
 export interface Port {
   postMessage(value: unknown, transfer: readonly ArrayBuffer[]): void;
   on(event: 'message', listener: (value: unknown) => void): unknown;
@@ -28,24 +33,24 @@ export interface Port {
   close(): void;
 }
 
-/** [id or 0, op, ...]. A call is built with 0; the port puts its id there. */
+/** [id or 0, op, ...]. A call is built with 0, which the port replaces with its ID. */
 export type Item = [number, ...unknown[]];
 
 export interface BatchPortOptions {
   readonly port: Port;
   readonly clock: Clock;
-  /** Who is at the other end, in words, for errors. */
+  /** The name of the other thread, for error messages. */
   readonly peer: string;
   readonly callsInFlightMax?: number;
-  /** Serves a call of the other end; may throw an `OperationError` instead of settling. */
+  /** Handles a call from the other thread. It may throw an `OperationError` instead of settling. */
   readonly serve: (item: Item, settle: Settle) => void;
-  /** Takes what the other end told. */
+  /** Handles a notification from the other thread. */
   readonly receive: (item: Item) => void;
 }
 
 /**
- * So many items do not wait for the end of the turn: the other end begins with them while this one goes on. A message
- * costs about 10 us, one item more 1 to 2.
+ * A batch of this size is sent immediately, so that both threads work in parallel. Posting a batch costs about as much as five
+ * to ten additional items, so smaller batches would waste CPU.
  */
 export const batchItemsMax = 6;
 const answered = 0;
@@ -71,7 +76,7 @@ export class BatchPort {
     return this.#pending.size;
   }
 
-  /** `settle` may be called at once: with `busy`, or `workerLost` when the port is closed. */
+  /** `settle` may be called synchronously: with `busy`, or with `workerLost` if the port is closed. */
   call(item: Item, timeoutMs: number, settle: Settle): void {
     if (this.#isClosed) {
       settle({ ok: false, error: workerLost(this.#o.peer).data });
@@ -90,14 +95,14 @@ export class BatchPort {
     this.#send(item);
   }
 
-  /** Bytes to put into an item that is sent in this turn; their buffer goes to the other thread with the batch. */
+  /** Returns bytes for an item that is sent in this turn. Their buffer is transferred to the other thread with the batch. */
   giveAway(bytes: Uint8Array): Uint8Array {
     const own = transferable(bytes);
     this.#transfer.add(own.buffer);
     return own;
   }
 
-  /** Fails what is pending; what was not sent yet is dropped. Also happens by itself when the other end goes. */
+  /** Fails pending calls and drops unsent items. Also called when the other end closes. */
   close(error: ErrorData = workerLost(this.#o.peer).data): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -121,7 +126,7 @@ export class BatchPort {
     if (count >= batchItemsMax) this.#flush();
   }
 
-  /** With the others that this task brings. */
+  /** Flushes in a microtask, together with the other answers of the current task. */
   #answerNow(): void {
     if (this.#isAnswerDue) return;
     this.#isAnswerDue = true;
@@ -140,7 +145,8 @@ export class BatchPort {
     try {
       this.#o.port.postMessage(batch, transfer);
     } catch {
-      // One value that cannot be cloned fails the whole batch, before anything is transferred: find it.
+      // One value that cannot be cloned fails the entire batch before anything is transferred. Send the items singly to
+      // isolate it.
       for (const item of batch) this.#sendAlone(item, transfer);
     }
   }
@@ -174,7 +180,7 @@ export class BatchPort {
     try {
       this.#o.serve(item, settle);
     } catch (error) {
-      // Anything else is a bug of this side and stops it (plan, P6).
+      // Any other error is a bug, and stops this thread.
       if (!(error instanceof OperationError)) throw error;
       settle({ ok: false, error: error.data });
     }
@@ -182,7 +188,7 @@ export class BatchPort {
 }
 
 function success(id: number, { answer, copies, asOfMs }: Outcome & { readonly ok: true }): Item {
-  // Only a command has copies, and only a query an age.
+  // Only a command has `copies`, and only a query has `asOfMs`.
   if (asOfMs !== undefined) return [-id, answered, answer, null, asOfMs];
   return copies === undefined ? [-id, answered, answer] : [-id, answered, answer, copies];
 }
@@ -201,7 +207,7 @@ function outcomeOf(item: Item): Outcome {
   return { ok: false, error: item[5] === undefined ? error : { ...error, fix: item[5] as string } };
 }
 
-/** Whether `value` holds bytes of `buffer`. Only for the rare repair of a failed batch. */
+/** True if `value` contains a view of `buffer`. Used only after a batch has failed. */
 function names(value: unknown, buffer: ArrayBuffer): boolean {
   if (value instanceof Uint8Array) return value.buffer === buffer;
   if (typeof value !== 'object' || value === null) return false;

@@ -1,5 +1,5 @@
 /**
- * The names of one caller's commands (plan §9): a number drawn at start, a running sequence, and the lowest sequence
+ * The names of one caller's commands: a number drawn at start, a running sequence, and the lowest sequence
  * that is not settled, by which the core forgets the records of a caller's old commands.
  */
 import { randomText } from '../base/ids.ts';

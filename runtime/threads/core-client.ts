@@ -1,8 +1,8 @@
 /**
- * The core as a worker sees it: `CoreApi` over a batch port.
+ * A worker's client for the core: `CoreApi` over a batch port. It assigns command IDs and enforces deadlines.
  *
- * The bodies of an ask are given away: their buffers move to the core's thread, so the caller must not touch them again.
- * Leaves to others: shapes of items (`core-wire.ts`), the core's end (`core-server.ts`).
+ * The bodies of an `ask` are transferred to the core's thread, so the caller must not use their buffers afterwards.
+ * `core-wire.ts` defines the items, and `core-server.ts` is the other end.
  */
 import type { ActorRef, AskOptions, BodyAttachment, Principal } from '../actor/actor.ts';
 import type { Settle } from '../actor/request.ts';
@@ -26,8 +26,8 @@ export interface CoreClientOptions {
   readonly shardCount: number;
   readonly callsInFlightMax?: number;
   /**
-   * How long to wait before the same command is sent again under the same id, or null to give the error to the caller.
-   * Without it nothing is retried. With it bodies are copied, not transferred, since a retry needs them again.
+   * Returns the delay before a command is retried with the same ID, or null to return the error to the caller. Without this
+   * option nothing is retried. With it, bodies are copied instead of transferred, because a retry needs them again.
    */
   readonly retryDelayMs?: (error: ErrorData, attempt: number) => number | null;
 }
@@ -42,7 +42,7 @@ interface Command {
   readonly deadlineMs: number;
 }
 
-/** `CoreApi` for one worker. Made once, at its start. */
+/** Each worker creates one at startup. */
 export class CoreClient implements CoreApi {
   readonly shardCount: number;
   readonly #o: CoreClientOptions;
@@ -125,7 +125,7 @@ export class CoreClient implements CoreApi {
     this.#port.tell([0, op.count, metric, labels, by]);
   }
 
-  /** Fails what is pending. */
+  /** Fails all pending calls. */
   close(): void {
     this.#port.close();
   }

@@ -1,7 +1,8 @@
 /**
- * The core's end of one worker's batch port: turns items into calls of the `CoreTarget`.
+ * The core's end of one worker's batch port. It converts items into calls of the `CoreTarget`, and ends the worker's
+ * subscriptions when the port closes.
  *
- * Leaves to others: what is done with them (the engine), the worker's life (`edge-worker.ts`).
+ * The engine executes the calls, and `edge-worker.ts` manages the worker thread.
  */
 import type { BodyAttachment, Principal } from '../actor/actor.ts';
 import type { Settle } from '../actor/request.ts';
@@ -20,7 +21,7 @@ export interface CoreServerOptions {
   readonly clock: Clock;
   /** The worker's name, for errors. */
   readonly peer: string;
-  /** Called with what nobody else is told of: a target's promise failed with no operating error, or a topic is unknown. */
+  /** Receives errors that no caller sees in full: an unexpected rejection by the target, or an unknown topic. */
   readonly onBug: (error: unknown) => void;
 }
 
@@ -45,7 +46,7 @@ export class CoreServer {
     port.on('close', () => this.close());
   }
 
-  /** Answers that are not sent yet are dropped: their commands may still have their effect. */
+  /** Drops unsent answers. Their commands may still take effect. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -121,13 +122,13 @@ export class CoreServer {
       });
       this.#subscriptions.set(topic, end);
     } catch (error) {
-      // Nobody waits for an answer to this; a topic that is not there must not end the core.
+      // A subscription has no answer to carry the error, and an unknown topic must not stop the core.
       if (!(error instanceof OperationError)) throw error;
       this.#onBug(error);
     }
   }
 
-  /** Makes the answer fit to cross. An actor that answers what cannot cross has a bug; its caller is told. */
+  /** Prepares the answer for structured clone. An answer that cannot be sent is a bug, which the caller receives as an error. */
   #settlePlain(settle: Settle): Settle {
     return (outcome) => {
       if (!outcome.ok) return settle(outcome);
@@ -148,7 +149,7 @@ export class CoreServer {
       (error: unknown) => {
         settle({ ok: false, error: errorData(error) });
         if (error instanceof OperationError) return;
-        // Rethrown it is an unhandled rejection, which stops the node (plan, P6).
+        // Rethrowing causes an unhandled rejection, which stops the node.
         if (error instanceof InvariantError) throw error;
         this.#onBug(error);
       },
