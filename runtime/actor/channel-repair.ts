@@ -15,7 +15,7 @@ import { encodeRow } from '../codec/row.ts';
 import { below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoreOp } from '../store/store.ts';
-import { soundValue } from './damaged-rows.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import { keptChannels } from './outbox.ts';
 import { runtimeRowVersion } from './turn.ts';
 
@@ -31,7 +31,7 @@ export interface ChannelEnds {
 export type ChannelFloors = readonly (readonly number[])[];
 
 /** Where one store has all shards. */
-export function mendedChannels(store: ReadableStore, shardCount: number): ReadonlyMap<ShardId, readonly StoreOp[]> {
+export function repairedChannels(store: ReadableStore, shardCount: number): ReadonlyMap<ShardId, readonly StoreOp[]> {
   const shards = Array.from({ length: shardCount }, (_, shard) => shardId(shard));
   return raisedChannels(store, shards, floorsOf(shards.map((shard) => channelEndsOf(store, shard, shardCount))));
 }
@@ -81,7 +81,7 @@ export function raisedChannels(
 function counters(store: ReadableStore, space: string, shard: ShardId, shardCount: number): (number | null)[] {
   const all = Array.from({ length: shardCount }, (): number | null => 0);
   for (const { key, value } of store.range({ ...below(rowKey([space, shard])), limit: shardCount })) {
-    all[keyParts(key)[2] as number] = soundValue<number>(value, () => undefined) ?? null;
+    all[keyParts(key)[2] as number] = decodeIfIntact<number>(value, () => undefined) ?? null;
   }
   return all;
 }

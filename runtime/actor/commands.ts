@@ -155,17 +155,17 @@ export class Commands {
   ): void {
     this.#chains.set(chainName(request.id), chain);
     const { kind, key } = request;
-    const isLost = (): void => {
+    const failAsLost = (): void => {
       this.#chains.delete(chainName(request.id));
       tell(ledElsewhere, settle, chain);
     };
     state.gate.afterOrLost(index, (isCommitted) => {
-      if (!isCommitted) return isLost();
+      if (!isCommitted) return failAsLost();
       // The earlier activation may have been evicted while it was idle.
       const activation = this.#o.activations.of(kind, key);
       this.#enqueue(activation, state, () => {
         state.backlogCommands--;
-        if (!state.isServed) return isLost();
+        if (!state.isServed) return failAsLost();
         this.#run(activation, state, request, command as { readonly kind: string }, settle, chain);
       });
     });

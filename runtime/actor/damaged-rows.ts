@@ -23,7 +23,7 @@ export const damagedNotice = (place: string): StoredNotice => ({
 });
 
 /** What a row of the runtime holds; undefined: it has rotted, and `damaged` was told. */
-export function soundValue<T>(bytes: Uint8Array, damaged: (error: CorruptRowError) => void): T | undefined {
+export function decodeIfIntact<T>(bytes: Uint8Array, damaged: (error: CorruptRowError) => void): T | undefined {
   try {
     return decodeRow(bytes).value as T;
   } catch (error) {

@@ -5,7 +5,7 @@ import { encodeRow } from '../codec/row.ts';
 import { after, below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { noticeDamaged } from './codes.ts';
-import { damagedNotice, soundValue } from './damaged-rows.ts';
+import { damagedNotice, decodeIfIntact } from './damaged-rows.ts';
 import type { BodyHold, WriteSet } from './log.ts';
 import type { StoredNotice } from './outbox.ts';
 import { runtimeRowVersion } from './turn.ts';
@@ -95,7 +95,7 @@ export function findDeadLetter(store: ReadableStore, shard: number, index: numbe
 function letterOf(shard: number, index: number, bytes: Uint8Array): DeadLetter {
   const place = `${shard}.${index}`;
   return (
-    soundValue<DeadLetter>(bytes, () => undefined) ?? {
+    decodeIfIntact<DeadLetter>(bytes, () => undefined) ?? {
       notice: damagedNotice(place),
       error: noticeDamaged(place).data,
       atMs: 0,

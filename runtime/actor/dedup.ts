@@ -16,7 +16,7 @@ import { after, below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoredRow, StoreOp } from '../store/store.ts';
 import { notLeader } from './codes.ts';
-import { soundValue } from './damaged-rows.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import type { CommandId } from './request.ts';
 import type { ShardState } from './shard-state.ts';
 import { runtimeRowVersion } from './turn.ts';
@@ -132,7 +132,7 @@ export class DedupTable {
       const slot = keyParts(row.key).at(-1) as number;
       records.next = Math.max(records.next, Math.floor(slot) + 1 + firstSlot);
       let isHandedOver = false;
-      const stored = soundValue<StoredDedup>(row.value, (error) => {
+      const stored = decodeIfIntact<StoredDedup>(row.value, (error) => {
         isHandedOver = this.#damaged(`a dedup record for caller ${caller}`, error) === 'handedOver';
       });
       if (isHandedOver) return null;

@@ -3,7 +3,7 @@ import { timeText } from '../base/ids.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { searchUnfinished } from './codes.ts';
-import { soundValue } from './damaged-rows.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import { eventsKeptMs } from './janitor.ts';
 import type { StoredEvents } from './turn-runner.ts';
 
@@ -50,7 +50,7 @@ export function eventsOf(
     if (shards?.has(shard) === false) continue;
     const range = below(rowKey([keyspace.event, shard, subject]));
     for (const row of store.range({ ...range, limit: linesPerShardMax })) {
-      const stored = soundValue<StoredEvents>(row.value, () => undefined);
+      const stored = decodeIfIntact<StoredEvents>(row.value, () => undefined);
       lines.push(...linesOf(subject, shard, stored ?? { ...damaged, atMs: lines.at(-1)?.atMs ?? 0 }));
     }
   }
@@ -124,6 +124,6 @@ function* daysBack(nowMs: number): Iterable<{ readonly from: string | null; read
 }
 
 function hasDetail(row: Uint8Array, { field, value }: SubjectSearch): boolean {
-  const stored = soundValue<StoredEvents>(row, () => undefined);
+  const stored = decodeIfIntact<StoredEvents>(row, () => undefined);
   return stored?.events.some(({ detail }) => detail[field] === value) === true;
 }

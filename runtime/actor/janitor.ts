@@ -7,7 +7,7 @@ import { type ShardId, shardId } from '../base/ids.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoreOp } from '../store/store.ts';
-import { soundValue } from './damaged-rows.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import type { StoredDedup } from './dedup.ts';
 import type { ShardLog } from './log.ts';
 import type { ShardTable } from './shard-state.ts';
@@ -90,7 +90,7 @@ export class Janitor {
     const start = this.#eventsFrom[shard] ?? all.start;
     for (const row of this.#o.store.range({ start, end: all.end, limit: rowsMax })) {
       const op = { key: row.key, value: null };
-      const stored = soundValue<StoredEvents>(row.value, () => void rotten.push(op));
+      const stored = decodeIfIntact<StoredEvents>(row.value, () => void rotten.push(op));
       if (stored === undefined) continue;
       if (stored.atMs > nowMs - eventsKeptMs) break;
       ops.push(...rotten, op);
@@ -107,7 +107,7 @@ export class Janitor {
     const rows = this.#o.store.range({ start, end: all.end, limit: rowsMax });
     for (const row of rows) {
       // One that has rotted here may be young, and sound on other nodes. It stays: one row.
-      const stored = soundValue<StoredDedup>(row.value, () => undefined);
+      const stored = decodeIfIntact<StoredDedup>(row.value, () => undefined);
       if (stored === undefined || stored.atMs > nowMs - dedupKeptMs) continue;
       const [, , caller, slot] = keyParts(row.key) as [string, number, string, number];
       if (this.#o.shards.of(shard).dedup.forget(caller, stored, slot)) ops.push({ key: row.key, value: null });

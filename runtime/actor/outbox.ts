@@ -10,7 +10,7 @@ import { below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoreOp } from '../store/store.ts';
 import { turnTooLarge } from './codes.ts';
-import { damagedNotice, soundValue } from './damaged-rows.ts';
+import { damagedNotice, decodeIfIntact } from './damaged-rows.ts';
 import type { BodyHold, Damage } from './log.ts';
 import { shardOf } from './shard.ts';
 import type { ShardState } from './shard-state.ts';
@@ -105,7 +105,7 @@ export function readOutbox(
   for (const row of store.range({ start, end, limit })) {
     const at = keyParts(row.key).at(-1) as number;
     let isGone = true;
-    const notice = soundValue<StoredNotice>(row.value, (error) => {
+    const notice = decodeIfIntact<StoredNotice>(row.value, (error) => {
       isGone = damaged(`notice ${at} to shard ${target}`, error) === 'gone';
     });
     if (!isGone) break;

@@ -5,7 +5,7 @@ import { below, keyParts, keyspace, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
 import { rowDamaged } from './codes.ts';
-import { soundValue } from './damaged-rows.ts';
+import { decodeIfIntact } from './damaged-rows.ts';
 import { DedupTable } from './dedup.ts';
 import { OutputGate } from './gate.ts';
 import { groupCount } from './shard.ts';
@@ -95,7 +95,7 @@ export class ShardState {
     });
     if (kept !== undefined) return keyParts(kept.key).at(-1) as number;
     const heard = this.#log.serves(target) ? this.#store.get(rowKey([keyspace.inbox, target, this.shard])) : undefined;
-    return heard === undefined ? undefined : soundValue<number>(heard, () => undefined);
+    return heard === undefined ? undefined : decodeIfIntact<number>(heard, () => undefined);
   }
 
   /** The next one: dense, from 1. */
@@ -130,7 +130,7 @@ export class ShardState {
     const bytes = this.#store.get(rowKey([space, this.shard, other]));
     if (bytes === undefined) return 0;
     let damage: Damage = 'gone';
-    const count = soundValue<number>(bytes, (error) => {
+    const count = decodeIfIntact<number>(bytes, (error) => {
       damage = this.damaged(`the notice counter to or from shard ${other}`, error);
     });
     return count ?? damage;

@@ -6,7 +6,7 @@ import type { RangeOptions, StoreOp } from './store.ts';
 export const keyBytesMax = 1978;
 
 /** @throws {InvariantError} */
-export function requireSoundOps(ops: readonly StoreOp[]): void {
+export function requireValidOps(ops: readonly StoreOp[]): void {
   for (const { key, value } of ops) {
     invariant(key.length >= 1 && key.length <= keyBytesMax, `a key has 1 to ${keyBytesMax} bytes`);
     invariant(value === null || value instanceof Uint8Array, 'a value is a byte array');
@@ -14,6 +14,6 @@ export function requireSoundOps(ops: readonly StoreOp[]): void {
 }
 
 /** @throws {InvariantError} */
-export function requireSoundRange({ limit }: RangeOptions): void {
+export function requireValidRange({ limit }: RangeOptions): void {
   invariant(Number.isInteger(limit) && limit >= 1, 'a range has a limit of at least one row');
 }

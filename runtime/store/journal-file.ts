@@ -39,7 +39,7 @@ export class JournalFiles {
 
   append(part: JournalPart, at: number, bytes: Buffer, done: (error: Error | null) => void): void {
     const file = this.#files[part];
-    const write = bytes.length <= writtenHereBytesMax ? writeHere : writeWhole;
+    const write = bytes.length <= writtenHereBytesMax ? writeHere : writeFully;
     write(file, bytes, at, (error) => {
       if (error !== null) done(error);
       else fdatasync(file, done);
@@ -97,8 +97,8 @@ export function readJournal(path: string, isWanted: (piece: Buffer) => boolean):
       for (let at = 0; at < size; at += piece.length) {
         const bytes = readSync(file, piece, 0, piece.length, at);
         // After a short read, load the entire file so that no record is missed.
-        const isWhole = bytes === Math.min(piece.length, size - at);
-        if (!isWhole || isWanted(piece.subarray(0, bytes))) return readFileSync(each);
+        const isComplete = bytes === Math.min(piece.length, size - at);
+        if (!isComplete || isWanted(piece.subarray(0, bytes))) return readFileSync(each);
       }
       return Buffer.from(piece.subarray(0, readSync(file, piece, 0, firstRecordAt, 0)));
     } finally {
@@ -119,15 +119,15 @@ function writeHere(file: number, bytes: Buffer, at: number, done: (error: Error 
   } catch (error) {
     return done(error as Error);
   }
-  if (written < bytes.length) writeWhole(file, bytes.subarray(written), at + written, done);
+  if (written < bytes.length) writeFully(file, bytes.subarray(written), at + written, done);
   else done(null);
 }
 
 /** A signal or a full disk can cause a short write. Writing the rest either succeeds or reports the error. */
-function writeWhole(file: number, bytes: Buffer, at: number, done: (error: Error | null) => void): void {
+function writeFully(file: number, bytes: Buffer, at: number, done: (error: Error | null) => void): void {
   write(file, bytes, 0, bytes.length, at, (error, written) => {
     if (error !== null) done(error);
-    else if (written < bytes.length) writeWhole(file, bytes.subarray(written), at + written, done);
+    else if (written < bytes.length) writeFully(file, bytes.subarray(written), at + written, done);
     else done(null);
   });
 }

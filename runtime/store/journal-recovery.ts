@@ -32,7 +32,7 @@ export interface FoundRecords {
  * @returns the records after it
  * @throws {JournalHoleError}
  */
-export function recordsBehind(parts: readonly Buffer[], id: Uint8Array, applied: number): FoundRecords {
+export function recordsAfter(parts: readonly Buffer[], id: Uint8Array, applied: number): FoundRecords {
   const found: JournalRecord[] = [];
   let end = { sequence: applied, part: 0 as JournalPart, at: firstRecordAt, last: Buffer.alloc(0) as Buffer };
   for (const [part, bytes] of parts.entries()) {

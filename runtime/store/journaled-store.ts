@@ -24,12 +24,12 @@ import {
   otherPart,
   readJournal,
 } from './journal-file.ts';
-import { type FoundRecords, JournalHoleError, recordsBehind } from './journal-recovery.ts';
+import { type FoundRecords, JournalHoleError, recordsAfter } from './journal-recovery.ts';
 import { encodeAcknowledged, encodeRecord, firstRecordAt, nextRecordAt, recordBytes } from './journal-record.ts';
 import { keyspace, rowKey } from './keys.ts';
 import { LayeredStore } from './layered-store.ts';
 import { Slabs } from './slabs.ts';
-import { requireSoundOps, requireSoundRange } from './check-ops.ts';
+import { requireValidOps, requireValidRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { dataFileDamaged, dataMissing, storeClosed, storeFailed } from './store-errors.ts';
 import type { RowKey } from './keys.ts';
@@ -120,7 +120,7 @@ async function writeLastAgain(files: JournalFiles, { last, part, at }: FoundReco
 function readLeft(path: string, { id, applied }: Mark): FoundRecords {
   try {
     const isWanted = (piece: Buffer): boolean => nextRecordAt(piece, 0, id, applied) < piece.length;
-    return recordsBehind(readJournal(path, isWanted), id, applied);
+    return recordsAfter(readJournal(path, isWanted), id, applied);
   } catch (error) {
     if (error instanceof JournalHoleError) throw dataFileDamaged(path, error.message);
     throw error;
@@ -175,7 +175,7 @@ export class JournaledStore implements Store {
   }
 
   range(options: RangeOptions): StoredRow[] {
-    requireSoundRange(options);
+    requireValidRange(options);
     const { rows, areOwn } = this.#layers.rangeOf(options);
     return areOwn ? rows : rows.map(({ key, value }) => ({ key, value: new Uint8Array(value) }));
   }
@@ -189,7 +189,7 @@ export class JournaledStore implements Store {
       return Promise.reject(this.#state === 'closed' ? storeClosed() : storeFailed(undefined));
     // An empty write only waits for the earlier ones, because writes settle in call order.
     if (ops.length === 0) return this.#lastWrite;
-    requireSoundOps(ops);
+    requireValidOps(ops);
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
     this.#commit();
     return this.#lastWrite;

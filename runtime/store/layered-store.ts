@@ -157,7 +157,7 @@ class Source {
   #end: RowKey;
   #piece: readonly LayerRow[] = [];
   #next = 0;
-  #isWhole = false;
+  #isExhausted = false;
 
   constructor(
     read: (start: RowKey, end: RowKey, limit: number) => readonly LayerRow[],
@@ -172,10 +172,10 @@ class Source {
 
   peek(): LayerRow | undefined {
     if (this.#next < this.#piece.length) return this.#piece[this.#next];
-    if (this.#isWhole || this.#start >= this.#end) return undefined;
+    if (this.#isExhausted || this.#start >= this.#end) return undefined;
     this.#piece = this.#read(this.#start, this.#end, this.#pieceRows);
     this.#next = 0;
-    this.#isWhole = this.#piece.length < this.#pieceRows;
+    this.#isExhausted = this.#piece.length < this.#pieceRows;
     this.#pieceRows = this.#furtherRows;
     this.#furtherRows = Math.min(2 * this.#furtherRows, furtherRows.max);
     const last = this.#piece.at(-1);

@@ -12,7 +12,7 @@ import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb';
 import type { Clock } from '../base/clock.ts';
 import { mapBytesPossible } from './address-space.ts';
 import type { RowKey } from './keys.ts';
-import { requireSoundOps, requireSoundRange } from './check-ops.ts';
+import { requireValidOps, requireValidRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { storeClosed, storeFailed, storeNotOpened } from './store-errors.ts';
 
@@ -122,7 +122,7 @@ export class LmdbStore implements Store {
   }
 
   range(options: RangeOptions): StoredRow[] {
-    requireSoundRange(options);
+    requireValidRange(options);
     const { start, end, limit, reverse = false } = options;
     if (start >= end) return [];
     const bounds = reverse
@@ -147,7 +147,7 @@ export class LmdbStore implements Store {
     // An empty write only waits for the earlier ones, because writes settle in call order.
     if (ops.length === 0) return this.#lastWrite;
     // Validate first: if lmdb threw in the middle of a batch, it would commit the first part.
-    requireSoundOps(ops);
+    requireValidOps(ops);
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
     if (this.#committing.length === 0) this.#commit();
     return this.#lastWrite;

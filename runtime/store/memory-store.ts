@@ -7,7 +7,7 @@
  */
 import { systemClock } from '../base/clock.ts';
 import type { RowKey } from './keys.ts';
-import { requireSoundOps, requireSoundRange } from './check-ops.ts';
+import { requireValidOps, requireValidRange } from './check-ops.ts';
 import { SortedKeys } from './sorted-keys.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
 import { storeClosed, storeFailed } from './store-errors.ts';
@@ -58,7 +58,7 @@ export class MemoryStore implements Store {
   }
 
   range(options: RangeOptions): StoredRow[] {
-    requireSoundRange(options);
+    requireValidRange(options);
     const { start, end, limit, reverse = false } = options;
     return this.disk.range(start, end, limit, reverse);
   }
@@ -117,7 +117,7 @@ export class MemoryStore implements Store {
     if (this.#refusal !== undefined) return Promise.reject(this.#refusal);
     // Nothing to wait for but those before it: writes settle in the order of their calls.
     if (ops.length === 0) return this.#last[lane];
-    requireSoundOps(ops);
+    requireValidOps(ops);
     const settled = new Promise<void>((resolve, reject) => this.#unsettled[lane].push({ ops, resolve, reject }));
     this.#last[lane] = settled;
     this.#settle(() => this.#settleOldest(lane), lane);

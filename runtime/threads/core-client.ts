@@ -15,7 +15,7 @@ import { CommandIds } from './command-ids.ts';
 import type { CoreApi } from './core-api.ts';
 import type { BodyRange } from './core-target.ts';
 import { op } from './core-wire.ts';
-import { promised, tellingAge } from './pending-calls.ts';
+import { promised, reportingAge } from './pending-calls.ts';
 import { sendable } from './sendable.ts';
 import { Topics } from './topics.ts';
 
@@ -100,7 +100,7 @@ export class CoreClient implements CoreApi {
     return promised((settle) => {
       const { principal, local } = options;
       const item: Item = [0, op.query, ref.kind, ref.key, sendable(query), principal, local !== undefined];
-      this.#port.call(item, options.timeoutMs ?? limits.askTimeoutMs, tellingAge(local, settle));
+      this.#port.call(item, options.timeoutMs ?? limits.askTimeoutMs, reportingAge(local, settle));
     });
   }
 

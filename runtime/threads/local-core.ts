@@ -9,7 +9,7 @@ import { workerLost } from './codes.ts';
 import { CommandIds } from './command-ids.ts';
 import type { CoreApi } from './core-api.ts';
 import type { BodyRange, CoreTarget } from './core-target.ts';
-import { PendingCalls, promised, tellingAge } from './pending-calls.ts';
+import { PendingCalls, promised, reportingAge } from './pending-calls.ts';
 
 export interface LocalCoreOptions {
   readonly target: CoreTarget;
@@ -57,7 +57,7 @@ export class LocalCore implements CoreApi {
   query(ref: ActorRef, query: { readonly kind: string }, options: AskOptions): Promise<never> {
     return promised((settle) => {
       const { principal, local } = options;
-      const answer = this.#expect(options.timeoutMs ?? this.#timeoutMs, tellingAge(local, settle));
+      const answer = this.#expect(options.timeoutMs ?? this.#timeoutMs, reportingAge(local, settle));
       const request = {
         kind: ref.kind,
         key: ref.key,

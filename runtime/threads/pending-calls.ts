@@ -91,7 +91,7 @@ export class PendingCalls {
 }
 
 /** A local query's answer: its age is told before it is. */
-export function tellingAge(tell: ((asOfMs: number) => void) | undefined, settle: Settle): Settle {
+export function reportingAge(tell: ((asOfMs: number) => void) | undefined, settle: Settle): Settle {
   if (tell === undefined) return settle;
   return (outcome) => {
     if (outcome.ok) tell(outcome.asOfMs ?? 0);

@@ -11,7 +11,7 @@
  * older generation are rejected. No actor reissues a number, such as a UID, that it may have issued in the lost part of its log.
  */
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
-import { mendedChannels, raisedChannels } from '../../../runtime/actor/channel-repair.ts';
+import { repairedChannels, raisedChannels } from '../../../runtime/actor/channel-repair.ts';
 import { leapSteps, type ShardRows } from '../../../runtime/actor/leaps.ts';
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -68,7 +68,7 @@ export interface StandingAlone {
 export async function standAlone(o: StandingAlone): Promise<void> {
   const shards = Array.from({ length: groupCount(o.shardCount) }, (_, shard) => shardId(shard));
   o.host.standAlone();
-  await repairShards(o, shards, () => mendedChannels(o.store, o.shardCount));
+  await repairShards(o, shards, () => repairedChannels(o.store, o.shardCount));
 }
 
 /** The same for the shards whose recovery source is this node. It drops its replicas of the others. */

@@ -1,7 +1,7 @@
 /** Two shards that went back to different moments: the ends of the channel between them are made to fit again. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mendedChannels } from '../../../runtime/actor/channel-repair.ts';
+import { repairedChannels } from '../../../runtime/actor/channel-repair.ts';
 import { decodeRow, encodeRow } from '../../../runtime/codec/row.ts';
 import { keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { LayeredStore } from '../../../runtime/store/layered-store.ts';
@@ -31,7 +31,7 @@ function storeOf({ sent, kept, taken }: Ends): LayeredStore {
 
 /** @returns where both ends are afterwards */
 function mended(ends: Ends): readonly [sent: number, taken: number] {
-  const rows = mendedChannels(storeOf(ends), shardCount);
+  const rows = repairedChannels(storeOf(ends), shardCount);
   const value = (shard: number, space: string, otherwise: number): number => {
     const found = rows.get(shard as never) ?? [];
     assert.ok(found.length <= 1);
