@@ -1,8 +1,8 @@
 /**
- * An actor's life in memory: its backlog, its volatile parts, and the rows that its turns wrote last.
+ * An actor in memory: its backlog, its volatile state, and its most recently used rows.
  *
- * `rows` is the overlay - what is written and not yet committed - and also a small cache of what is. That is sound
- * because only the turns of this activation ever change these rows.
+ * `rows` is the overlay of uncommitted writes, and also a small cache of committed rows. The cache cannot be stale, because
+ * only the turns of this activation change these rows.
  */
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import type { RowKey } from '../store/keys.ts';

@@ -1,4 +1,8 @@
-/** The activations of this node: made when first needed, forgotten when idle, or when their shard is lost. */
+/**
+ * The activations of this node. One is created on first use, and dropped when it is idle or its shard is lost.
+ *
+ * This is not an `LruCache`, because an activation with queued commands or uncommitted entries must never be evicted.
+ */
 import type { Clock } from '../base/clock.ts';
 import { isKeyText, statePrefix } from '../store/keys.ts';
 import { Activation } from './activation.ts';

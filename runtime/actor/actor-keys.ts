@@ -1,9 +1,8 @@
 /**
- * Which actors of a kind there are: those that have at least one row.
+ * Lists the actors of a kind that have at least one row.
  *
- * Promises: a page costs one short look at each shard and one for each actor on it, however many rows the actors have
- * (it skips from actor to actor), and lets the loop do other work in between. Keys come in one order over all shards.
- * What changes meanwhile may or may not show.
+ * A page costs one seek per shard and one per actor, however many rows the actors have, and yields to the event loop in
+ * between. Keys are sorted across all shards. Concurrent changes may or may not be visible.
  */
 import { type ShardId, shardId } from '../base/ids.ts';
 import { below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';

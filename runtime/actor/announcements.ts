@@ -1,12 +1,12 @@
 /**
- * Who is told that an actor has work for somebody outside (a courier).
+ * Notifies listeners that an actor has work for an outside party (a courier).
  *
- *     a committed turn said `announce` ------------> all listeners of the kind
- *     a shard comes to be served here -- timers ---> all of them: it was said where it was led before, maybe in vain
- *     a new listener ------------------- timers ---> this one: it was said to nobody, or to one that is gone
+ *     a committed turn called `announce` -----------> all listeners of the kind
+ *     this node starts serving a shard --- timers ---> all listeners: the previous leader's announcement may be lost
+ *     a listener is added ---------------- timers ---> that listener: it missed earlier announcements
  *
- * An announcement is not kept, so an actor with work has a timer that says it again. That timer may be minutes away when
- * nobody came for long; who is new hears at once of each actor that has one within that time. Told in vain is possible.
+ * Announcements are not stored, so an actor with work keeps a timer that repeats them. That timer may be minutes away, so in
+ * the last two cases every actor with a timer in that period is reported immediately. Spurious notifications are possible.
  */
 import type { ShardId } from '../base/ids.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';

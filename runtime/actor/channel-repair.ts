@@ -1,13 +1,12 @@
 /**
- * After an unsafe recovery the two ends of a channel may not fit: each shard went back to what one node has of it, some further
- * than others.
+ * Repairs notice channels after an unsafe recovery, in which some shards are rolled back further than others.
  *
- *     source forgot that it sent          the target took more than the source gave out: what comes next would pass for a repetition
- *     target forgot that it took          the source let go of notices that the target waits for: nothing would ever pass again
+ *     the source was rolled back    the target has applied more than the source issued: new notices would look like duplicates
+ *     the target was rolled back    the source has deleted notices that the target waits for: the channel would be stuck
  *
- * Promises: afterwards each notice that is kept is taken once, and so is each new one; ends that fit are left alone. What the
- * notices between did is lost with the entries that are gone. A counter that has rotted stays as it is.
- * Leaves to others: writing the rows, each set by an entry of its own shard, before the shard is served.
+ * After the repair, every stored notice and every new one is applied once. Consistent channels and corrupt counters are not
+ * changed. The effects of the notices in between are lost with their entries. The caller writes each shard's rows in an entry
+ * of that shard before serving it.
  */
 import type { ShardId } from '../base/ids.ts';
 import { shardId } from '../base/ids.ts';

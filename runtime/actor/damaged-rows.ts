@@ -1,11 +1,11 @@
 /**
- * Rows of the runtime itself that have rotted, so that one bad place of a disk costs what lay there and not the node.
+ * Handles corrupt rows of the runtime itself, so that a bad disk block costs only its content and does not stop the node.
  *
- *     a line of history   is shown as damaged
- *     a notice            becomes a dead letter that says so; a dead letter stays one, to be dropped
- *     a dedup record      is passed over: should its caller repeat that command, it runs again
+ *     an event         is shown as damaged
+ *     a notice         becomes a dead letter that reports the corruption; a corrupt dead letter can still be dropped
+ *     a dedup record   is skipped, so a retry of that command runs again
  *
- * Where other nodes have a copy of the shard, what was to be done by such a row is left to them (`ShardState.damaged`).
+ * If the shard has other replicas, they take over the row's work instead (`ShardState.damaged`).
  */
 import { decodeRow, CorruptRowError } from '../codec/row.ts';
 import type { StoredNotice } from './outbox.ts';
@@ -13,7 +13,7 @@ import type { StoredNotice } from './outbox.ts';
 /** No actor is of this kind. */
 export const damagedNoticeKind = 'damagedNotice';
 
-/** Stands where one had stood, so that its channel has no gap. Bodies that it named stay stored, and are held for ever. */
+/** Replaces a corrupt notice, so that its channel has no gap. The bodies that it referenced are never released. */
 export const damagedNotice = (place: string): StoredNotice => ({
   kind: damagedNoticeKind,
   key: place,
@@ -22,7 +22,7 @@ export const damagedNotice = (place: string): StoredNotice => ({
   trace: '',
 });
 
-/** What a row of the runtime holds; undefined: it has rotted, and `damaged` was told. */
+/** Decodes a row of the runtime. If it is corrupt, calls `damaged` and returns undefined. */
 export function decodeIfIntact<T>(bytes: Uint8Array, damaged: (error: CorruptRowError) => void): T | undefined {
   try {
     return decodeRow(bytes).value as T;

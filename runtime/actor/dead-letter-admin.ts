@@ -1,4 +1,4 @@
-/** What an operator does with a dead letter: give it to its actor once more, or drop it. */
+/** The operator's actions on a dead letter: deliver it again, or drop it. */
 import { refused } from '../base/errors.ts';
 import { type LogIndex, shardId } from '../base/ids.ts';
 import { InvariantError } from '../base/invariant.ts';

@@ -1,4 +1,4 @@
-/** Notices that failed for good: kept with their bodies until an operator retries or drops them. */
+/** Notices that failed permanently. They are kept with their bodies until an operator retries or drops them. */
 import type { ErrorData } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { encodeRow } from '../codec/row.ts';

@@ -1,4 +1,4 @@
-/** Reading events back: the story of a subject, gathered from all shards. */
+/** Reads the recorded events of a subject from all shards. */
 import { timeText } from '../base/ids.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';

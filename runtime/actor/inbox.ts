@@ -1,12 +1,12 @@
 /**
- * The receiving end of notices: each has its effect once, and in the order of its channel.
+ * The receiving end of notices. Each notice takes effect once, in the order of its channel.
  *
- * The target's entry holds the effect and the sequence up to which this source was heard. What was heard already does
- * nothing again, what would leave a gap is refused. A notice that fails again and again becomes a dead letter in the same
- * entry as its inbox step, so that it never blocks the next.
+ * The target's entry holds both the effect and the last sequence number applied from the source. Duplicates are skipped and
+ * gaps are refused. A notice that fails repeatedly becomes a dead letter in the entry that advances the sequence number, so it
+ * never blocks later notices.
  *
- * Two nodes may both believe that they lead the source, and send the same: only a committed notice is sent, so under one
- * sequence both send the same one.
+ * Two nodes may both believe that they lead the source. That is harmless: only committed notices are sent, so both send the
+ * same notice under a given sequence number.
  */
 import { errorData } from '../base/errors.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';

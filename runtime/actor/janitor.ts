@@ -1,6 +1,6 @@
 /**
- * Takes away what has had its time: events, and dedup records of callers that went silent. It goes through the log
- * like everything else, at entry time, one shard after another, so that no replica decides it by a clock of its own.
+ * Deletes expired events, and the dedup records of silent callers, one shard at a time. The deletions go through the log and
+ * use entry time, so no replica decides by its own clock.
  */
 import type { Clock } from '../base/clock.ts';
 import { type ShardId, shardId } from '../base/ids.ts';

@@ -1,10 +1,9 @@
 /**
- * After an unsafe recovery the newest numbers that actors gave out may be forgotten here, while programs outside remember them:
- * a mail under a UID that is known already would never be fetched. So the rows that count them leap ahead (`ActorKind.leaps`).
+ * Advances counters after an unsafe recovery (`ActorKind.leaps`). The recovery may lose values that clients still remember,
+ * and a client never fetches a new message under a UID that it already knows.
  *
- * Promises: steps of bounded size, however many actors there are; a row that has rotted stays as it is. Begun anew after a
- * crash, some rows leap twice.
- * Leaves to others: writing each step, by entries of its shards, before they are served.
+ * The work is split into steps of bounded size. Corrupt rows are not changed. If a crash restarts the work, some counters
+ * advance twice. The caller writes each step in entries of its shards before serving them.
  */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';

@@ -1,15 +1,14 @@
 /**
- * Notices between actors, exactly once and in order per pair of shards: the sending end.
+ * The sending end of notices between actors, which are delivered exactly once and in order for each pair of shards.
  *
  *   source's entry:  effect + outbox row (source, target, seq) + head   -> committed
- *   channel:         hands the notice to the target, one after another
+ *   channel:         passes the notices to the target in order
  *   target's entry:  effect + inbox row (target, source) = seq          -> committed  (inbox.ts)
  *   source's entry:  deletes the outbox row (the acknowledgement)
  *
- * A crash or a change of leaders between any two steps repeats the step: the target skips a sequence that it took
- * already. A target that is served here takes its notices in the same loop turn; one that is led elsewhere gets them
- * by the route, a few at a time. Who leads it may change at any moment, so a channel begins again at the first without
- * an acknowledgement whenever that happens, or no answer comes.
+ * A crash or a leader change between two steps repeats the step, and the target skips duplicates. A local target receives its
+ * notices in the same event loop turn; a remote one receives them through the route, a few at a time. After a leader change or
+ * a timeout, the channel resends from the first unacknowledged notice.
  */
 import type { Clock } from '../base/clock.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';

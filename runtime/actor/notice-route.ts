@@ -1,16 +1,15 @@
 /**
- * The port between the engine and whatever brings notices to shards that another node leads.
+ * The interface that carries notices to shards led by another node.
  *
- *     source's leader                                                target's leader
- *     channels.ts -- deliver --> route ~ ~ ~ mesh ~ ~ ~> route -- receiveNotice --> inbox.ts
- *          ^                                                                          |
- *          +---- done('applied') <---- ~ ~ ~ ~ ~ ~ <------ done('applied') <-- committed
+ *     source's leader                                                       target's leader
+ *     notice-channels.ts -- deliver --> route ~ ~ ~ mesh ~ ~ ~> route -- receiveNotice --> inbox.ts
+ *          ^                                                                                 |
+ *          +---- done('applied') <---- ~ ~ ~ ~ ~ ~ <------------- done('applied') <-- committed
  *
- * The engine needs no order and no care of a route: it hands over a few notices of each pair of shards at a time and
- * begins again at the first without an answer, for as long as it takes. What comes twice, late or out of order does no
- * harm. 'applied' alone is believed, whenever it comes: it is true for ever.
+ * A route may lose, duplicate, delay or reorder notices. The engine sends a few per pair of shards at a time, and resends from
+ * the first unacknowledged one until it succeeds. It relies only on 'applied', which stays true however late it arrives.
  *
- * Leaves to others: who leads the target, and bringing the bodies that a notice names to where they are not.
+ * The route finds the target's leader, and transfers the bodies that a notice references.
  */
 import type { BodyAttachment } from './actor.ts';
 import type { ShardId } from '../base/ids.ts';

@@ -1,6 +1,6 @@
 /**
- * Queries: committed rows only, and only when a majority says that nobody else has committed more (ReadIndex).
- * On a lone node that costs nothing and the answer comes at once.
+ * Runs queries on committed rows, after a majority has confirmed that this node is the leader (Raft ReadIndex). A single node
+ * answers immediately.
  */
 import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';

@@ -1,4 +1,4 @@
-/** What the engine keeps in memory of the shards that it serves. It is made anew each time a shard is served. */
+/** The in-memory state of the shards that this node serves. It is rebuilt each time a shard is served. */
 import type { ShardId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
 import { below, keyParts, keyspace, rowKey } from '../store/keys.ts';

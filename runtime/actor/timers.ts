@@ -1,8 +1,8 @@
 /**
- * Timers of actors. They are rows; firing one is a turn that deletes its row, so it happens once and survives restarts.
+ * Actor timers. A timer is a row, and the turn that fires it deletes the row, so it fires once and survives restarts.
  *
- * Memory does not grow with the number of timers: of each shard that is served only the earliest due time is known, and
- * the store, which orders timers by time, is asked when it comes.
+ * Memory does not grow with the number of timers: only each shard's earliest due time is kept. The store orders timers by
+ * time, and is read when that time comes.
  */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';

@@ -1,4 +1,4 @@
-/** Who is told that actors of this node changed, once it is committed. It is for hints: it says that, not what. */
+/** Notifies watchers after a change to a local actor is committed. A notification is a hint, and does not describe the change. */
 import type { ShardId } from '../base/ids.ts';
 import type { ActorRef } from './actor.ts';
 import { shardOf } from './shard.ts';

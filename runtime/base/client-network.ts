@@ -1,4 +1,4 @@
-/** Which addresses count as one client, where something is bounded per client. Pure text. */
+/** Maps an IP address to the client that it counts as, for per-client limits. */
 
 /** An IPv4 address as it is; of an IPv6 address its /64, which is what one customer gets (RFC 6177). */
 export function clientOf(address: string): string {

@@ -1,8 +1,4 @@
-/**
- * Time, as a thing that is handed in.
- *
- * Promises: nothing else in the core reads a clock or sets a timer, so that a simulator can own time.
- */
+/** The injected clock. No other code in the core reads the time or sets a timer, so the simulator can control time. */
 
 /** Where time comes from. Production passes `systemClock`; tests and the simulator pass their own. */
 export interface Clock {

@@ -1,4 +1,4 @@
-/** Ids that the compiler keeps apart. Making one is a cast in exactly one function each. */
+/** Branded ID types that the compiler keeps apart. Each has exactly one function that casts to it. */
 import type { Random } from './random.ts';
 
 declare const brand: unique symbol;

@@ -1,9 +1,8 @@
 /**
- * Every bound of the core, in one place, with its reason and its unit last in the name.
+ * The limits of the core, each with its reason. Units come last in the names.
  *
- * Promises: whatever grows with load, with time or with what a peer sends has a bound here, and the bounds agree with
- * one another (`assertLimits`, called at start).
- * Leaves to others: bounds that an operator may move (`runtime/config/`, keys `limits.*`, `smtp.*`, `store.*`).
+ * Everything that grows with load, time or a peer's input has a limit here. `assertLimits` checks at startup that the limits
+ * are consistent. Limits that an operator can change are configuration keys (`limits.*`, `smtp.*`, `store.*`).
  */
 import { invariant } from './invariant.ts';
 
@@ -27,8 +26,8 @@ export interface Limits {
   /** A turn that took longer is logged as slow. Two of them in a row would already be felt by other sessions. */
   readonly turnMsWarn: number;
   /**
-   * Activations kept in memory; the least recently used idle one goes first. A mailbox has 2 KiB, a queue 10 with the bytes
-   * that its rows hold on to: a node whose queue fills at random stood at 513 MB with 8,000 of them, at 482 with these.
+   * Activations kept in memory; the least recently used idle one is evicted first. A mailbox takes about 2 KiB, and a queue
+   * about 10 KiB including the buffers that its rows retain.
    */
   readonly activationsMax: number;
   /** An activation without a command for so long is forgotten. It is a cache: activating again is one small read. */

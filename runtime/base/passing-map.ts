@@ -1,9 +1,9 @@
 /**
- * A Map for what comes and goes all the time, and holds much while it is there: calls with their mails.
+ * A Map for short-lived entries with large values, such as calls that carry messages.
  *
- * Why: V8 gives such a Map a new table every few deletions, in the old generation once it lives there, and leaves the entries in the
- * table of before. To a scavenge that dead table is a root. So many calls were copied twice and kept until the whole heap was marked,
- * bodies and all. Here a table holds boxes, and a box is emptied when its value goes.
+ * V8 replaces a Map's table every few deletions and leaves the entries in the old table. In the old generation, that dead
+ * table is a root for scavenges, so it keeps deleted values alive until the next full collection. Here the table holds boxes,
+ * and a box is emptied when its entry is removed.
  */
 export class PassingMap<Key, Value> {
   readonly #boxes = new Map<Key, { value: Value | undefined }>();

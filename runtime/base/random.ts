@@ -1,4 +1,4 @@
-/** Chance, as a thing that is handed in: the simulator draws it from its seed. */
+/** The injected source of randomness. The simulator derives it from its seed. */
 import { randomBytes } from 'node:crypto';
 
 export interface Random {

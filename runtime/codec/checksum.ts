@@ -1,7 +1,6 @@
 /**
- * CRC-32 (ISO 3309) of rows, entries, bodies and records: the only importer of @node-rs/crc32.
- *
- * The same sums as `node:zlib` makes from tables, by the processor's own instructions: 1.6 us for 10 KiB, not 4.2.
+ * CRC-32 (ISO 3309) of rows, entries, bodies and records, and the only importer of @node-rs/crc32. It gives the same results
+ * as `node:zlib`, but is faster because it uses CPU instructions.
  */
 import { crc32 as sumOf } from '@node-rs/crc32';
 

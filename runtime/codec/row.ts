@@ -8,7 +8,7 @@ import { type PackBuffer, packAgain, packBehind, unpack } from './codec.ts';
 
 export const rowHeaderBytes = 5;
 
-/** A row whose bytes are not what was written: a rotten disk or a bug. The caller decides how far the damage reaches. */
+/** A row differs from what was written, because of disk corruption or a bug. The caller decides what that affects. */
 export class CorruptRowError extends Error {
   override readonly name = 'CorruptRowError';
 }

@@ -1,11 +1,11 @@
 /**
- * How a body (the bytes of a message, or a part of them) lies in rows, by the hash of its bytes.
+ * The row format of a body: the bytes of a message, or a part of them, identified by their hash.
  *
- * `['r', hash]` is its head: number, size, checksums. `['b', number, 0]`, `['b', number, 1]` … hold its bytes, as they
- * are: what came from the network goes to the disk without a copy. Each has a checksum of its own, so that a piece can
- * be read and trusted without the whole.
+ * `['r', hash]` is the head, with the body's number, size and checksums. `['b', number, 0]`, `['b', number, 1]` … hold the
+ * bytes unchanged, so they need no encoding on the way to disk. Each chunk has its own checksum, so a part can be read and
+ * verified alone.
  *
- * Leaves to others: when a body comes and goes (`bodies.ts`).
+ * `bodies.ts` decides when a body is stored and deleted.
  */
 import { hash } from 'node:crypto';
 import { invariant } from '../base/invariant.ts';
@@ -37,7 +37,7 @@ export interface BodyRange {
   readonly length?: number;
 }
 
-/** What the row of a body's hash says. Codec, key and location have one meaning now; they are named so that more can come. */
+/** The head row of a body. `codec`, `keyId` and `location` each have one value, and are stored so that others can be added. */
 interface Head {
   readonly number: number;
   readonly size: number;

@@ -1,4 +1,4 @@
-/** What every store asks of its callers. A breach is a bug, found before anything is written. */
+/** The preconditions of every store. A violation is a bug, and is detected before anything is written. */
 import { invariant } from '../base/invariant.ts';
 import type { RangeOptions, StoreOp } from './store.ts';
 

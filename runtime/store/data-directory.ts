@@ -1,10 +1,11 @@
 /**
- * The directory that is a node's memory: whose it is, that it is whole, and that one process only is in it.
+ * Opens a node's data directory. It checks the owner, checks that the data is complete, and locks out other processes.
  *
- * It holds `ringpost-data.json`, which says whose the data are, `store.lmdb` and the two files of its journal. Each without
- * the others is refused: an empty disk under a known name would make the node forget what it has promised.
+ * The directory holds `ringpost-data.json`, `store.lmdb` and two journal files. A directory with only some of them is refused:
+ * with an empty disk under a known name, the node would forget what it has acknowledged.
  *
- * Leaves to others: the store itself (`lmdb-store.ts`, `journaled-store.ts`), the lock (`directory-lock.ts`), LMDB's pages (`data-file.ts`).
+ * The store is in `journaled-store.ts` and `lmdb-store.ts`, the lock in `directory-lock.ts`, and the file check in
+ * `data-file.ts`.
  */
 import {
   closeSync,

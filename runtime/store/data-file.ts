@@ -1,13 +1,12 @@
 /**
- * Looks at LMDB's data file before LMDB does, since LMDB maps it into memory and crashes on what it does not expect:
- * on foreign bytes by a bad pointer, behind the end of the file by SIGBUS.
+ * Checks LMDB's data file before LMDB maps it. LMDB would crash on foreign content with a bad pointer, and on a truncated file
+ * with SIGBUS.
  *
- * Promises: a file that passes has two sound meta pages, and holds every page that its trees point to.
+ * A file that passes has two valid meta pages and contains every page that its trees point to. `data-directory.ts` checks the
+ * owner of the data, and `codec/row.ts` the content of rows.
  *
- * Leaves to others: whose data they are (`data-directory.ts`), and whether a row is what was written (`codec/row.ts`).
- *
- * Offsets are those of `MDB_page_header`, `MDB_meta`, `MDB_db` and `MDB_node` in lmdb-js's `mdb.c` on 64-bit machines,
- * little-endian; `data-file.test.ts` checks them against files that LMDB wrote.
+ * Offsets are those of `MDB_page_header`, `MDB_meta`, `MDB_db` and `MDB_node` in lmdb-js's `mdb.c` on 64-bit little-endian
+ * machines. `data-file.test.ts` checks them against files written by LMDB.
  */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { dataFileDamaged, dataForeign, dataTooNew } from './store-errors.ts';

@@ -1,10 +1,10 @@
 /**
- * Row keys, numbered in the order in which they came: a hash table whose keys lie as bytes in one buffer.
+ * A hash table of row keys, numbered in insertion order and stored as bytes in one buffer.
  *
- * Why not a Map: the keys of a layer live for seconds, long enough for V8 to copy each of them twice, mark it and sweep it, and finding
- * one looks at three or four places that no cache holds. Here it is one place, and there is nothing to collect.
+ * A Map would be slower. The keys of a layer live for seconds, long enough for V8 to copy, mark and sweep each one, and a Map
+ * lookup has three or four cache misses. Here a lookup has one, and there is nothing to collect.
  *
- * Keys are padded with zeros to words of four bytes, which are compared as numbers.
+ * Keys are zero-padded to four-byte words, which are compared as numbers.
  */
 import { invariant } from '../base/invariant.ts';
 import type { RowKey } from './keys.ts';

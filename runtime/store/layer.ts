@@ -1,4 +1,4 @@
-/** Rows in memory, in order: committed in the log and not yet in the tree. A deletion is a row, too. */
+/** Sorted rows in memory that are committed in the log but not yet in the tree. Deletions are stored as rows too. */
 import { absent, KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';
 import { SortedRuns } from './sorted-runs.ts';

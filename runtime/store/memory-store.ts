@@ -1,9 +1,9 @@
 /**
- * The store in memory, for tests and the simulator: same contract as the one on disk, and the moment at which a write
- * becomes durable belongs to whoever made the store.
+ * An in-memory store for tests and the simulator. It follows the contract of `store.ts`, but its owner decides when each write
+ * becomes durable.
  *
- * Promises: a write can be read, and settles, when its turn to settle has come and not before; writes settle in order.
- * The rows outlive the store in a `MemoryDisk`, as a file outlives a process.
+ * Writes settle in order, and are not readable before that. The rows outlive the store in a `MemoryDisk`, as a file outlives a
+ * process.
  */
 import { systemClock } from '../base/clock.ts';
 import type { RowKey } from './keys.ts';

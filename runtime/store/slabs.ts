@@ -1,7 +1,4 @@
-/**
- * Large buffers that are used again and again: a new one for each write would have its pages faulted in anew, which costs
- * more than filling them.
- */
+/** A pool of large reusable buffers. The page faults of a new buffer for each write would cost more than filling it. */
 const slabBytes = 4 * 1024 * 1024;
 /** Free ones that are kept. */
 const keptMax = 6;

@@ -1,10 +1,10 @@
 /**
- * Row keys that only ever come, in order: for the layers. Each is known by its number (`key-table.ts`).
+ * The sort order of a layer's keys, which are only ever added. A key is identified by its number (`key-table.ts`).
  *
- *     add ──> tail, as it came ── full, or somebody reads ──> sorted run ── as long as its neighbour ──> merged with it
+ *     add --> unsorted tail -- full, or read --> sorted run -- as long as its neighbour --> merged with it
  *
- * Why: a layer has 40,000 keys, and more when the tree is behind. Sorting all of them when it is sealed held the loop for 13 ms and
- * more; here each is sorted among a thousand and merged a few times: no more work, and never much of it at a time.
+ * A layer has 40,000 keys or more, and sorting them all when it is sealed would block the event loop. Sorting small runs and
+ * merging them is the same work in small steps.
  */
 import type { KeyTable } from './key-table.ts';
 import type { RowKey } from './keys.ts';

@@ -1,11 +1,11 @@
 /**
- * Says when there is too little room to take more mail: LMDB does not survive a full disk, so mail is refused before. What is
- * small, and may make room (a deletion, the end of a delivery), is taken for longer.
+ * Detects low disk space, so that messages are refused before the disk is full; LMDB does not survive a full disk. Small
+ * writes that may free space (a deletion, the end of a delivery) are accepted longer.
  *
- * Promises: cheap enough to ask for each mail; a burst between two looks at the disk cannot overrun it, since what was
- * written meanwhile is counted; what was deleted in the store is room again; and it does not waver around a limit.
+ * The check is cheap enough for every message. Bytes written since the last sample are counted, so a burst cannot overrun it.
+ * Reusable pages count as free space, and hysteresis keeps the result from flapping.
  *
- * Leaves to others: what is refused by which of the two bounds, and how (the edges say 452).
+ * The callers decide what each of the two thresholds refuses (the SMTP edge replies 452).
  */
 import type { Clock } from '../base/clock.ts';
 import type { Store, StoreStats } from './store.ts';

@@ -1,7 +1,6 @@
 /**
- * The values of a layer, by the numbers of their keys: small ones as bytes in one buffer, for the reason that `key-table.ts` gives.
- *
- * Promises: a value that is set again and again takes a few times the room of its longest, not that of all.
+ * The values of a layer, indexed by key number. Small values are stored as bytes in one buffer, for the reason given in
+ * `key-table.ts`. A value that is overwritten repeatedly takes at most a few times the space of its longest version.
  */
 import { invariant } from '../base/invariant.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The names of one caller's commands: a number drawn at start, a running sequence, and the lowest sequence
- * that is not settled, by which the core forgets the records of a caller's old commands.
+ * Generates one caller's command IDs: a random caller ID and a sequence number. It also tracks the lowest unsettled sequence
+ * number, below which the core may discard dedup records.
  */
 import { randomText } from '../base/ids.ts';
 import type { Random } from '../base/random.ts';

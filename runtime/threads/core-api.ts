@@ -1,9 +1,8 @@
 /**
- * What an edge worker can ask of the core. Everything that crosses a thread is declared here.
+ * The interface that an edge worker uses to call the core.
  *
- * comlink carries the rare calls (start, stop, certificates, statistics). The hot path - ask, query, body - rides on one
- * MessagePort in arrays of up to six items, since a comlink call costs 20-50 us of both threads and an
- * item of an array 2-5 us (`batch-port.ts`). Both are made once, at start.
+ * The hot path (ask, query, body) uses one MessagePort with batches (`batch-port.ts`), because a comlink call costs about ten
+ * times as much as a batch item. comlink carries the rare calls: start, stop, certificates and statistics.
  */
 import type { Actors } from '../actor/actor.ts';
 

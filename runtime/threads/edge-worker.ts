@@ -1,12 +1,11 @@
 /**
- * One life of one worker thread: from `new Worker` to its exit.
+ * One run of a worker thread, from `new Worker` to its exit.
  *
- * Its code begins to load at once, and the core serves it from `start` on: a node that starts loads its workers while it opens
+ * The thread starts loading immediately and is connected to the core by `start`, so a node loads its workers while it opens
  * its store.
  *
- * Promises: when the worker ends, for whatever reason, both channels to it are closed, every pending call fails with
- * `workerLost`, and `onEnd` is called once.
- * Leaves to others: whether there will be a next life (`supervisor.ts`).
+ * When the worker ends for any reason, both channels are closed, every pending call fails with `workerLost`, and `onEnd` is
+ * called once. `supervisor.ts` decides whether to restart it.
  */
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';

@@ -1,7 +1,6 @@
 /**
- * One job in a thread of its own, which ends with it: for what is needed rarely and would keep the loop for long.
- *
- * Promises: what the job refuses is refused to the caller; a thread that ends without an answer is an error.
+ * Runs one job in a temporary thread, for rare work that would block the event loop. The job's refusal is passed to the
+ * caller, and a thread that exits without a result is an error.
  */
 import { parentPort, Worker, workerData } from 'node:worker_threads';
 import { type ErrorData, OperationError } from '../base/errors.ts';

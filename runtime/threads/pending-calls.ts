@@ -1,9 +1,8 @@
 /**
- * Calls that wait for an answer: bounded in number, each with a deadline.
+ * A bounded set of calls that wait for an answer, each with a deadline.
  *
- * Promises: every call that was added is settled exactly once: by its answer, by `deadlinePassed` or by `failAll`.
- * One timer serves all of them, set for the earliest deadline: with a timer each, the timers would cost more than
- * the calls, and nearly all of them are cancelled.
+ * Every call settles exactly once: with its answer, with `deadlinePassed`, or through `failAll`. One timer, set to the
+ * earliest deadline, serves all calls. A timer per call would cost more than the call, and would almost always be cancelled.
  */
 import type { Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';

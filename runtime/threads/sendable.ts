@@ -1,9 +1,9 @@
 /**
- * Values made fit to cross a thread by structured clone.
+ * Prepares values for structured clone.
  *
- * Two traps are closed here. A `Buffer` is often a window on a shared pool, and a clone copies the whole pool: slow,
- * and it would show one session's bytes to another thread. And one function anywhere in a batch would fail the whole
- * batch: it is refused here, at the call that brought it.
+ * A `Buffer` is often a view of a shared pool. Cloning it would copy the entire pool, which is slow and exposes other
+ * sessions' bytes, so it is copied out first. A function would fail the entire batch, so it is rejected at the call that
+ * contains it.
  */
 import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { limits } from '../base/limits.ts';

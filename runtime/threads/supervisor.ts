@@ -1,10 +1,9 @@
 /**
- * Keeps one edge worker alive.
+ * Keeps one edge worker running.
  *
- * Promises: a worker that crashes is started again with the configuration as it is then, after a wait that doubles up to
- * `workerRestartMsMax` while it goes on crashing; the core lives on. Calls made meanwhile fail with the transient code
- * `workerLost`.
- * Leaves to others: one life of the thread (`edge-worker.ts`), what the worker does (its entry file).
+ * A crashed worker is restarted with the current configuration, after a delay that doubles up to `workerRestartMsMax` while it
+ * keeps crashing. The core is not affected. Calls in the meantime fail with the transient code `workerLost`. `edge-worker.ts`
+ * manages each run of the thread.
  */
 import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * What one worker follows: many listeners share one subscription of the core, and a late one gets the value that the
- * others already have.
+ * The subscriptions of one worker. Listeners of a topic share one subscription at the core, and a late listener receives the
+ * latest value.
  */
 import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
