@@ -1,5 +1,5 @@
 /** The `ringpost` command on a machine whose Node is too old or missing, or whose C library is too old. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -112,14 +112,11 @@ void test(
   },
 );
 
-void test('ringpost: without the bundled Node it says what is wrong and what cures it', needsOlder, async (t) => {
+void test('ringpost: without the bundled Node it reports the problem and the fix', needsOlder, async (t) => {
   const command = tree(t, '.', { 'runtime/main.ts': program });
   const { code, errors } = await ending(launch(old, command, 'status'));
   equal(code, 1);
-  match(
-    errors,
-    /^ringpost does not start: it needs Node 24 or newer, this is v\d+\..*node-linux-\w+.*--include=optional/,
-  );
+  match(errors, /Node 24\b.* v\d+\..*node-linux-\w+.*Fix: .*--include=optional/);
 });
 
 /** Starts the command as if the system had this version of glibc. */
@@ -133,12 +130,14 @@ void test('ringpost: an old glibc is named where the storage engine is needed an
   for (const version of ['2.31', '2.9']) {
     const { code, errors } = await withGlibc(version, command, 'start');
     equal(code, 1);
-    ok(errors.includes(`needs glibc 2.34 or newer, and this system has ${version}. Fix:`), errors);
+    match(errors, new RegExp(`glibc 2\\.34\\b.* ${version}\\b.* Fix: `));
   }
   equal((await withGlibc('2.34', command, 'start')).code, 0);
   equal((await withGlibc('2.31', command, 'status')).code, 0);
-  linkPackages(command);
-  equal((await withGlibc('2.31', command, 'start')).code, 0);
+  // A new tree: without NODE_COMPILE_CACHE, the runs above have created node_modules for their cache.
+  const linked = tree(t, '.', { 'runtime/main.ts': program });
+  linkPackages(linked);
+  equal((await withGlibc('2.31', linked, 'start')).code, 0);
 });
 
 void test('ringpost --version: an older Node says the version of the package', needsOlder, async () => {

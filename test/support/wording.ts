@@ -3,23 +3,23 @@
  * After rewording one of these messages, change it here.
  */
 export const wording = {
-  quickstartReady: /Send it a mail/,
-  waitingForNodes: /This node runs and waits for the others/,
+  quickstartReady: /in another terminal/i,
+  waitingForNodes: /wait(s|ing) for (the )?other/,
   settingDeferred: (key: string): RegExp => new RegExp(`${key} will be set when enough other nodes are running`),
   corruption: /damaged|checksum|corrupt/i,
   diskFailure: /durable|disk/i,
   connectionLimit: /too many|\(closed\)/i,
 
-  leavePlan: /This node leaves: \d+ copies to make/,
+  leavePlan: /\d+ replicas to create/,
   dryRun: /Nothing was changed/,
   hasLeft: (node: string): RegExp => new RegExp(`^${node} has left the cluster`),
-  isRemoved: (node: string): RegExp => new RegExp(`${node} is removed, and all shards have their copies`),
-  emptyShards: /would begin EMPTY:\n {2}\d/,
-  alreadyPromoted: /was done at/,
+  isRemoved: (node: string): RegExp => new RegExp(`${node} was removed\\. All shards have their replicas`),
+  emptyShards: /would start EMPTY:\n {2}\d/,
+  alreadyPromoted: /finished at/,
 
-  localClusterReady: /Ctrl-C stops all\./,
+  localClusterReady: /Press Ctrl-C/,
   localClusterPids: /process (\d+) {2}SMTP/g,
-  localNodeKilled: /was ended by SIGKILL\. The others go on\. Start it again: /,
-  newPassword: /shown only now: \S+/,
-  passwordUnchanged: /Its password stays as it is/,
+  localNodeKilled: /SIGKILL\. 2 nodes are still running\. Restart it with: /,
+  newPassword: /shown only once\): \S+/,
+  passwordUnchanged: /password is unchanged/,
 } as const;
