@@ -84,7 +84,7 @@ export interface ClusterEvents {
   /** A peer sent what cannot be, or what is not for it to say. Nothing of it was taken. */
   refused(from: NodeId, what: string, error: unknown): void;
   alive(node: NodeId, isAlive: boolean): void;
-  shouldLead(shouldLead: boolean, reason: string): void;
+  shouldLead(shouldLead: boolean, reason: string, fix?: string): void;
   /** A notice that waits, since a body of it cannot be read here. */
   undeliverable(error: unknown): void;
   /** Replicas do not agree, or a row is rotten. `isRepaired`: another replica has what is lacking here, and it is copied. */
@@ -277,7 +277,7 @@ export class Cluster implements CoreCluster {
     this.#engine.query({ ...theCluster, query: { kind: 'map' }, principal, local: true }, (outcome) => {
       found = outcome;
     });
-    invariant(found !== undefined, 'a local query answers at once');
+    invariant(found !== undefined, 'a local query answers synchronously');
     return found.ok ? (found.answer as ClusterMap | null) : null;
   }
 
@@ -313,9 +313,10 @@ export class Cluster implements CoreCluster {
           if (shard === metadataShard(shardCount)) this.membership.stateChanged();
         },
       },
-      refusedFrame: (from, error) => events.refused(from, 'a frame of groups', error),
-      different: (shard, of) => events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
-      rotten: (shard, row, isRepaired) => events.damage(`the row ${row} fails its checksum`, shard, isRepaired),
+      refusedFrame: (from, error) => events.refused(from, 'a replication frame', error),
+      different: (shard, of) =>
+        events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
+      rotten: (shard, row, isRepaired) => events.damage(`row ${row} failed its checksum`, shard, isRepaired),
       isWanted: (shard) => this.#desired === null || isWanted(this.#desired, shard, self),
       // Where there is no map, all were started as one.
       mayTellRemoved: () => this.membership.map === null || isOn(this.membership.map, feature.purging),
@@ -354,8 +355,8 @@ export class Cluster implements CoreCluster {
           events.campaigns?.(groups.length);
           this.host.campaign(groups);
         },
-        shouldLead: (shouldLead, reason) => {
-          events.shouldLead(shouldLead, reason);
+        shouldLead: (shouldLead, reason, fix) => {
+          events.shouldLead(shouldLead, reason, fix);
           this.mover.wake();
         },
         refused: (node, reason) => events.refused(node, reason, null),
@@ -377,7 +378,7 @@ export class Cluster implements CoreCluster {
       transport: this.#channels.of(channel.calls),
       clock: parts.clock,
       limits: parts.limits,
-      reports: { refusedFrame: (from, error) => events.refused(from, 'a call', error) },
+      reports: { refusedFrame: (from, error) => events.refused(from, 'an RPC frame', error) },
     });
   }
 
@@ -421,7 +422,7 @@ export class Cluster implements CoreCluster {
       },
       receive: (received) => this.#engine!.receiveNotice(received),
       reports: {
-        refusedFrame: (from, error) => events.refused(from, 'a notice', error),
+        refusedFrame: (from, error) => events.refused(from, 'a notice frame', error),
         undeliverable: (error) => events.undeliverable(error),
       },
     });

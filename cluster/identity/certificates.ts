@@ -62,11 +62,11 @@ export function caHash(of: string | X509Certificate): string {
  */
 export function nodeOfCertificate(of: string | X509Certificate): NodeId {
   const certificate = typeof of === 'string' ? parseCertificate(of) : of;
-  if (certificate.ca) throw badNodeCertificate('it is one of a CA');
+  if (certificate.ca) throw badNodeCertificate('it is a CA certificate');
   const names = certificate.subject.split('\n').filter((line) => line.startsWith('CN='));
   const [name = ''] = names.map((line) => line.slice('CN='.length));
   if (names.length === 1 && isNodeName(name)) return nodeId(name);
-  throw badNodeCertificate(`its subject ${JSON.stringify(certificate.subject.slice(0, 100))} names no node`);
+  throw badNodeCertificate(`its subject ${JSON.stringify(certificate.subject.slice(0, 100))} is not a node name`);
 }
 
 /** @throws {OperationError} `badNodeCertificate` */
@@ -75,7 +75,9 @@ export function parseCertificate(pem: string): X509Certificate {
     return new X509Certificate(pem);
   } catch (cause) {
     // What OpenSSL says of it helps nobody: it is not PEM, or torn.
-    throw badNodeCertificate(`it is not PEM (${cause instanceof Error ? cause.message.slice(0, 100) : 'unreadable'})`);
+    throw badNodeCertificate(
+      `it is not valid PEM (${cause instanceof Error ? cause.message.slice(0, 100) : 'unreadable'})`,
+    );
   }
 }
 

@@ -1,147 +1,189 @@
-/** Every operating error of this folder. Each text says what is wrong and what cures it. */
-import { OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
+/** Operating errors of node identity and joining. */
+import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 import { formatSize } from '../../runtime/base/sizes.ts';
 
-const said = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+const messageOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
-// ---- the data directory ------------------------------------------------------------------------------------------------
+// ---- the data directory ---------------------------------------------------------------------------------------------
 
-/** Other nodes refuse a disk that has forgotten what it told them, and a start on an empty directory makes a new cluster. */
+/** Other nodes reject a disk that has forgotten what it told them, and a start on an empty directory founds a new cluster. */
 const rejoin =
-  'If other nodes hold copies, move the directory away and join anew under another name (ringpost join); a backup is for a lone node';
+  'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +
+  'Restore a backup only on a single node.';
 
-export const marksDamaged = (cause: unknown): OperationError => {
-  const text = `the marks of this node's starts are damaged on this disk: ${said(cause)}. ${rejoin}`;
-  return new OperationError({ code: 'marksDamaged', transient: false, text }, cause);
-};
+const sameVersion = 'check that both nodes run the same version.';
+
+export const marksDamaged = (cause: unknown): OperationError =>
+  refused(
+    'marksDamaged',
+    {
+      problem: `The boot records of this node are corrupt: ${messageOf(cause)}.`,
+      fix: rejoin,
+    },
+    cause,
+  );
 
 export const identityDamaged = (path: string, what: string): OperationError =>
-  refused('identityDamaged', `${path} ${what}; without it this node cannot prove who it is. ${rejoin}`);
+  refused('identityDamaged', {
+    problem: `${path} ${what}, so this node cannot prove its identity.`,
+    fix: rejoin,
+  });
 
-export const identityUnusable = (path: string, cause: unknown): OperationError => {
-  const text = `${path} cannot be used: ${said(cause)}. Cure: let this user read and write the data directory`;
-  return new OperationError({ code: 'identityUnusable', transient: false, text }, cause);
-};
+export const identityUnusable = (path: string, cause: unknown): OperationError =>
+  refused(
+    'identityUnusable',
+    {
+      problem: `Cannot access ${path}: ${messageOf(cause)}.`,
+      fix: 'give this user read and write access to the data directory.',
+    },
+    cause,
+  );
 
 export const identityLost = (directory: string): OperationError =>
-  identityDamaged(directory, 'has mail and log of a node, and neither its key nor its certificate any more');
+  identityDamaged(directory, 'holds the mail and log of a node but neither its key nor its certificate');
 
 export const keyReplaced = (directory: string): OperationError =>
-  identityDamaged(`${directory}/mesh-key.pem`, 'is not the key that the cluster knows this node by');
+  identityDamaged(`${directory}/mesh-key.pem`, 'is not the key that the cluster has on record');
 
 export const notFounder = (node: string): OperationError =>
-  refused(
-    'notFounder',
-    `node ${node} has joined a cluster and does not found one. Start the other nodes: it finds them`,
-  );
+  refused('notFounder', {
+    problem: `Node ${node} has joined a cluster and cannot found one.`,
+    fix: 'start the other nodes of its cluster.',
+  });
 
-// ---- certificates ------------------------------------------------------------------------------------------------------
+// ---- certificates ---------------------------------------------------------------------------------------------------
 
 export const badNodeKey = (): OperationError =>
-  refused('badNodeKey', "a node's key is an ECDSA P-256 public key in PEM; are both nodes of the same version?");
+  refused('badNodeKey', {
+    problem: 'The node key is not an ECDSA P-256 public key in PEM format.',
+    fix: sameVersion,
+  });
 
 export const badNodeCertificate = (what: string): OperationError =>
-  refused('badNodeCertificate', `no certificate of a node: ${what}`);
+  refused('badNodeCertificate', `Invalid node certificate: ${what}.`);
 
-export const sealBroken = (cause: unknown): OperationError => {
-  const text =
-    "the key of the cluster's authority does not open with this node's mesh-key.pem. Is it the key that the node joined with? " +
-    'If so, another node seals it anew: ringpost ca rotate';
-  return new OperationError({ code: 'sealBroken', transient: false, text }, cause);
-};
+export const sealBroken = (cause: unknown): OperationError =>
+  refused(
+    'sealBroken',
+    {
+      problem: "Cannot decrypt the cluster's CA key with this node's mesh-key.pem.",
+      fix: 'check that this is the key the node joined with. If it is, run "ringpost ca rotate" on another node.',
+    },
+    cause,
+  );
 
-// ---- joining -----------------------------------------------------------------------------------------------------------
+// ---- joining --------------------------------------------------------------------------------------------------------
 
-export const badToken = (what: string): OperationError =>
-  refused('badToken', `${what}. A member prints a token with: ringpost token create`);
+export const badToken = (problem: string): OperationError =>
+  refused('badToken', {
+    problem: `${problem}.`,
+    fix: 'copy the complete join token again, or run "ringpost token create" on a member.',
+  });
 
 export const badAddress = (text: string): OperationError =>
-  refused(
-    'badAddress',
-    `${JSON.stringify(text.slice(0, 80))} is no address of a member: a host with the port of its mesh.listen, such as ` +
-      'n1.example.org:2580 or [2001:db8::1]:2580',
-  );
+  refused('badAddress', {
+    problem: `${JSON.stringify(text.slice(0, 80))} is not a valid member address.`,
+    fix: 'give a host and its mesh.listen port, such as n1.example.org:2580 or [2001:db8::1]:2580.',
+  });
 
 export const badNodeName = (text: string): OperationError =>
-  refused(
-    'badNodeName',
-    `${JSON.stringify(text.slice(0, 80))} is no name of a node: up to 32 of a-z, 0-9 and -, with no - in front`,
-  );
+  refused('badNodeName', {
+    problem: `${JSON.stringify(text.slice(0, 80))} is not a valid node name.`,
+    fix: 'use up to 32 characters from a-z, 0-9 and "-", not starting with "-".',
+  });
 
 export const alreadyJoined = (path: string, node: string): OperationError =>
-  refused('alreadyJoined', `${path} is node ${node} of this cluster already. Start it: ringpost start --data ${path}`);
+  refused('alreadyJoined', {
+    problem: `${path} has already joined this cluster as node ${node}.`,
+    fix: `run "ringpost start --data ${path}".`,
+  });
 
 export const directoryTaken = (path: string, node: string): OperationError =>
-  refused('directoryTaken', `${path} holds node ${node} already. Join with an empty directory: --data DIR`);
+  refused('directoryTaken', {
+    problem: `${path} already holds node ${node}.`,
+    fix: 'choose an empty directory with --data DIR.',
+  });
 
 export const memberUnreachable = (address: string, cause: unknown): OperationError =>
   tryLater(
     'memberUnreachable',
-    `${address} cannot be reached: ${said(cause)}. Is a node running there, and does its mesh.listen (default: this ` +
-      'machine only) take connections from here?',
+    {
+      problem: `Cannot connect to ${address}: ${messageOf(cause)}.`,
+      fix: 'check that a node runs there and that its mesh.listen (default: loopback only) accepts connections from this machine.',
+    },
     cause,
   );
 
 export const notAMember = (address: string, what: string): OperationError =>
-  refused(
-    'notAMember',
-    `${address} is no door of a cluster: ${what}. Give the port of mesh.listen of a member, not one of mail or HTTP`,
-  );
+  refused('notAMember', {
+    problem: `${address} is not the mesh listener of a Ringpost node: ${what}.`,
+    fix: 'use the mesh.listen port of a member, not a mail or HTTP port.',
+  });
 
 export const otherCluster = (address: string): OperationError =>
-  refused(
-    'otherCluster',
-    `${address} is not of the cluster that gave out the token: another one answers there, or somebody in between. ` +
-      "Nothing was sent to it. Check the address, or make a token there (one from before a change of the cluster's authority " +
-      'is void): ringpost token create',
-  );
+  refused('otherCluster', {
+    problem:
+      `${address} does not belong to the cluster that issued the token: another cluster answers there, or the connection is ` +
+      'intercepted. Nothing was sent to it.',
+    fix: 'check the address, or run "ringpost token create" on that node. A CA rotation invalidates earlier tokens.',
+  });
 
 export const clockOff = (what: string, nowMs: number): OperationError =>
-  refused(
-    'clockOff',
-    `${what}, and here it is ${new Date(nowMs).toISOString()}. Set the clock of this machine (NTP), then repeat`,
-  );
+  refused('clockOff', {
+    problem: `${what}, and the time on this machine is ${new Date(nowMs).toISOString()}.`,
+    fix: 'synchronize the clock of this machine (NTP), then retry.',
+  });
 
-const thenRepeat = 'then repeat this: the token and the name are still good';
+const thenRetry = 'then retry. The token and the node name are still valid.';
 
 export const clocksApart = (aheadMs: number, memberMs: number): OperationError =>
-  refused(
-    'clockOff',
-    `the clock of the new node is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the member's, ` +
-      `where it is ${new Date(memberMs).toISOString()}. Cure: let NTP set the one that is wrong, ${thenRepeat}`,
-  );
+  refused('clockOff', {
+    problem:
+      `The clock of the new node is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the member's ` +
+      `clock, which shows ${new Date(memberMs).toISOString()}.`,
+    fix: `synchronize the wrong clock (NTP), ${thenRetry}`,
+  });
 
 export const versionUnfit = (version: string, what: string, member: string, theirs: string): OperationError =>
-  refused(
-    'versionUnfit',
-    `version ${version} ${what}. Cure: give the new node the version that ${member} runs (${theirs}), ${thenRepeat}`,
-  );
+  refused('versionUnfit', {
+    problem: `Version ${version} ${what}.`,
+    fix: `install the version that ${member} runs (${theirs}) on the new node, ${thenRetry}`,
+  });
 
 export const diskFull = (path: string, freeBytes: number, neededBytes: number): OperationError =>
-  refused(
-    'diskFull',
-    `the disk of ${path} has ${formatSize(freeBytes)} free, and this node needs ${formatSize(neededBytes)} to work at all ` +
-      `(store.freeBytesMin). Cure: free space there or choose another --data, ${thenRepeat}`,
-  );
+  refused('diskFull', {
+    problem:
+      `The disk of ${path} has ${formatSize(freeBytes)} free, and this node needs at least ${formatSize(neededBytes)} ` +
+      '(store.freeBytesMin).',
+    fix: `free space there or choose another --data, ${thenRetry}`,
+  });
 
 export const noDryRun = (address: string): OperationError =>
-  refused(
-    'noDryRun',
-    `${address} runs a version that knows no dry run of a join; nothing was changed. Cure: upgrade it, or join without --dry-run`,
-  );
+  refused('noDryRun', {
+    problem: `${address} runs a version that does not support a dry run of a join. Nothing was changed.`,
+    fix: 'upgrade that node, or join without --dry-run.',
+  });
 
 export const badJoinRequest = (what: string): OperationError =>
-  refused('badJoinRequest', `this is no request to join: ${what}; are both nodes of the same version?`);
+  refused('badJoinRequest', {
+    problem: `Invalid join request: ${what}.`,
+    fix: sameVersion,
+  });
 
 export const badJoinAnswer = (address: string, what: string): OperationError =>
-  refused('badJoinAnswer', `${address} answered what this node does not take: ${what}. Do both run the same version?`);
+  refused('badJoinAnswer', {
+    problem: `Invalid join response from ${address}: ${what}.`,
+    fix: sameVersion,
+  });
 
-export const doorBusy = (): OperationError =>
-  tryLater('busy', 'too many nodes are joining at this moment; repeat it in a few seconds');
+export const joinBusy = (): OperationError =>
+  tryLater('busy', {
+    problem: 'Too many nodes are joining at the same time.',
+    fix: 'retry in a few seconds.',
+  });
 
 export const otherRole = (address: string, wanted: string): OperationError =>
-  refused(
-    'otherRole',
-    `${address} did not let this node in as ${wanted === 'witness' ? 'a witness' : 'a full node'}: it is older than witnesses are. Cure: run the ` +
-      'same version on all nodes, then join under another name',
-  );
+  refused('otherRole', {
+    problem: `${address} did not admit this node as ${wanted === 'witness' ? 'a witness' : 'a full node'}: its version does not support witnesses.`,
+    fix: 'run the same version on all nodes, then join with a new node name.',
+  });

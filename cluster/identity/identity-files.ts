@@ -111,7 +111,7 @@ export async function readPromotion(directory: string): Promise<PromotionOrder |
 }
 
 export const promotionDamaged = (directory: string): Error =>
-  identityDamaged(join(resolve(directory), promotionName), 'is no order to promote this node');
+  identityDamaged(join(resolve(directory), promotionName), 'is not a valid promotion order');
 
 export async function writePromotion(directory: string, order: PromotionOrder): Promise<void> {
   await replaceFile(directory, promotionName, `${JSON.stringify(order)}\n`, secretMode);
@@ -152,7 +152,7 @@ export async function readKey(directory: string): Promise<string | null> {
     return there;
   } catch {
     // The name of a node is bound to its key: another one in its place would only be refused by all others.
-    throw identityDamaged(path, 'is no private key');
+    throw identityDamaged(path, 'is not a valid private key');
   }
 }
 
@@ -206,7 +206,7 @@ function parseJson(path: string, text: string): Readonly<Record<string, unknown>
     return (typeof value === 'object' && value !== null ? value : {}) as Readonly<Record<string, unknown>>;
   } catch {
     // Each of these files is replaced as a whole, so it was changed by somebody else.
-    throw identityDamaged(path, 'is not JSON');
+    throw identityDamaged(path, 'is not valid JSON');
   }
 }
 
@@ -221,7 +221,7 @@ function parseMembers(path: string, text: string): Members {
     nodes.every(isMember) &&
     Array.isArray(features) &&
     features.every((each) => typeof each === 'string');
-  if (!isWhole) throw identityDamaged(path, 'lacks a field');
+  if (!isWhole) throw identityDamaged(path, 'lacks a required field');
   const members = nodes as readonly { id: string; address: string }[];
   return {
     clusterId,

@@ -43,9 +43,9 @@ export async function callMember(call: MemberCall): Promise<MemberReply> {
   // The other end is nobody yet: this machine's own authorities know nothing of it, so its chain is looked at below.
   const socket = connect({ ...call.to, rejectUnauthorized: false, minVersion: 'TLSv1.3' });
   try {
-    await within(call, connectMsMax, 'no answer', secured(socket, call));
+    await within(call, connectMsMax, 'no response', secured(socket, call));
     proveMember(socket, call);
-    return await within(call, callMsMax, 'it took the request and does not answer', posted(socket, call));
+    return await within(call, callMsMax, 'it accepted the request but sent no response', posted(socket, call));
   } finally {
     socket.destroy();
   }
@@ -60,11 +60,11 @@ function secured(socket: TLSSocket, { address }: MemberCall): Promise<void> {
     socket.once('secureConnect', resolve);
     // For as long as the socket lives: an error that nobody listens for would end the process.
     const failed = (error: Error & { readonly reason?: string }): void => {
-      if (isReached) reject(notAMember(address, `it speaks no TLS there (${error.reason ?? error.message})`));
+      if (isReached) reject(notAMember(address, `the TLS handshake failed (${error.reason ?? error.message})`));
       else reject(memberUnreachable(address, error));
     };
     socket.on('error', failed);
-    socket.once('close', () => failed(new Error('it hung up')));
+    socket.once('close', () => failed(new Error('the connection was closed')));
   });
 }
 
@@ -74,7 +74,7 @@ function proveMember(socket: TLSSocket, { address, caHash: pinned, clock }: Memb
   const ca = leaf === undefined ? undefined : chainOf(leaf).find((each) => caHash(each) === pinned);
   if (leaf === undefined || ca === undefined || !isIssuedBy(leaf, ca)) throw otherCluster(address);
   nodeOfCertificate(leaf);
-  requireInTime(leaf, `the certificate of ${address}`, clock.nowMs());
+  requireInTime(leaf, `The certificate of ${address}`, clock.nowMs());
 }
 
 /** The certificates that the other end showed, as far as each is the issuer of the one before. */
@@ -90,10 +90,10 @@ function chainOf(leaf: X509Certificate): X509Certificate[] {
 /** @throws {OperationError} `clockOff`: certificates of a cluster are made for long, and a day ahead */
 export function requireInTime(certificate: X509Certificate, what: string, nowMs: number): void {
   if (nowMs < certificate.validFromDate.getTime()) {
-    throw clockOff(`${what} begins at ${certificate.validFromDate.toISOString()}`, nowMs);
+    throw clockOff(`${what} is not valid before ${certificate.validFromDate.toISOString()}`, nowMs);
   }
   if (nowMs > certificate.validToDate.getTime()) {
-    throw clockOff(`${what} ended at ${certificate.validToDate.toISOString()}`, nowMs);
+    throw clockOff(`${what} expired at ${certificate.validToDate.toISOString()}`, nowMs);
   }
 }
 
@@ -119,13 +119,14 @@ function posted(socket: TLSSocket, { address, body }: MemberCall): Promise<Membe
       response.on('data', (part: Buffer) => {
         bytes += part.length;
         if (bytes <= joinAnswerBytesMax) parts.push(part);
-        else reject(notAMember(address, 'its answer has no end'));
+        else reject(notAMember(address, 'its response is too large'));
       });
       response.once('error', failed);
-      response.once('aborted', () => failed(new Error('the answer was cut off')));
+      response.once('aborted', () => failed(new Error('the response was truncated')));
       response.once('end', () => {
         const parsed = jsonOf(Buffer.concat(parts).toString('utf8'));
-        if (parsed === undefined) reject(notAMember(address, `it answered ${response.statusCode} without JSON`));
+        if (parsed === undefined)
+          reject(notAMember(address, `it returned HTTP ${response.statusCode} without a JSON body`));
         else resolve({ status: response.statusCode ?? 0, body: parsed });
       });
     });

@@ -148,7 +148,7 @@ async function askMember(
   const { status, body } = await callMember({ to, address, caHash: token.caHash, body: request, clock });
   if (status === 200) return body;
   const refusal = decodeRefusal(body);
-  if (refusal === null) throw notAMember(address, `it answered ${status}`);
+  if (refusal === null) throw notAMember(address, `it returned HTTP ${status}`);
   if (protocol === dryRunProtocol && refusal.code === 'badJoinRequest') throw noDryRun(address);
   throw new OperationError(refusal);
 }
@@ -185,10 +185,12 @@ function requireOurs(answer: JoinAnswer, { node, publicKeyPem, caHash: pinned, a
   const authorities = [first, ...others].map((each) => certificateOf(each, address));
   const certificate = certificateOf(answer.certificate, address);
   const isOurs = authorities.some((ca) => caHash(ca) === pinned);
-  if (!isOurs || !isIssuedBy(certificate, authorities[0]!)) throw badJoinAnswer(address, 'a certificate of another CA');
-  if (nodeOfCertificate(certificate) !== node) throw badJoinAnswer(address, 'a certificate for another name');
-  if (keyHashOf(certificate) !== keyHashOf(publicKeyPem)) throw badJoinAnswer(address, 'a certificate for another key');
-  requireInTime(certificate, "the new certificate, by the member's clock,", nowMs);
+  if (!isOurs || !isIssuedBy(certificate, authorities[0]!))
+    throw badJoinAnswer(address, 'the certificate is from another CA');
+  if (nodeOfCertificate(certificate) !== node) throw badJoinAnswer(address, 'the certificate is for another name');
+  if (keyHashOf(certificate) !== keyHashOf(publicKeyPem))
+    throw badJoinAnswer(address, 'the certificate is for another key');
+  requireInTime(certificate, "The new certificate, dated by the member's clock,", nowMs);
 }
 
 function certificateOf(pem: string, address: string): X509Certificate {
@@ -196,6 +198,6 @@ function certificateOf(pem: string, address: string): X509Certificate {
     return new X509Certificate(pem);
   } catch {
     // What is wrong with it helps nobody here: the two programs do not fit.
-    throw badJoinAnswer(address, 'a certificate that is none');
+    throw badJoinAnswer(address, 'a certificate cannot be parsed');
   }
 }

@@ -20,7 +20,7 @@ import { bundleFor, keyHashOf } from '../mesh/authority-bundle.ts';
 import { openCa, sealForNodes } from './ca-key.ts';
 import { issueBeside } from './certificate-thread.ts';
 import { nodePublicKey } from './certificates.ts';
-import { doorBusy } from './codes.ts';
+import { joinBusy } from './codes.ts';
 import { judgeFitness } from './join-fitness.ts';
 import {
   decodeJoinRequest,
@@ -58,7 +58,7 @@ const askMsMax = 20_000;
 export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Promise<JoinReply> {
   let underWay = 0;
   return async (request) => {
-    if (underWay >= underWayMax) return refusal(doorBusy());
+    if (underWay >= underWayMax) return refusal(joinBusy());
     underWay++;
     try {
       const answer = await answerJoin(request, options);
@@ -136,8 +136,8 @@ const statusOf: Readonly<Record<string, number>> = {
 };
 
 function refusal(error: unknown): JoinReply & { readonly body: { readonly code: string; readonly text: string } } {
-  const { code, text, transient } = errorData(error);
-  return { status: statusOf[code] ?? (transient ? 503 : 500), body: { code, text, transient } };
+  const body = errorData(error);
+  return { status: statusOf[body.code] ?? (body.transient ? 503 : 500), body };
 }
 
 function nodeOf(request: unknown): string | null {

@@ -34,9 +34,9 @@ function judgeProgram(
     if (state === 'removed' || started === null) continue;
     const { protocol = [1, 1], features: theirs = [] } = started;
     const unfit = (what: string): OperationError => versionUnfit(version, what, id, started.version);
-    if (meshProtocol[1] < protocol[0]) return unfit(`is too old to speak with ${id}`);
-    if (meshProtocol[0] > protocol[1]) return unfit(`is too new to speak with ${id}`);
-    if (lacking.length > 0) return unfit(`cannot do what the cluster does by now (${lacking.join(', ')})`);
+    if (meshProtocol[1] < protocol[0]) return unfit(`is too old to communicate with ${id}`);
+    if (meshProtocol[0] > protocol[1]) return unfit(`is too new to communicate with ${id}`);
+    if (lacking.length > 0) return unfit(`lacks features that the cluster uses (${lacking.join(', ')})`);
     const unread = features.filter((name) => isOfRows(name) && !theirs.includes(name));
     if (unread.length > 0) return unfit(`writes rows that ${id} cannot read (${unread.join(', ')})`);
   }

@@ -2,6 +2,7 @@
  * What crosses the door by which a node comes in: `POST /v1/join`, JSON both ways. Either end may be broken or hostile: what
  * it sends is read field by field, with bounds.
  */
+import type { ErrorData } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { featuresMax } from '../membership/metadata/features.ts';
 import { isNodeName } from '../membership/metadata/node-names.ts';
@@ -68,17 +69,11 @@ export interface JoinAnswer extends Partial<JoinForecast> {
   readonly nodes: readonly MemberAddress[];
 }
 
-/** What the door sends: the answer, or `{code, text, transient}` of what it refuses. */
+/** The response of the join endpoint: the answer, or the error. Nodes of the first release send no `fix` and ignore ours. */
 export interface JoinReply {
   /** HTTP. */
   readonly status: number;
-  readonly body: JoinAnswer | JoinForecast | JoinRefusal;
-}
-
-export interface JoinRefusal {
-  readonly code: string;
-  readonly text: string;
-  readonly transient: boolean;
+  readonly body: JoinAnswer | JoinForecast | ErrorData;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -86,20 +81,20 @@ type Fields = Readonly<Record<string, unknown>>;
 /** @throws {OperationError} `badJoinRequest` */
 export function decodeJoinRequest(value: unknown): JoinRequest {
   const fields = fieldsOf(value);
-  if (fields === null) throw badJoinRequest('it is no object');
+  if (fields === null) throw badJoinRequest('the body is not a JSON object');
   const text = (name: string, charactersMax: number): string => {
     const found = fields[name];
     if (typeof found === 'string' && found.length <= charactersMax) return found;
-    throw badJoinRequest(`${name} is no text of at most ${charactersMax} characters`);
+    throw badJoinRequest(`${name} is not a string of at most ${charactersMax} characters`);
   };
   const { protocol, facts } = fields;
   if (protocol !== joinProtocolVersion && protocol !== dryRunProtocol) {
-    throw badJoinRequest(`this node joins by protocol ${joinProtocolVersion}`);
+    throw badJoinRequest(`this node supports only join protocol ${joinProtocolVersion}`);
   }
   const node = text('node', 64);
-  if (!isNodeName(node)) throw badJoinRequest('node is no name of a node');
+  if (!isNodeName(node)) throw badJoinRequest('node is not a valid node name');
   const { secret } = fields;
-  if (!isSecret(secret)) throw badJoinRequest('secret has not the form of one');
+  if (!isSecret(secret)) throw badJoinRequest('secret is malformed');
   return {
     protocol,
     secret,
@@ -118,7 +113,7 @@ function decodeFacts(value: unknown): JoinerFacts {
   const { nowMs, meshProtocol, features, keepsMail } = fieldsOf(value) ?? {};
   const [min, max] = Array.isArray(meshProtocol) ? (meshProtocol as unknown[]) : [];
   if (!isAmount(nowMs) || !isAmount(min) || !isAmount(max) || !areTexts(features, featuresMax, 64)) {
-    throw badJoinRequest('facts are a time, two versions of the wire, and names of features');
+    throw badJoinRequest('facts must contain a time, a protocol range and a list of features');
   }
   return { nowMs, meshProtocol: [min, max], features, keepsMail: keepsMail !== false };
 }
@@ -127,7 +122,7 @@ function decodeFacts(value: unknown): JoinerFacts {
 export function decodeJoinForecast(value: unknown, address: string): JoinForecast {
   const { copies, bytes, tookMs, leaders, warnings } = fieldsOf(fieldsOf(value)?.['plan']) ?? {};
   const isCounted = isAmount(copies) && isAmount(bytes) && isAmount(tookMs) && isAmount(leaders);
-  if (!isCounted || !areTexts(warnings, warningsMax, 1_000)) throw badJoinAnswer(address, 'its plan');
+  if (!isCounted || !areTexts(warnings, warningsMax, 1_000)) throw badJoinAnswer(address, 'plan is invalid');
   return { plan: { copies, bytes, tookMs, leaders, warnings } };
 }
 
@@ -137,19 +132,21 @@ export function decodeJoinAnswer(value: unknown, address: string): JoinAnswer {
   const wrong = (what: string): never => {
     throw badJoinAnswer(address, what);
   };
-  if (fields === null) return wrong('it is no object');
+  if (fields === null) return wrong('the body is not a JSON object');
   const text = (name: string, charactersMax: number): string => {
     const found = fields[name];
-    return typeof found === 'string' && found !== '' && found.length <= charactersMax ? found : wrong(`its ${name}`);
+    return typeof found === 'string' && found !== '' && found.length <= charactersMax
+      ? found
+      : wrong(`${name} is invalid`);
   };
   const count = (name: string, max: number): number => {
     const found = fields[name];
     return Number.isSafeInteger(found) && (found as number) >= 1 && (found as number) <= max
       ? (found as number)
-      : wrong(`its ${name}`);
+      : wrong(`${name} is invalid`);
   };
   const { nodes } = fields;
-  if (!Array.isArray(nodes) || nodes.length > membersMax) return wrong('its nodes');
+  if (!Array.isArray(nodes) || nodes.length > membersMax) return wrong('nodes is invalid');
   return {
     clusterId: text('clusterId', 64),
     generation: count('generation', Number.MAX_SAFE_INTEGER),
@@ -157,7 +154,7 @@ export function decodeJoinAnswer(value: unknown, address: string): JoinAnswer {
     caCertificate: text('caCertificate', pemCharactersMax),
     certificate: text('certificate', pemCharactersMax),
     ...roleIn(fields),
-    nodes: nodes.map((each) => memberOf(each) ?? wrong('one of its nodes')),
+    nodes: nodes.map((each) => memberOf(each) ?? wrong('an item of nodes is invalid')),
     ...(fields['plan'] === undefined ? {} : decodeJoinForecast(fields, address)),
   };
 }
@@ -167,10 +164,11 @@ const roleIn = ({ role }: Fields): { readonly role?: NodeRole } =>
   role === 'full' || role === 'witness' ? { role } : {};
 
 /** What the other end refused, as far as it can be read. */
-export function decodeRefusal(value: unknown): JoinRefusal | null {
-  const { code, text, transient } = fieldsOf(value) ?? {};
+export function decodeRefusal(value: unknown): ErrorData | null {
+  const { code, text, transient, fix } = fieldsOf(value) ?? {};
   if (typeof code !== 'string' || !/^[A-Za-z]{1,64}$/.test(code) || typeof text !== 'string') return null;
-  return { code, text: text.slice(0, 1_000), transient: transient === true };
+  const refusal = { code, text: text.slice(0, 1_000), transient: transient === true };
+  return typeof fix === 'string' ? { ...refusal, fix: fix.slice(0, 1_000) } : refusal;
 }
 
 function memberOf(value: unknown): MemberAddress | null {

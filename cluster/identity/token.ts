@@ -41,11 +41,11 @@ export function formatToken({ caHash, secret }: JoinToken): string {
 /** White space in it, from a terminal that broke the line, does no harm. @throws {OperationError} `badToken` */
 export function parseToken(text: string): JoinToken {
   const token = text.replaceAll(/\s/g, '');
-  if (token.startsWith('rp_')) throw badToken('this is a token for the HTTP API, not one to join with');
-  if (!token.startsWith(form)) throw badToken(`a token to join with begins with ${form}`);
+  if (token.startsWith('rp_')) throw badToken('This is an HTTP API token, not a join token');
+  if (!token.startsWith(form)) throw badToken(`The join token does not start with "${form}"`);
   if (token.length !== textCharacters) {
-    const what = token.length < textCharacters ? 'a part is missing' : 'there is something behind it';
-    throw badToken(`the token has ${token.length} characters in place of ${textCharacters}: ${what}; copy it again`);
+    const what = token.length < textCharacters ? 'short' : 'long';
+    throw badToken(`The join token is too ${what}: it has ${token.length} characters instead of ${textCharacters}`);
   }
   const packed = Buffer.from(token.slice(form.length), 'base64url');
   const told = packed.subarray(0, caHashBytes + secretBytes);
@@ -53,7 +53,7 @@ export function parseToken(text: string): JoinToken {
   // The last character has two bits that say nothing: it has one right spelling too.
   const isCanonical = packed.length === packedBytes && packed.toString('base64url') === token.slice(form.length);
   if (!isCanonical || !checksumOf(told).equals(packed.subarray(told.length))) {
-    throw badToken('a character of the token is wrong; copy it again, as a whole');
+    throw badToken('The join token contains a wrong character');
   }
   return {
     caHash: told.subarray(0, caHashBytes).toString('base64url'),

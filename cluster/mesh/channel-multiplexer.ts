@@ -30,7 +30,7 @@ export class ChannelMultiplexer {
       received: (from, lane, frame) => {
         const [to, inner] = Array.isArray(frame) && frame.length === 2 ? (frame as [unknown, Frame]) : [null, null];
         const listener = typeof to === 'number' ? this.#listeners.get(to) : undefined;
-        if (listener === undefined) refused(from, `a frame for channel ${String(to).slice(0, 20)}`);
+        if (listener === undefined) refused(from, `a frame for unknown channel ${String(to).slice(0, 20)}`);
         else listener.received(from, lane, inner);
       },
       linked: (peer) => this.#each((listener) => listener.linked(peer)),

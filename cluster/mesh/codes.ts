@@ -1,99 +1,133 @@
-/** Every operating error and refusal of the mesh. Each text says what is wrong and what cures it. */
-import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
+/** Operating errors of the mesh, and the reasons for refusing a link. */
+import { type Explanation, explained, type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 import { formatGeneration } from './generation.ts';
 
-/** Why two nodes do not link: plain data, since the other side is told too. */
+/** The reason why two nodes do not link. Plain data, because it is sent to the other side. */
 export interface LinkRefusal {
-  /** camelCase and stable. */
+  /** Stable and in camelCase. */
   readonly code: string;
+  /** The problem, followed by the fix. */
   readonly text: string;
+  /** The remedy alone. Absent in refusals from nodes of the first release. */
+  readonly fix?: string;
 }
+
+const refusal = (code: string, explanation: Explanation): LinkRefusal => ({ code, ...explained(explanation) });
+
+const compatibleVersions = 'check that both nodes run compatible versions.';
 
 export const linkRefusals = {
-  wrongName: (said: string, certificate: string): LinkRefusal => ({
-    code: 'wrongName',
-    text: `a node says that it is ${said}, and its certificate is for ${certificate}. Is mesh-certificate.pem of its data directory its own?`,
-  }),
-  /** The same, before a word was said. */
-  otherNode: (meant: string, address: string, shown: string): LinkRefusal => ({
-    code: 'wrongName',
-    text: `${meant} was looked for at ${address}, and ${shown} is there. Look at mesh.advertise of both, and at mesh.dial and mesh.seeds here`,
-  }),
-  otherCluster: (node: string): LinkRefusal => ({
-    code: 'otherCluster',
-    text: `${node} belongs to another cluster. Look at the addresses: each cluster has its own certificate authority, and none is merged with another`,
-  }),
-  otherGeneration: (node: string, theirs: number, ours: number): LinkRefusal => ({
-    code: 'otherGeneration',
-    text: `${node} is of generation ${formatGeneration(theirs)} of this cluster, and this node of ${formatGeneration(ours)}, which was given up by a recovery: it joins again with an empty data directory`,
-  }),
-  generationOver: (node: string, theirs: number, ours: number): LinkRefusal => ({
-    code: 'generationOver',
-    text: `${node} is of generation ${formatGeneration(theirs)} of this cluster, which was given up by a recovery; now it is ${formatGeneration(ours)}. It joins again with an empty data directory`,
-  }),
-  protocolTooOld: (node: string, version: string): LinkRefusal => ({
-    code: 'protocolTooOld',
-    text: `${node} runs version ${version}, too old for this node: upgrade ${node}, one version after another`,
-  }),
-  protocolTooNew: (node: string, version: string): LinkRefusal => ({
-    code: 'protocolTooNew',
-    text: `${node} runs version ${version}, too new for this node: upgrade this node, one version after another`,
-  }),
-  selfLink: (node: string): LinkRefusal => ({
-    code: 'selfLink',
-    text: `an address that is said to be another node's leads to ${node} itself, or a second process runs under its name. Look at mesh.advertise, and stop the second one`,
-  }),
-  nodeRemoved: (node: string): LinkRefusal => ({
-    code: 'nodeRemoved',
-    text: `${node} was removed from the cluster; it joins again with an empty data directory and under another name`,
-  }),
-  olderIncarnation: (node: string, said: number, known: number): LinkRefusal => ({
-    code: 'olderIncarnation',
-    text: `${node} says that this is its start ${said}, and start ${known} is known: an older process or disk of it is about. Stop it, or let the node join again with an empty data directory and under another name`,
-  }),
-  diskOlder: (node: string): LinkRefusal => ({
-    code: 'diskOlder',
-    text: `the disk of ${node} does not remember what it has shown before: an older or another one was put in its place. Mail that it acknowledged would be missing, so let it join again with an empty data directory and under another name`,
-  }),
-  badHello: (node: string, what: string): LinkRefusal => ({
-    code: 'badHello',
-    text: `${node} does not say hello as it should: ${what}. Do both nodes run versions that fit?`,
-  }),
-  /** By TLS: before anybody has said a word. */
-  foreignCertificate: (where: string, what: string): LinkRefusal => ({
-    code: 'foreignCertificate',
-    text: `the certificate shown by ${where} is not of this cluster's authority (${what}). Another cluster, or another program, listens there`,
-  }),
-  certificateRefused: (where: string): LinkRefusal => ({
-    code: 'certificateRefused',
-    text: `${where} does not take this node's certificate. Does it belong to another cluster, has the certificate expired, or is a clock wrong?`,
-  }),
-  certificateTime: (where: string, what: string): LinkRefusal => ({
-    code: 'certificateTime',
-    text: `the certificate of ${where} is not valid at this moment (${what}). Compare the clocks; an expired one is renewed by its node as soon as that is linked`,
-  }),
+  wrongName: (claimed: string, certificate: string): LinkRefusal =>
+    refusal('wrongName', {
+      problem: `A node claims to be ${claimed}, but its certificate is for ${certificate}.`,
+      fix: 'check that mesh-certificate.pem in its data directory belongs to it.',
+    }),
+  /** The same mismatch, found in the TLS handshake. */
+  otherNode: (expected: string, address: string, found: string): LinkRefusal =>
+    refusal('wrongName', {
+      problem: `Expected ${expected} at ${address}, but found ${found}.`,
+      fix: 'check mesh.advertise on both nodes, and mesh.dial and mesh.seeds on this node.',
+    }),
+  otherCluster: (node: string): LinkRefusal =>
+    refusal('otherCluster', {
+      problem: `${node} belongs to another cluster. Clusters cannot be merged.`,
+      fix: 'check the configured addresses.',
+    }),
+  // Both generations must appear in these two texts, each after a space. During quorum recovery, nodes of every release look for
+  // the generation there (`../admin/quorum-recovery/agreement.ts`).
+  otherGeneration: (node: string, theirs: number, ours: number): LinkRefusal =>
+    refusal('otherGeneration', {
+      problem:
+        `${node} is in cluster generation ${formatGeneration(theirs)}. This node is in generation ${formatGeneration(ours)}, ` +
+        'which a quorum recovery has superseded.',
+      fix: 'keep the data directory of the superseded node, and join that machine again with an empty one.',
+    }),
+  generationOver: (node: string, theirs: number, ours: number): LinkRefusal =>
+    refusal('generationOver', {
+      problem:
+        `${node} is in cluster generation ${formatGeneration(theirs)}, which a quorum recovery has superseded. ` +
+        `The current generation is ${formatGeneration(ours)}.`,
+      fix: `keep the data directory of ${node}, and join that machine again with an empty one.`,
+    }),
+  protocolTooOld: (node: string, version: string): LinkRefusal =>
+    refusal('protocolTooOld', {
+      problem: `${node} runs version ${version}, which is too old for this node.`,
+      fix: `upgrade ${node}, one version at a time.`,
+    }),
+  protocolTooNew: (node: string, version: string): LinkRefusal =>
+    refusal('protocolTooNew', {
+      problem: `${node} runs version ${version}, which is too new for this node.`,
+      fix: 'upgrade this node, one version at a time.',
+    }),
+  selfLink: (node: string): LinkRefusal =>
+    refusal('selfLink', {
+      problem: `The address of another node leads to ${node} itself, or a second process runs under that name.`,
+      fix: 'check mesh.advertise, and stop any second process.',
+    }),
+  nodeRemoved: (node: string): LinkRefusal =>
+    refusal('nodeRemoved', {
+      problem: `${node} was removed from the cluster.`,
+      fix: 'to reuse the machine, join with a new name and an empty data directory.',
+    }),
+  olderIncarnation: (node: string, claimed: number, known: number): LinkRefusal =>
+    refusal('olderIncarnation', {
+      problem: `${node} reports incarnation ${claimed}, but incarnation ${known} has been seen: an older process or disk is in use.`,
+      fix: 'stop that process, or join again with a new name and an empty data directory.',
+    }),
+  diskOlder: (node: string): LinkRefusal =>
+    refusal('diskOlder', {
+      problem: `The disk of ${node} was restored from a backup or replaced, so it may lack mail that ${node} acknowledged.`,
+      fix: 'join again with a new name and an empty data directory.',
+    }),
+  badHello: (node: string, what: string): LinkRefusal =>
+    refusal('badHello', {
+      problem: `${node} sent an invalid handshake: ${what}.`,
+      fix: compatibleVersions,
+    }),
+  /** Found in the TLS handshake, before any hello. */
+  foreignCertificate: (where: string, what: string): LinkRefusal =>
+    refusal('foreignCertificate', {
+      problem: `${where} did not present a certificate from this cluster's CA (${what}).`,
+      fix: 'check the address: it may belong to another cluster or another program.',
+    }),
+  certificateRefused: (where: string): LinkRefusal =>
+    refusal('certificateRefused', {
+      problem: `${where} rejected this node's certificate.`,
+      fix: 'check that both nodes are in the same cluster, that the certificate has not expired, and that both clocks are correct.',
+    }),
+  certificateTime: (where: string, what: string): LinkRefusal =>
+    refusal('certificateTime', {
+      problem: `The certificate of ${where} is expired or not yet valid (${what}).`,
+      fix: 'compare the clocks of both nodes. A node renews its expired certificate as soon as it is linked.',
+    }),
 } as const;
 
-/** A peer sent what cannot be: its link is broken. */
-export function messageRefused(what: string): OperationError {
-  return refused('messageRefused', `what a peer sent was refused: ${what}. Do both nodes run versions that fit?`);
-}
+/** The link that carried the message is closed. */
+export const messageRefused = (what: string): OperationError =>
+  refused('messageRefused', {
+    problem: `Rejected a malformed message from a peer: ${what}.`,
+    fix: compatibleVersions,
+  });
 
 export function meshListenFailed(address: string, cause: unknown): OperationError {
   const why = (cause as { code?: unknown } | null)?.code;
-  const text =
-    why === 'EADDRINUSE'
-      ? `the mesh cannot listen on ${address}: another program does. Stop that, or set mesh.listen to another port`
-      : `the mesh cannot listen on ${address} (${String(why ?? cause)}). Set mesh.listen to an address of this machine`;
-  return refused('meshListenFailed', text);
+  const isInUse = why === 'EADDRINUSE';
+  return refused('meshListenFailed', {
+    problem: `The mesh cannot listen on ${address}: ${isInUse ? 'the address is already in use' : String(why ?? cause)}.`,
+    fix: isInUse
+      ? 'stop the other program, or set mesh.listen to another port.'
+      : 'set mesh.listen to an address of this machine.',
+  });
 }
 
-/** What a stranger is told at the door. */
-export const doorRefusals = {
-  certificateRequired: refused('certificateRequired', 'only nodes of this cluster are let in here').data,
-  noSuchPlace: refused('noSuchPlace', 'a node of this cluster finds /v1/mesh here, and one that wants to join /v1/join')
-    .data,
-  joinTooLarge: refused('joinTooLarge', 'a request to join is no longer than 16 KiB').data,
-  joinUnreadable: refused('joinUnreadable', 'a request to join is JSON').data,
-  joinClosed: tryLater('joinClosed', 'this node is not ready to let others in; try again in some seconds').data,
+/** The HTTP error bodies of the mesh listener. */
+export const listenerRefusals = {
+  certificateRequired: refused('certificateRequired', 'A node certificate of this cluster is required.').data,
+  noSuchPlace: refused('noSuchPlace', 'Not found. This listener serves only /v1/mesh and /v1/join.').data,
+  joinTooLarge: refused('joinTooLarge', 'The join request is larger than 16 KiB.').data,
+  joinUnreadable: refused('joinUnreadable', 'The join request is not valid JSON.').data,
+  joinClosed: tryLater('joinClosed', {
+    problem: 'This node is not ready to accept joins.',
+    fix: 'try again in a few seconds.',
+  }).data,
 } as const;

@@ -54,7 +54,7 @@ export class DialAttempt {
     this.#options = options;
     const { connectMsMax } = options.settings;
     this.#cancelDeadline = options.clock.after(connectMsMax, () => {
-      this.#fail({ kind: 'failed', reason: `no answer within ${connectMsMax} ms` });
+      this.#fail({ kind: 'failed', reason: `no response within ${connectMsMax} ms` });
     });
     const place = parseAddress(options.address);
     if (place === null) {
@@ -88,7 +88,7 @@ export class DialAttempt {
     const said = readHandshake(bytes, this.#options.settings);
     if (typeof said === 'string') return this.#refuse(linkRefusals.badHello(this.#options.peer, said));
     if (said.kind === 'refused') return this.#fail({ kind: 'refused', refusal: said.refusal, by: 'them' });
-    if (said.kind !== 'hello') return this.#refuse(linkRefusals.badHello(this.#options.peer, 'no hello'));
+    if (said.kind !== 'hello') return this.#refuse(linkRefusals.badHello(this.#options.peer, 'expected a hello'));
     this.#judge(lane, said.hello);
   }
 
@@ -115,7 +115,7 @@ export class DialAttempt {
     const [other] = this.#hellos.values();
     const isSame = other === undefined || other.incarnation === hello.incarnation;
     if (isSame && hello.linkId === linkId && hello.lane === lane && !this.#hellos.has(lane)) return null;
-    return linkRefusals.badHello(hello.node, 'its lanes do not fit together');
+    return linkRefusals.badHello(hello.node, 'the hellos of its streams do not match');
   }
 
   /** The peer hears why. */
@@ -159,7 +159,7 @@ const chainCodes =
   /^(SELF_SIGNED_|DEPTH_ZERO_|UNABLE_TO_|CERT_|HOSTNAME_|ERR_SSL_|ERR_TLS_CERT_|INVALID_|PATH_LENGTH_)/;
 
 function outcomeOf(error: Error | null, peer: NodeId, address: string): DialOutcome {
-  if (error === null) return { kind: 'failed', reason: 'the peer closed it' };
+  if (error === null) return { kind: 'failed', reason: 'the peer closed the connection' };
   if (isNobodyListening(error)) return { kind: 'nobodyListens' };
   if (error instanceof WrongNameError) {
     return { kind: 'refused', refusal: linkRefusals.otherNode(peer, address, error.shown), by: 'us' };

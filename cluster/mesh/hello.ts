@@ -96,8 +96,11 @@ export function encodeHandshake(said: Handshake): readonly unknown[] {
     }
     case 'ready':
       return ['ready'];
-    case 'refused':
-      return ['refused', said.refusal.code, said.refusal.text];
+    case 'refused': {
+      const { code, text, fix } = said.refusal;
+      // The fix is last and optional: nodes of the first release ignore trailing fields.
+      return fix === undefined ? ['refused', code, text] : ['refused', code, text, fix];
+    }
   }
 }
 
@@ -112,7 +115,7 @@ const featuresMax = 64;
 /** @returns what was said, or (a text) what is wrong with it. Fields that a newer version adds at the end are passed over */
 export function decodeHandshake(value: unknown, marksMax: number): Handshake | string {
   try {
-    const fields = list(value, 'what is said', 32);
+    const fields = list(value, 'the handshake', 32);
     switch (fields[0]) {
       case 'hello':
       case 'knock':
@@ -120,12 +123,9 @@ export function decodeHandshake(value: unknown, marksMax: number): Handshake | s
       case 'ready':
         return { kind: 'ready' };
       case 'refused':
-        return {
-          kind: 'refused',
-          refusal: { code: text(fields[1], 'code', nameMax), text: text(fields[2], 'text', textMax) },
-        };
+        return { kind: 'refused', refusal: decodeRefusal(fields.slice(1)) };
       default:
-        return 'neither a hello nor an answer to one';
+        return 'the handshake kind is unknown';
     }
   } catch (error) {
     if (error instanceof MalformedHelloError) return error.message;
@@ -133,10 +133,17 @@ export function decodeHandshake(value: unknown, marksMax: number): Handshake | s
   }
 }
 
+function decodeRefusal([code, message, fix]: readonly unknown[]): LinkRefusal {
+  const refusal = { code: text(code, 'code', nameMax), text: text(message, 'text', textMax) };
+  // The fix is only a convenience, since the text contains it, so an unusable one is ignored.
+  return isPrintable(fix, textMax) ? { ...refusal, fix } : refusal;
+}
+
 function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
   const [protocol, features, clusterId, generation, node, incarnation, marks, address, version, linkId, lane] = fields;
   const [min, max] = list(protocol, 'protocol', 2);
-  if (lane !== 'control' && lane !== 'log' && lane !== 'bulk') throw new MalformedHelloError('there is no such lane');
+  if (lane !== 'control' && lane !== 'log' && lane !== 'bulk')
+    throw new MalformedHelloError('the stream name is unknown');
   return {
     protocol: [whole(min, 'protocol'), whole(max, 'protocol')],
     features: list(features, 'features', featuresMax).map((name) => text(name, 'feature', nameMax)),
@@ -157,16 +164,19 @@ function decodeHello(fields: readonly unknown[], marksMax: number): Hello {
 
 function list(value: unknown, name: string, lengthMax: number): readonly unknown[] {
   if (Array.isArray(value) && value.length <= lengthMax) return value;
-  throw new MalformedHelloError(`${name} is no list, or one of more than ${lengthMax}`);
+  throw new MalformedHelloError(`${name} is not an array of at most ${lengthMax} items`);
 }
 
 function whole(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new MalformedHelloError(`${name} is no whole number of 0 or more`);
+  throw new MalformedHelloError(`${name} is not a non-negative integer`);
 }
 
-/** It is shown to operators, so that nothing in it may steer their terminals. */
+/** Operators see these strings, so they must not contain terminal control characters. */
+const isPrintable = (value: unknown, lengthMax: number): value is string =>
+  typeof value === 'string' && value.length <= lengthMax && !/[\x00-\x1f\x7f-\x9f]/.test(value);
+
 function text(value: unknown, name: string, lengthMax: number): string {
-  if (typeof value === 'string' && value.length <= lengthMax && !/[\x00-\x1f\x7f-\x9f]/.test(value)) return value;
-  throw new MalformedHelloError(`${name} is no text, or one of more than ${lengthMax} characters, or not plain`);
+  if (isPrintable(value, lengthMax)) return value;
+  throw new MalformedHelloError(`${name} is not a printable string of at most ${lengthMax} characters`);
 }

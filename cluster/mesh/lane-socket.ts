@@ -56,7 +56,7 @@ export class LaneSocket {
     ws.on('message', (data, isBinary) => {
       if (this.#isOver) return;
       if (isBinary) this.#events.message(data as Buffer);
-      else this.#end(messageRefused('a message of text'));
+      else this.#end(messageRefused('it is a text message, not a binary one'));
     });
     ws.on('ping', (words: Buffer) => {
       if (!this.#isOver) this.#events.pinged?.(words.toString('latin1'));

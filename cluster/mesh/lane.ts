@@ -62,7 +62,8 @@ export class LinkLane {
     socket.listen({
       message: (bytes) => this.take(bytes),
       pinged: (words) => events.pinged(name, words),
-      closed: (error) => events.broken(error === null ? 'the peer closed it' : error.message, isRefusal(error)),
+      closed: (error) =>
+        events.broken(error === null ? 'the peer closed the connection' : error.message, isRefusal(error)),
     });
   }
 
@@ -70,7 +71,7 @@ export class LinkLane {
     const packed = this.#packer.pack(frame);
     const { frameMessagesMax } = limits;
     if (packed.bytes + 16 > this.#settings.messageBytesMax) {
-      return this.#events.broken(`a frame of ${packed.bytes} bytes is more than a peer takes`, false);
+      return this.#events.broken(`a frame of ${packed.bytes} bytes exceeds the message size limit`, false);
     }
     // A value is a byte at least, so several frames together never hold more values than a peer takes of one message.
     if (this.#batch.count > 0 && this.#batch.bytes + packed.bytes > this.#togetherBytesMax) this.flush();
@@ -79,7 +80,7 @@ export class LinkLane {
     if (this.#batch.count >= frameMessagesMax) this.flush();
     if (this.bytesInFlight > this.#settings.queuedBytesMax[this.name]) {
       return this.#events.broken(
-        `the peer does not read: ${this.bytesInFlight} bytes wait on its ${this.name} lane`,
+        `the peer is not reading: ${this.bytesInFlight} bytes are queued on the ${this.name} stream`,
         true,
       );
     }

@@ -95,12 +95,12 @@ export class LinkAcceptor {
     const said = readHandshake(bytes, settings);
     if (typeof said === 'string') return this.#refuse(arrival, linkRefusals.badHello(certificateName, said));
     if (said.kind !== 'hello' && said.kind !== 'knock') {
-      return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'no hello'));
+      return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'expected a hello'));
     }
     const refusal = judge(said.hello, certificateName);
     if (refusal !== null) return this.#refuse(arrival, refusal);
     const isOurs = said.kind === 'knock' ? self < said.hello.node : said.hello.node < self;
-    if (!isOurs) return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'it is not its turn to dial'));
+    if (!isOurs) return this.#refuse(arrival, linkRefusals.badHello(certificateName, 'the wrong side opened the link'));
     if (said.kind === 'hello') return this.#gather(arrival, said.hello);
     this.#part(arrival.socket);
     knocked(said.hello);
@@ -120,7 +120,7 @@ export class LinkAcceptor {
     }
     if (gathering.lanes.has(lane)) {
       this.#drop(node);
-      return this.#refuse(arrival, linkRefusals.badHello(node, `a second ${lane} lane`));
+      return this.#refuse(arrival, linkRefusals.badHello(node, `it opened a second ${lane} stream`));
     }
     const gathered = gathering;
     gathered.lanes.set(lane, { arrival, hello });
@@ -149,7 +149,12 @@ export class LinkAcceptor {
     }
     if (typeof said === 'string' || said.kind !== 'ready' || gathering.lanes.size < laneNames.length) {
       this.#drop(node, gathering);
-      return this.#options.refused(node, arrival.address, linkRefusals.badHello(node, 'not ready'), 'us');
+      return this.#options.refused(
+        node,
+        arrival.address,
+        linkRefusals.badHello(node, 'expected a ready message'),
+        'us',
+      );
     }
     gathering.ready.add(lane);
     // Frames may follow at once, while another lane is not ready: what the machine has read already is kept, no more is read.

@@ -24,7 +24,7 @@ export interface LinkView {
 export function failureOf(address: string, outcome: DialOutcome): string {
   switch (outcome.kind) {
     case 'nobodyListens':
-      return `nobody listens on ${address}`;
+      return `connection refused by ${address}`;
     case 'refused':
       return outcome.refusal.text;
     case 'failed':

@@ -93,7 +93,7 @@ export class Link {
   look(): void {
     for (const lane of laneNames) {
       if (!this.#isUp) return;
-      if (!this.#lanes[lane].look(this.#readThere?.[lane] ?? null)) this.break(`nothing moves on its ${lane} lane`);
+      if (!this.#lanes[lane].look(this.#readThere?.[lane] ?? null)) this.break(`the ${lane} stream is stalled`);
     }
     const read = laneNames.map((lane) => this.#lanes[lane].bytesRead).join(' ');
     for (const lane of laneNames) this.#lanes[lane].ping(lane === 'control' ? read : '');

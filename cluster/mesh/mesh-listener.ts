@@ -13,7 +13,7 @@ import type { TLSSocket } from 'node:tls';
 import { errorData } from '../../runtime/base/errors.ts';
 import { joinPath, joinRequestBytesMax, type MeshSettings } from './settings.ts';
 import { formatAddress, type Place } from './addresses.ts';
-import { doorRefusals, type LinkRefusal, linkRefusals, meshListenFailed } from './codes.ts';
+import { listenerRefusals, type LinkRefusal, linkRefusals, meshListenFailed } from './codes.ts';
 import { LaneAcceptor, type LaneSocket, meshPath } from './lane-socket.ts';
 import { type MeshIdentity, nameIn, serverTls } from './tls.ts';
 
@@ -95,7 +95,7 @@ export class MeshListener {
       server.listen({ host: place.host, port: place.port }, resolve);
     });
     // Too many open files, and the like: it passes, and those who wait come again.
-    server.on('error', (error) => this.#options.bug('a listener of the mesh', error));
+    server.on('error', (error) => this.#options.bug('a mesh listener', error));
     this.#servers.push(server);
     return { host: place.host, port: (server.address() as AddressInfo).port };
   }
@@ -120,8 +120,8 @@ export class MeshListener {
     if (name === null) {
       const address = tls.remoteAddress ?? '';
       const isKnown = Object.keys(tls.getPeerCertificate()).length > 0 || request.url !== meshPath;
-      if (!isKnown) this.#options.refused(address, linkRefusals.foreignCertificate(address, 'it shows none'));
-      const body = JSON.stringify(doorRefusals.certificateRequired);
+      if (!isKnown) this.#options.refused(address, linkRefusals.foreignCertificate(address, 'no certificate'));
+      const body = JSON.stringify(listenerRefusals.certificateRequired);
       socket.end(`HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
       return;
     }
@@ -133,22 +133,22 @@ export class MeshListener {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const isCertified = this.#certifiedName(request.socket as TLSSocket) !== null;
     if (request.method !== 'POST' || request.url !== joinPath) {
-      const { certificateRequired, noSuchPlace } = doorRefusals;
+      const { certificateRequired, noSuchPlace } = listenerRefusals;
       return isCertified ? say(response, 404, noSuchPlace) : say(response, 403, certificateRequired);
     }
     const join = this.#options.join();
-    if (join === null) return say(response, 503, doorRefusals.joinClosed);
+    if (join === null) return say(response, 503, listenerRefusals.joinClosed);
     try {
       const body = await readBody(request, joinRequestBytesMax);
       if (body === 'gone') return;
-      if (body === 'tooLarge') return say(response, 413, doorRefusals.joinTooLarge);
+      if (body === 'tooLarge') return say(response, 413, listenerRefusals.joinTooLarge);
       const asked = parseJson(body);
-      if (asked === undefined) return say(response, 400, doorRefusals.joinUnreadable);
+      if (asked === undefined) return say(response, 400, listenerRefusals.joinUnreadable);
       const { status, body: answer } = await join(asked);
       say(response, status, answer);
     } catch (error) {
       // A fault of ours: the joiner may try again, and is told nothing of it.
-      this.#options.bug('a join', error);
+      this.#options.bug('a join request', error);
       say(response, 503, errorData(error));
     }
   }

@@ -21,14 +21,16 @@ export interface MessageBounds {
 /** @returns the frames in order @throws {OperationError} `messageRefused` */
 export function decodeMessage(bytes: Uint8Array, bounds: MessageBounds): readonly unknown[] {
   const frames = decodeValue(bytes, { ...bounds, depthMax: bounds.depthMax + 1 });
-  if (!Array.isArray(frames)) throw messageRefused('a message is no list of frames');
-  if (frames.length > bounds.framesMax) throw messageRefused(`${frames.length} frames of at most ${bounds.framesMax}`);
+  if (!Array.isArray(frames)) throw messageRefused('it is not an array of frames');
+  if (frames.length > bounds.framesMax)
+    throw messageRefused(`${frames.length} frames exceed the limit of ${bounds.framesMax}`);
   return frames;
 }
 
 /** One value that stands alone. @throws {OperationError} `messageRefused` */
 export function decodeValue(bytes: Uint8Array, bounds: Omit<MessageBounds, 'framesMax'>): unknown {
-  if (bytes.length > bounds.bytesMax) throw messageRefused(`${bytes.length} bytes of at most ${bounds.bytesMax}`);
+  if (bytes.length > bounds.bytesMax)
+    throw messageRefused(`${bytes.length} bytes exceed the limit of ${bounds.bytesMax}`);
   checkPacked(bytes, bounds);
   try {
     return unpack(bytes);
@@ -52,8 +54,8 @@ function checkPacked(bytes: Uint8Array, bounds: { readonly depthMax: number; rea
     while (left.length > 0 && left[left.length - 1] === 0) left.pop();
     if (left.length === 0) break;
     left[left.length - 1]!--;
-    if (at >= length) throw messageRefused('it ends too early');
-    if (++values > bounds.valuesMax) throw messageRefused(`more than ${bounds.valuesMax} values`);
+    if (at >= length) throw messageRefused('it is truncated');
+    if (++values > bounds.valuesMax) throw messageRefused(`it has more than ${bounds.valuesMax} values`);
     const head = bytes[at++]!;
     if (head < 0x80 || head >= 0xe0) continue;
     if (!isList(head)) {
@@ -63,11 +65,11 @@ function checkPacked(bytes: Uint8Array, bounds: { readonly depthMax: number; rea
     const inside = countInside(bytes, at, head);
     at += head < 0xa0 ? 0 : head % 2 === 0 ? 2 : 4;
     // Each value is a byte at least: a list that claims more than is there is refused before it is believed.
-    if (inside > length - at) throw messageRefused(`a list of ${inside} values in ${length} bytes`);
-    if (left.length > bounds.depthMax) throw messageRefused(`lists in lists, more than ${bounds.depthMax} deep`);
+    if (inside > length - at) throw messageRefused(`it declares ${inside} values in ${length} bytes`);
+    if (left.length > bounds.depthMax) throw messageRefused(`it is nested more than ${bounds.depthMax} levels deep`);
     left.push(inside);
   }
-  if (at !== length) throw messageRefused(at > length ? 'it ends too early' : 'something follows its end');
+  if (at !== length) throw messageRefused(at > length ? 'it is truncated' : 'it has trailing bytes');
 }
 
 /** Arrays and maps. */
@@ -115,7 +117,7 @@ function sizeBehind(bytes: Uint8Array, at: number, head: number): number {
       if (bytes[at] === 0) return 2;
       break;
   }
-  throw messageRefused(`a value of kind 0x${head.toString(16)}`);
+  throw messageRefused(`unsupported value type 0x${head.toString(16)}`);
 }
 
 /** Big-endian; bytes that are not there count as 0, and the walk ends soon behind them. */

@@ -33,9 +33,8 @@ export class RefusalLog {
     const before = this.#last.peek(of);
     const isSame = before !== undefined && before.code === refusal.code && before.by === by;
     const isQuiet = isSame && nowMs - before.loggedMs < this.#logAgainMs && nowMs >= before.loggedMs;
-    const { code, text } = refusal;
     const times = isSame ? before.times + 1 : 1;
-    this.#last.set(of, { of, by, code, text, times, atMs: nowMs, loggedMs: isQuiet ? before.loggedMs : nowMs });
+    this.#last.set(of, { ...refusal, of, by, times, atMs: nowMs, loggedMs: isQuiet ? before.loggedMs : nowMs });
     return !isQuiet;
   }
 
@@ -50,6 +49,6 @@ export class RefusalLog {
 
   /** Newest last. */
   list(): PeerRefusal[] {
-    return this.#last.values().map(({ of, by, code, text, atMs, times }) => ({ of, by, code, text, atMs, times }));
+    return this.#last.values().map(({ loggedMs: _, ...refusal }) => refusal);
   }
 }

@@ -155,7 +155,7 @@ export class WebSocketTransport implements Transport {
     const listed = new Map(places.filter(({ node }) => node !== this.#self).map((place) => [place.node, place]));
     for (const peer of this.#peers.values()) {
       const isRemoved = this.#options.known(peer.node)?.state === 'removed';
-      if (!listed.has(peer.node) && (peer.isListed || isRemoved)) this.#cut(peer, 'it is no peer any more');
+      if (!listed.has(peer.node) && (peer.isListed || isRemoved)) this.#cut(peer, 'the node is no longer a peer');
     }
     for (const place of listed.values()) {
       const peer = this.#peer(place.node);
@@ -278,7 +278,7 @@ export class WebSocketTransport implements Transport {
     const isExpected = isOther && !peer.addresses().includes(address);
     if (outcome.kind === 'refused' && !isExpected) this.#refused(peer.node, address, outcome.refusal, outcome.by);
     peer.lastFailure = failureOf(address, outcome);
-    this.#options.log.debug({ peer: peer.node }, `no link with ${peer.node}: ${peer.lastFailure}`);
+    this.#options.log.debug({ peer: peer.node }, `cannot connect to ${peer.node}: ${peer.lastFailure}`);
     if (!peer.isListed) this.#forgetGuest(peer);
   }
 
@@ -286,7 +286,7 @@ export class WebSocketTransport implements Transport {
     if (this.#isClosed) return;
     const { clock, log, refused } = this.#options;
     if (this.#refusals.note(of, refusal, by, clock.nowMs())) {
-      const said = by === 'us' ? 'refused a link with' : 'was refused by';
+      const said = by === 'us' ? 'rejected a link with' : 'link rejected by';
       log.warn({ peer: of, address, code: refusal.code }, `${said} ${of}: ${refusal.text}`);
     }
     refused?.(this.#refusals.lastOf(of)!);
@@ -304,7 +304,7 @@ export class WebSocketTransport implements Transport {
     if (old !== null) {
       peer.link = null;
       old.terminate();
-      this.#unlinked(peer, old, 'it has made a newer one');
+      this.#unlinked(peer, old, 'replaced by a newer link');
     }
     peer.dialler.stop();
     const link = new Link(greeted, this.#settings, this.#counts, clock, {
@@ -320,7 +320,7 @@ export class WebSocketTransport implements Transport {
     this.#remember(hello);
     this.#refusals.forget(peer.node);
     this.#linksMade++;
-    log.info({ peer: peer.node, address: greeted.address }, `linked with ${peer.node}`);
+    log.info({ peer: peer.node, address: greeted.address }, `connected to ${peer.node}`);
     this.#told.tell((events) => events.linked(peer.node));
     link.open();
   }
@@ -360,7 +360,7 @@ export class WebSocketTransport implements Transport {
     this.#linksBroken++;
     peer.lastFailure = reason;
     const { log } = this.#options;
-    log.warn({ peer: peer.node, address: link.address }, `the link with ${peer.node} is gone: ${reason}`);
+    log.warn({ peer: peer.node, address: link.address }, `lost the link to ${peer.node}: ${reason}`);
     this.#told.tell((events) => events.unlinked(peer.node));
   }
 

@@ -22,7 +22,7 @@ export function assignLeaders(lists: Lists): readonly NodeId[] {
   const leaders: NodeId[] = [];
   const led = new Map<NodeId, Set<Shard>>(lists.flat().map((node) => [node, new Set()]));
   for (const [shard, [first]] of lists.entries()) {
-    invariant(first !== undefined, 'a shard that is to have a leader has a node');
+    invariant(first !== undefined, 'a shard that needs a leader has at least one candidate');
     leaders.push(first);
     led.get(first)!.add(shard);
   }

@@ -19,7 +19,7 @@ export function standAlone(group: RaftGroup, out: Draft): void {
   const { self, configuration } = group;
   const { voters, learners } = configuration;
   if (voters.length === 1 && voters[0] === self && learners.length === 0) return;
-  invariant(!group.isInstalling && group.damagedFrom === null, 'a replica that stands alone is whole');
+  invariant(!group.isInstalling && group.damagedFrom === null, 'a replica that becomes the only voter is intact');
   // A term that nobody leads, so that the entry is like no other's.
   adoptTerm(group, out, term(group.term + 1));
   group.votedFor = self;

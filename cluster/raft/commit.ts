@@ -1,7 +1,7 @@
 /**
  * When entries are committed.
  *
- * Promises: the commit index never goes back and never passes the log's end; a leader counts entries of its own term
+ * Promises: the commit index never decreases and never passes the log's end; a leader counts entries of its own term
  * only.
  */
 import { logIndex } from '../../runtime/base/ids.ts';
@@ -22,8 +22,8 @@ export function countCommit(group: RaftGroup, out: Draft): void {
 }
 
 export function commitUpTo(group: RaftGroup, out: Draft, index: number): void {
-  invariant(index > group.committedIndex, 'the commit index never goes back');
-  invariant(index <= group.log.lastIndex, 'what is committed is in the log');
+  invariant(index > group.committedIndex, 'the commit index never decreases');
+  invariant(index <= group.log.lastIndex, 'the commit index is within the log');
   group.committedIndex = index;
   out.committed = logIndex(index);
 }

@@ -138,9 +138,12 @@ export class RaftGroup {
 export function restoreGroup(restored: Restored, settings: Settings): RaftGroup {
   const group = new RaftGroup(restored, settings);
   const { base, lastIndex } = group.log;
-  invariant(restored.committed >= base.index, 'what was compacted was committed');
+  invariant(restored.committed >= base.index, 'compacted entries are committed');
   invariant(restored.committed <= lastIndex, 'a restored log holds all that is known to be committed');
   invariant(restored.hardState.term >= group.log.lastTerm, 'no entry is newer than the term on disk');
-  invariant(restored.damagedFrom === null || restored.damagedFrom > base.index, 'only kept entries are damaged');
+  invariant(
+    restored.damagedFrom === null || restored.damagedFrom > base.index,
+    'a damaged entry is above the log base',
+  );
   return group;
 }

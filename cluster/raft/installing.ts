@@ -40,7 +40,7 @@ export function onInstall(group: RaftGroup, out: Draft, from: NodeId, message: I
 
 /** The copy is whole and durable: from now on acks count. */
 export function onInstalled(group: RaftGroup, out: Draft): void {
-  invariant(group.isInstalling, 'a copy ends that had begun');
+  invariant(group.isInstalling, 'only a snapshot in progress can finish');
   group.isInstalling = false;
   tellLeader(group, out);
 }

@@ -1,7 +1,7 @@
 /**
  * Terms, kinds and sizes of the kept entries of one group, by index: all that Raft asks of a log.
  *
- * Promises: every look-up is constant time but `lastAtMost` (binary search, since terms never fall along a log);
+ * Promises: every look-up is constant time but `lastAtMost` (binary search, since terms never decrease along a log);
  * reading and appending copy nothing.
  * Leaves to others: payloads, and what is durable.
  */
@@ -62,7 +62,7 @@ export class LogHeads {
 
   configurationAt(index: number): Configuration {
     const change = this.#changes.findLast((change) => change.index <= index);
-    invariant(change !== undefined, 'the configuration of a compacted place is not asked for');
+    invariant(change !== undefined, 'the configuration of a compacted index is never read');
     return change.configuration;
   }
 
@@ -75,7 +75,7 @@ export class LogHeads {
   /** Of a kept place. */
   positionAt(index: number): Position {
     const term = this.termAt(index);
-    invariant(term !== null, 'only kept places of the log are named');
+    invariant(term !== null, 'the index is in the retained log');
     return { index: logIndex(index), term };
   }
 
@@ -91,7 +91,7 @@ export class LogHeads {
   append(entry: EntryHead): void {
     const { index, term, kind, bytes, configuration } = entry;
     invariant(index === this.lastIndex + 1, 'a log grows without a gap');
-    invariant(term >= this.lastTerm, 'terms never fall along a log');
+    invariant(term >= this.lastTerm, 'terms never decrease along a log');
     this.#bytesUpTo.push(this.#bytesAt(index - 1) + bytes);
     this.#heads.push({ index, term, kind, bytes, configuration, payload: null });
     if (kind !== 'configuration') return;
@@ -101,7 +101,7 @@ export class LogHeads {
 
   /** [R §4.1] A configuration entry that is truncated is no longer in force: the one before it is. */
   truncateFrom(index: number): void {
-    invariant(index > this.#base.index, 'only kept entries are truncated');
+    invariant(index > this.#base.index, 'only entries above the log base are truncated');
     this.#heads.length = index - this.#first;
     this.#bytesUpTo.length = this.#heads.length;
     while (this.configurationIndex >= index) this.#changes.pop();

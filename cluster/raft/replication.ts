@@ -82,9 +82,9 @@ function askForCopy(group: RaftGroup, out: Draft, progress: Progress): boolean {
 
 function onTaken(group: RaftGroup, out: Draft, progress: Progress, { at, isInstalling }: AppendAnswer): void {
   const { log, settings } = group;
-  invariant(at.index <= log.lastIndex, 'a follower acks what the leader of its term has sent');
+  invariant(at.index <= log.lastIndex, 'a follower acknowledges only entries that its leader has sent');
   const term = log.termAt(at.index);
-  invariant(term === null || term === at.term, 'logs are equal where a follower says so [R §3.5]');
+  invariant(term === null || term === at.term, 'logs match at an index that a follower acknowledges [R §3.5]');
   const isLost = wasLost(progress, at.index);
   progress.match = Math.max(progress.match, at.index);
   progress.next = Math.max(progress.next, progress.match + 1);

@@ -12,7 +12,7 @@ import type { RaftGroup } from './group.ts';
 
 /** [R §3.3] Who sees a later term enters it, as a follower that has not voted in it. */
 export function adoptTerm(group: RaftGroup, out: Draft, term: Term): void {
-  invariant(term > group.term, 'a term never goes back');
+  invariant(term > group.term, 'the term never decreases');
   leaveRole(group, out);
   group.term = term;
   group.votedFor = null;

@@ -30,7 +30,10 @@ export function step(group: RaftGroup, event: RaftEvent, nowMs: number): Effects
   const { term, votedFor, role, leader, serves } = group;
   group.nowMs = nowMs;
   handle(group, out, event);
-  invariant(group.term > term || votedFor === null || group.votedFor === votedFor, 'one vote a term [R §3.4]');
+  invariant(
+    group.term > term || votedFor === null || group.votedFor === votedFor,
+    'a replica votes at most once per term [R §3.4]',
+  );
   if (group.term !== term || group.votedFor !== votedFor) {
     out.hardState = { term: group.term, votedFor: group.votedFor };
   }
@@ -189,14 +192,14 @@ function onClaimed(group: RaftGroup, out: Draft, leader: NodeId, term: Term): vo
 }
 
 function onCompacted(group: RaftGroup, upTo: LogIndex): void {
-  invariant(upTo <= group.committedIndex && upTo <= group.durable, 'only what is committed and durable is compacted');
+  invariant(upTo <= group.committedIndex && upTo <= group.durable, 'only committed, durable entries are compacted');
   group.log.compact(upTo);
   if (group.damagedFrom !== null && group.damagedFrom <= upTo) group.damagedFrom = null;
 }
 
 function onRepaired(group: RaftGroup, out: Draft, damagedFrom: LogIndex | null): void {
-  invariant(group.damagedFrom !== null, 'only what was damaged is repaired');
-  invariant(damagedFrom === null || damagedFrom >= group.damagedFrom, 'a repair goes forward');
+  invariant(group.damagedFrom !== null, 'only a damaged log is repaired');
+  invariant(damagedFrom === null || damagedFrom >= group.damagedFrom, 'a repair never lowers the first damaged index');
   group.damagedFrom = damagedFrom;
   tellLeader(group, out);
 }

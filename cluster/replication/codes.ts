@@ -1,23 +1,24 @@
-/** Every operating error of this folder. Each text says what is wrong and what cures it. */
+/** Operating errors of replication. */
 import { type OperationError, refused } from '../../runtime/base/errors.ts';
 
-/** A peer sent what cannot be; nothing of the frame was taken. */
-export function frameRefused(what: string): OperationError {
-  return refused('frameRefused', `a frame of a peer was refused: ${what}. Do both nodes run versions that fit?`);
-}
+const restore = 'check the disk, then restore a backup of the data directory.';
 
-/** A lone voter has nobody to get it back from. */
-export function entryDamaged(shard: number, index: number): OperationError {
-  const text =
-    `entry ${index} of shard ${shard} is damaged on this disk, and no other node has a copy. ` +
-    'Look at the disk, then restore a backup of the data directory';
-  return refused('entryDamaged', text);
-}
+/** No part of the frame was processed. */
+export const frameRefused = (what: string): OperationError =>
+  refused('frameRefused', {
+    problem: `Rejected a malformed replication frame: ${what}.`,
+    fix: 'check that both nodes run compatible versions.',
+  });
 
-/** Nobody can say any more where logs ended. */
-export function logDamaged(batch: number): OperationError {
-  const text =
-    `the heads of batch ${batch} of the log are damaged on this disk, and no other node has copies of its shards. ` +
-    'Look at the disk, then restore a backup of the data directory';
-  return refused('logDamaged', text);
-}
+export const entryDamaged = (shard: number, index: number): OperationError =>
+  refused('entryDamaged', {
+    problem: `Log entry ${index} of shard ${shard} is corrupt on this disk, and no other node holds a replica.`,
+    fix: restore,
+  });
+
+/** Without the headers, the end of each log in the batch is unknown. */
+export const logDamaged = (batch: number): OperationError =>
+  refused('logDamaged', {
+    problem: `The headers of log batch ${batch} are corrupt on this disk, and no other node holds replicas of its shards.`,
+    fix: restore,
+  });

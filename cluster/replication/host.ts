@@ -133,13 +133,16 @@ export class GroupHost implements ShardLog {
 
   append(shard: ShardId, writeSet: WriteSet): LogIndex {
     const group = this.#group(shard);
-    invariant(group.isServed && group.servesFrom !== null, 'only a shard that is served gets entries');
+    invariant(
+      group.isServed && group.servesFrom !== null,
+      'entries are proposed only to a shard that this node serves',
+    );
     invariant(writeSet.timeMs > group.lastTimeMs, 'entry time strictly grows per shard');
     const payload = payloadOf(writeSet);
     const inline = payload.inlineBytes(this.#o.limits.bodyInlineBytesMax);
     const entries = [{ bytes: payload.rowBytes + inline, payload }];
     const { refused } = this.#parts.stepping.step(group, { kind: 'propose', entries });
-    invariant(refused === null, 'a leader that serves takes entries');
+    invariant(refused === null, 'a serving leader accepts proposals');
     const index = group.last;
     const kept = group.entry(index);
     if (kept !== undefined && index > group.applied.index) {
@@ -323,7 +326,7 @@ export class GroupHost implements ShardLog {
 
   #group(shard: ShardId): HostedGroup {
     const group = this.#groups[shard];
-    invariant(group !== undefined, 'a shard that exists is asked for');
+    invariant(group !== undefined, 'the requested shard exists');
     return group;
   }
 

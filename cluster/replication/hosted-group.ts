@@ -137,7 +137,7 @@ export class HostedGroup {
 
   push(entry: KeptEntry): void {
     if (this.entries.length === 0) this.firstIndex = entry.index;
-    invariant(entry.index === this.last + 1 || this.entries.length === 0, 'the entries of a shard follow one another');
+    invariant(entry.index === this.last + 1 || this.entries.length === 0, 'the entries of a shard are consecutive');
     this.entries.push(entry);
   }
 

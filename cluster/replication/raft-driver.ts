@@ -102,7 +102,7 @@ export class RaftDriver {
       const { voters, witness } = raft.configuration;
       invariant(
         !group.keepsPositions || witness === group.self || !voters.includes(group.self),
-        'who keeps positions alone never counts as a copy',
+        'a witness never counts as a full replica',
       );
       watch?.membersChanged(group.shard, raft.configuration);
     }

@@ -78,7 +78,7 @@ export class BodyAssembler {
     const isNext = sizeBytes === part.bytes.byteLength && offset === part.received && !part.isWhole;
     if (!isNext || offset + bytes.byteLength > sizeBytes) {
       this.#fail(peer, id, transfer, bodyBroken().data);
-      throw frameRefused('a piece of a body does not fit to those before it');
+      throw frameRefused('a body chunk does not continue the previous chunks');
     }
     part.bytes.set(bytes, offset);
     part.hasher.update(bytes);
@@ -131,7 +131,7 @@ export class BodyAssembler {
   #transfer(peer: OfPeer, id: number): Transfer {
     const known = peer.transfers.get(id);
     if (known !== undefined) return known;
-    if (peer.transfers.size >= transfersPerPeerMax) throw frameRefused('too many bodies are on their way');
+    if (peer.transfers.size >= transfersPerPeerMax) throw frameRefused('too many bodies are in transit');
     const expiresMs = this.#clock.monotonicMs() + idleMsMax;
     const transfer: Transfer = { parts: new Map(), bytes: 0, expiresMs, failure: null, wanted: null };
     peer.transfers.set(id, transfer);

@@ -100,9 +100,11 @@ export class ChangeHints {
     const keys = fields.next();
     // A kind that this version does not know is of no use here.
     if (keys === null) return this.#tell(of, null);
-    if (!Array.isArray(keys) || keys.length > keysMax) throw frameRefused(`keys are no list of at most ${keysMax}`);
+    if (!Array.isArray(keys) || keys.length > keysMax)
+      throw frameRefused(`keys is not an array of at most ${keysMax} items`);
     for (const key of keys as readonly unknown[]) {
-      if (typeof key !== 'string' || key.length > keyCharactersMax) throw frameRefused('a key is no short text');
+      if (typeof key !== 'string' || key.length > keyCharactersMax)
+        throw frameRefused('a key is not a string, or is too long');
       this.#tell(of, key);
     }
   }

@@ -1,40 +1,76 @@
-/** Every code that the way between nodes itself answers with. `busy`, `stopping` and `notLeader` mean what the engine's mean. */
+/** Operating errors of calls between nodes. `busy` and `stopping` mean the same as the engine's codes of those names. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 
-/** The answer is not known, and neither is whether there is one. Never said of a command that cannot have happened. */
+const retry = 'try again.';
+const retrySoon = 'try again in a moment.';
+
+/** Never returned for a command that certainly had no effect. */
 export const outcomeUnknown = (): OperationError =>
-  tryLater('outcomeUnknown', 'no answer came in time; whether it happened is unknown; try again');
+  tryLater('outcomeUnknown', {
+    problem: 'The request timed out, and it may or may not have taken effect.',
+    fix: retry,
+  });
 
 export const notReached = (): OperationError =>
-  tryLater('notReached', 'no node that leads this shard could be reached in time; nothing was done; try again');
+  tryLater('notReached', {
+    problem: 'The leader of the shard could not be reached in time. Nothing was changed.',
+    fix: retry,
+  });
 
 export const callsBusy = (): OperationError =>
-  tryLater('busy', 'too many calls to other nodes wait for an answer; try again in a moment');
+  tryLater('busy', {
+    problem: 'Too many calls to other nodes are in flight.',
+    fix: retrySoon,
+  });
 
-export const routerStopping = (): OperationError => tryLater('stopping', 'this node is stopping; try again');
+export const routerStopping = (): OperationError =>
+  tryLater('stopping', {
+    problem: 'This node is stopping.',
+    fix: retry,
+  });
 
-/** A peer sent what cannot be. */
 export const frameRefused = (why: string): OperationError =>
-  refused('frameRefused', `a frame of another node was refused: ${why}; do both run a version that knows it?`);
+  refused('frameRefused', {
+    problem: `Rejected a malformed frame from another node: ${why}.`,
+    fix: 'check that both nodes run compatible versions.',
+  });
 
-/** A value that would break the link that carries it. */
+/** The value exceeds the limits of the mesh, so sending it would break the link. */
 export const doesNotFit = (what: string, why: string): OperationError =>
-  refused('doesNotFit', `${what} cannot travel to another node: ${why}; do it in smaller steps`);
+  refused('doesNotFit', {
+    problem: `Cannot send ${what} to another node: ${why}.`,
+    fix: 'split the request into smaller ones.',
+  });
 
 export const bodiesBusy = (): OperationError =>
-  tryLater('busy', 'too many large bodies are on their way between these nodes; try again in a moment');
+  tryLater('busy', {
+    problem: 'Too many large bodies are in transit between these nodes.',
+    fix: retrySoon,
+  });
 
 export const bodyBroken = (): OperationError =>
-  tryLater('bodyBroken', 'a body did not arrive as it was sent; try again');
+  tryLater('bodyBroken', {
+    problem: 'A body was incomplete or corrupt when it arrived.',
+    fix: retry,
+  });
 
 export const bodyElsewhere = (hash: string): OperationError =>
-  tryLater('bodyElsewhere', `the body ${hash} is on no node that answers now; try again when all nodes are back`);
+  tryLater('bodyElsewhere', {
+    problem: `No reachable node holds body ${hash}.`,
+    fix: 'try again when all nodes are up.',
+  });
 
-export const bodyMissing = (hash: string): OperationError => refused('bodyMissing', `there is no body ${hash}`);
+export const bodyMissing = (hash: string): OperationError => refused('bodyMissing', `Body ${hash} does not exist.`);
 
-/** Some shards have no leader, or a node that leads some did not answer: a list without them would be wrong. */
+/** Some shards have no leader, or a leader did not answer. */
 export const listIncomplete = (why: string): OperationError =>
-  tryLater('listIncomplete', `the list would not be whole: ${why}; try again in a moment`);
+  tryLater('listIncomplete', {
+    problem: `The list would be incomplete: ${why}.`,
+    fix: retrySoon,
+  });
 
 export const topicUnknown = (topic: string): OperationError =>
-  refused('unknownTopic', `no other node may ask for "${topic}"; is this node older than the one that asks?`);
+  refused('unknownTopic', {
+    problem: `This node does not serve "${topic}" to other nodes.`,
+    fix: 'check that both nodes run compatible versions.',
+  });

@@ -18,7 +18,8 @@ export class FrameFields {
 
   /** @throws {OperationError} `frameRefused` */
   constructor(frame: unknown) {
-    if (!Array.isArray(frame) || frame.length > fieldsMax) throw frameRefused('it is no list of a few fields');
+    if (!Array.isArray(frame) || frame.length > fieldsMax)
+      throw frameRefused(`it is not an array of at most ${fieldsMax} fields`);
     this.#of = frame;
   }
 
@@ -30,26 +31,26 @@ export class FrameFields {
   count(name: string, max: number = Number.MAX_SAFE_INTEGER): number {
     const value = this.next();
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 && value <= max) return value;
-    throw frameRefused(`${name} is no number from 0 to ${max}`);
+    throw frameRefused(`${name} is not an integer from 0 to ${max}`);
   }
 
   /** A finite number. */
   number(name: string): number {
     const value = this.next();
     if (typeof value === 'number' && Number.isFinite(value)) return value;
-    throw frameRefused(`${name} is no number`);
+    throw frameRefused(`${name} is not a number`);
   }
 
   flag(name: string): boolean {
     const value = this.next();
     if (typeof value === 'boolean') return value;
-    throw frameRefused(`${name} is neither true nor false`);
+    throw frameRefused(`${name} is not a boolean`);
   }
 
   text(name: string, charactersMax: number): string {
     const value = this.next();
     if (typeof value === 'string' && value.length <= charactersMax) return value;
-    throw frameRefused(`${name} is no text of at most ${charactersMax} characters`);
+    throw frameRefused(`${name} is not a string of at most ${charactersMax} characters`);
   }
 
   hash(): string {
@@ -61,20 +62,20 @@ export class FrameFields {
   bytes(name: string, bytesMax: number): Uint8Array {
     const value = this.next();
     if (value instanceof Uint8Array && value.byteLength <= bytesMax) return value;
-    throw frameRefused(`${name} are no bytes, or more than ${bytesMax}`);
+    throw frameRefused(`${name} is not binary data of at most ${bytesMax} bytes`);
   }
 
   list(name: string, itemsMax: number): readonly unknown[] {
     const value = this.next();
     if (Array.isArray(value) && value.length <= itemsMax) return value;
-    throw frameRefused(`${name} is no list of at most ${itemsMax}`);
+    throw frameRefused(`${name} is not an array of at most ${itemsMax} items`);
   }
 
   nodeOrNull(name: string): NodeId | null {
     const value = this.next();
     if (value === null) return null;
     if (typeof value === 'string' && value !== '' && value.length <= nodeCharactersMax) return nodeId(value);
-    throw frameRefused(`${name} names no node`);
+    throw frameRefused(`${name} is not a node name`);
   }
 
   /** A command, a query, a notice: an object that says its kind. */
@@ -83,6 +84,6 @@ export class FrameFields {
     const isKinded =
       typeof value === 'object' && value !== null && typeof (value as { readonly kind?: unknown }).kind === 'string';
     if (isKinded) return value as { readonly kind: string };
-    throw frameRefused(`${name} is nothing that says its kind`);
+    throw frameRefused(`${name} is not an object with a kind`);
   }
 }

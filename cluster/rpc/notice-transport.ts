@@ -225,7 +225,7 @@ export class NoticeTransport implements NoticeRoute {
       case piecesDroppedKind:
         return this.#assembly.dropped(from, id);
       default:
-        throw frameRefused(`a notice frame of kind ${of} is not known here`);
+        throw frameRefused(`unknown notice frame kind ${of}`);
     }
   }
 

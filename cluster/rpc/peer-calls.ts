@@ -194,7 +194,7 @@ export class PeerCalls {
     if (of === kind.piece) return this.assembly.take(from, id, decodePiece(fields));
     if (of === kind.piecesDropped) return this.assembly.dropped(from, id);
     const serve = this.#serves.get(of);
-    if (serve === undefined) throw frameRefused(`a call of kind ${of} is not known here`);
+    if (serve === undefined) throw frameRefused(`unknown call kind ${of}`);
     this.#serve(from, id, fields, serve);
   }
 

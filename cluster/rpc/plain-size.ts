@@ -15,8 +15,8 @@ export interface ValueBounds {
  */
 export function requireFitting(value: unknown, what: string, { bytesMax, depthMax }: ValueBounds): void {
   const bytes = roughBytes(value, bytesMax, depthMax);
-  if (bytes === null) throw doesNotFit(what, `it is nested more than ${depthMax} deep`);
-  if (bytes > bytesMax) throw doesNotFit(what, `it has more than ${bytesMax} bytes`);
+  if (bytes === null) throw doesNotFit(what, `it is nested more than ${depthMax} levels deep`);
+  if (bytes > bytesMax) throw doesNotFit(what, `it is larger than ${bytesMax} bytes`);
 }
 
 /** About what it takes packed, or a little more; more than `bytesMax` is not counted to its end. Null: nested too deep. */

@@ -141,6 +141,6 @@ function pieceOf(answer: unknown): PieceRead | ErrorData {
     return { sizeBytes: fields.count('size', bodyBytesMax), bytes: fields.bytes('piece', bodyReadBytesMax) };
   } catch (error) {
     // A broken peer: the next one is asked.
-    return errorData(error instanceof OperationError ? error : frameRefused('it is no piece of a body'));
+    return errorData(error instanceof OperationError ? error : frameRefused('the answer is not a body chunk'));
   }
 }

@@ -131,7 +131,7 @@ export class ScatterGather {
     if (tellers.size < shardCount) {
       const silent = asked.filter((node) => !shares.some((share) => share.node === node));
       const who = silent.length === 0 ? '' : ` (${silent.join(', ')} did not answer)`;
-      throw listIncomplete(`${shardCount - tellers.size} of ${shardCount} shards have no leader that answers${who}`);
+      throw listIncomplete(`${shardCount - tellers.size} of ${shardCount} shards have no reachable leader${who}`);
     }
     return merged;
   }

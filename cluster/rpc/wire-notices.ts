@@ -60,6 +60,6 @@ export const noticedFrame = (id: number, outcome: Noticed): unknown[] => [
 /** @throws {OperationError} `frameRefused` */
 export function decodeNoticed(fields: FrameFields): Noticed {
   const outcome = noticeOutcomes[fields.count('outcome')];
-  if (outcome === undefined) throw frameRefused('an outcome is not known here');
+  if (outcome === undefined) throw frameRefused('unknown notice outcome');
   return outcome;
 }

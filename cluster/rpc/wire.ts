@@ -123,8 +123,10 @@ export interface PeerAnswer {
 
 export function answerFrame(id: number, { outcome, hint, doubt }: PeerAnswer): unknown[] {
   if (!outcome.ok) {
-    const { code, transient, text } = outcome.error;
-    return [kind.refusal, id, code, transient, text.slice(0, textCharactersMax), hint, doubts.indexOf(doubt)];
+    const { code, transient, text, fix } = outcome.error;
+    const frame = [kind.refusal, id, code, transient, text.slice(0, textCharactersMax), hint, doubts.indexOf(doubt)];
+    // Last and optional: nodes of the first release ignore trailing fields.
+    return fix === undefined ? frame : [...frame, fix.slice(0, textCharactersMax)];
   }
   const { answer, copies, asOfMs } = outcome;
   return [kind.answer, id, answer, copies ?? null, asOfMs ?? null];
@@ -152,7 +154,11 @@ export function decodeRefusal(fields: FrameFields): PeerAnswer {
     text: fields.text('text', textCharactersMax),
   };
   const hint = fields.nodeOrNull('hint');
-  return { outcome: { ok: false, error }, hint, doubt: doubts[fields.count('doubt', doubts.length - 1)]! };
+  const doubt = doubts[fields.count('doubt', doubts.length - 1)]!;
+  const fix = fields.next();
+  // The fix is only a convenience, since `text` contains it, so an unusable one is ignored.
+  const hasFix = typeof fix === 'string' && fix.length <= textCharactersMax;
+  return { outcome: { ok: false, error: hasFix ? { ...error, fix } : error }, hint, doubt };
 }
 
 function decodeCopies(value: unknown): readonly [number, number] {

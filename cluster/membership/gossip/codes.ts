@@ -1,13 +1,16 @@
-/** Every operating error of this folder. Each text says what is wrong and what cures it. */
+/** Operating errors of seed lookup. */
 import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
 
 export const seedNotFound = (entry: string, cause: unknown): OperationError => {
-  // Of a word in a file: that one is what to look at.
+  // An error about one entry of a seed file already names that entry.
   if (cause instanceof OperationError) return cause;
   const why = cause instanceof Error ? cause.message : String(cause);
   return tryLater(
     'seedNotFound',
-    `no node is found by "${entry}" of mesh.seeds: ${why}. It is looked up again; correct the name, the records or the file`,
+    {
+      problem: `Cannot resolve "${entry}" in mesh.seeds: ${why}. The lookup will be retried.`,
+      fix: 'correct the name, its DNS records or the seed file.',
+    },
     cause instanceof Error ? cause : undefined,
   );
 };

@@ -36,12 +36,13 @@ export function encodeNews(news: readonly NodeNews[]): readonly unknown[] {
 /** @returns the news, or (a text) why the whole frame is refused */
 export function decodeNews(frame: unknown): readonly NodeNews[] | string {
   const [version, items] = Array.isArray(frame) ? (frame as unknown[]) : [];
-  if (version !== frameVersion) return `news of version ${String(version).slice(0, 20)}`;
-  if (!Array.isArray(items) || items.length > newsMax) return `no list of news, or of more than ${newsMax}`;
+  if (version !== frameVersion) return `unsupported gossip version ${String(version).slice(0, 20)}`;
+  if (!Array.isArray(items) || items.length > newsMax)
+    return `gossip updates are not an array of at most ${newsMax} items`;
   const news: NodeNews[] = [];
   for (const item of items) {
     const one = decodeOne(item);
-    if (one === null) return 'news that lack a field, or have one that does not fit';
+    if (one === null) return 'a gossip update has a missing or invalid field';
     news.push(one);
   }
   return news;

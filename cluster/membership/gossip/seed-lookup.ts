@@ -30,7 +30,8 @@ export function seedLookup(servers: readonly string[]): (entry: string) => Promi
 
   const placesIn = async (entry: string, isInFile: boolean): Promise<readonly string[]> => {
     const seed = parseSeed(entry);
-    if (seed === null || (isInFile && seed.kind === 'file')) throw seedNotFound(entry, 'it is no place of a node');
+    if (seed === null || (isInFile && seed.kind === 'file'))
+      throw seedNotFound(entry, 'it is not a valid node address');
     if (seed.kind === 'host') return placesOf(seed.host, seed.port);
     if (seed.kind === 'srv') {
       const records = (await dns.resolveSrv(seed.name)).toSorted((a, b) => a.priority - b.priority).slice(0, placesMax);

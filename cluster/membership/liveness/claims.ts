@@ -135,7 +135,7 @@ export class PeerClaims {
   take(head: ClaimsHead, news: ClaimsNews | null): ClaimsTaken {
     if (head.version === this.#version) {
       if (head.digest === this.#set.digest) return nothing;
-      return { changed: this.#forget(null), problem: 'claims of one version differ' };
+      return { changed: this.#forget(null), problem: 'leadership claims with the same version differ' };
     }
     if (news === null || head.version < (this.#version ?? 0)) return nothing;
     if (news.since === 0) return this.#takeWhole(head, news);
@@ -147,7 +147,7 @@ export class PeerClaims {
     const next = new ClaimSet();
     for (const [group, term] of news.claimed) next.set(group, term);
     if (next.digest !== head.digest) {
-      return { changed: this.#forget(null), problem: 'claims do not add up to their digest' };
+      return { changed: this.#forget(null), problem: 'leadership claims do not match their digest' };
     }
     this.#set = next;
     this.#version = head.version;
@@ -163,7 +163,7 @@ export class PeerClaims {
     if (this.#set.digest !== head.digest) {
       return {
         changed: [...changed, ...this.#forget(null)],
-        problem: 'claims do not add up to their digest',
+        problem: 'leadership claims do not match their digest',
       };
     }
     this.#version = head.version;

@@ -21,7 +21,7 @@ export function decodeFrame(frame: unknown, groupsMax: number): Ping | PingAnswe
     const fields = fieldsOf(frame, 'frame');
     if (fields['kind'] === 'ping') return ping(fields, groupsMax);
     if (fields['kind'] === 'pingAnswer') return pingAnswer(fields);
-    return 'neither a ping nor an answer';
+    return 'the frame is neither a ping nor a ping reply';
   } catch (error) {
     if (error instanceof MalformedPingError) return error.message;
     throw error;
@@ -50,7 +50,7 @@ function pingAnswer(fields: Fields): PingAnswer {
 
 function senderFacts(fields: Fields): SenderFacts {
   const isFit = fields['isFit'];
-  if (typeof isFit !== 'boolean') throw new MalformedPingError('isFit is neither true nor false');
+  if (typeof isFit !== 'boolean') throw new MalformedPingError('isFit is not a boolean');
   return {
     incarnation: whole(fields, 'incarnation'),
     wallMs: duration(fields, 'wallMs'),
@@ -69,7 +69,8 @@ function claimsNews(fields: Fields, groupsMax: number): ClaimsNews {
   return {
     since: whole(fields, 'since'),
     claimed: list(fields, 'claimed', groupsMax).map((item): Claim => {
-      if (!Array.isArray(item) || item.length !== 2) throw new MalformedPingError('a claim is not a group and a term');
+      if (!Array.isArray(item) || item.length !== 2)
+        throw new MalformedPingError('a claim is not a pair of group and term');
       return [group(item[0], groupsMax), claimedTerm(item[1])];
     }),
     dropped: list(fields, 'dropped', groupsMax).map((item) => group(item, groupsMax)),
@@ -77,32 +78,32 @@ function claimsNews(fields: Fields, groupsMax: number): ClaimsNews {
 }
 
 function group(value: unknown, groupsMax: number): ShardId {
-  if (!isWhole(value) || value >= groupsMax) throw new MalformedPingError('a group is not a number below the bound');
+  if (!isWhole(value) || value >= groupsMax) throw new MalformedPingError('a group number is out of range');
   return shardId(value);
 }
 
 function claimedTerm(value: unknown): Term {
-  if (!isWhole(value) || value < 1) throw new MalformedPingError('a claimed term is not a whole number above 0');
+  if (!isWhole(value) || value < 1) throw new MalformedPingError('a claimed term is not a positive integer');
   return term(value);
 }
 
 function list(fields: Fields, name: string, itemsMax: number): readonly unknown[] {
   const value = fields[name];
-  if (!Array.isArray(value)) throw new MalformedPingError(`${name} is not a list`);
+  if (!Array.isArray(value)) throw new MalformedPingError(`${name} is not an array`);
   if (value.length > itemsMax) throw new MalformedPingError(`${name} has ${value.length} items, more than ${itemsMax}`);
   return value;
 }
 
 function whole(fields: Fields, name: string): number {
   const value = fields[name];
-  if (!isWhole(value)) throw new MalformedPingError(`${name} is not a whole number of 0 or more`);
+  if (!isWhole(value)) throw new MalformedPingError(`${name} is not a non-negative integer`);
   return value;
 }
 
 function duration(fields: Fields, name: string): number {
   const value = fields[name];
   if (typeof value !== 'number' || !Number.isFinite(value) || value < 0) {
-    throw new MalformedPingError(`${name} is not a time of 0 or more`);
+    throw new MalformedPingError(`${name} is not a non-negative time`);
   }
   return value;
 }
@@ -112,7 +113,7 @@ function isWhole(value: unknown): value is number {
 }
 
 function fieldsOf(value: unknown, name: string): Fields {
-  if (!isFields(value)) throw new MalformedPingError(`${name} is not a record`);
+  if (!isFields(value)) throw new MalformedPingError(`${name} is not an object`);
   return value;
 }
 

@@ -4,6 +4,7 @@
  *
  * Leaves to others: handing leaders over (`groups/`), judging peers (`peer-state.ts`).
  */
+import type { Explanation } from '../../../runtime/base/errors.ts';
 import { OwnAge } from './running-time.ts';
 import type { LivenessEffect } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
@@ -49,25 +50,35 @@ export class Fitness {
     const mayLead = problem === null && this.aside === null && now.ownMs >= this.#unfitUntilMs;
     if (mayLead === this.#mayLead) return;
     this.#mayLead = mayLead;
-    out.push({
-      kind: 'shouldLead',
-      shouldLead: mayLead,
-      reason: problem ?? this.aside ?? 'nothing is in its way any more',
-    });
+    const why =
+      problem === null
+        ? { reason: this.aside ?? 'the node is healthy again' }
+        : { reason: problem.problem, fix: problem.fix };
+    out.push({ kind: 'shouldLead', shouldLead: mayLead, ...why });
   }
 
-  #problem(now: Measured): string | null {
+  /** The problem is a clause in lower case, because callers embed it in a sentence. */
+  #problem(now: Measured): Explanation | null {
     const { stallMs, wallOffMsMax } = this.#settings;
     if (this.commitMs >= stallMs) {
-      return `the disk hangs: a write has waited for ${seconds(this.commitMs)}; look at the disk of this node`;
+      return {
+        problem: `the disk is stalled (a write has waited ${seconds(this.commitMs)})`,
+        fix: 'check the disk of this node.',
+      };
     }
     if (this.turnMs >= stallMs) {
-      return `the loop hangs: work has waited for ${seconds(this.turnMs)}; look at the load of this node`;
+      return {
+        problem: `the event loop is stalled (work has waited ${seconds(this.turnMs)})`,
+        fix: 'check the CPU load of this node.',
+      };
     }
     const aheadMs = aheadOfMedian(now.wallsAheadMs.map((walls) => walls + now.clockMs - now.wallMs));
     if (Math.abs(aheadMs) <= wallOffMsMax) return null;
-    const way = aheadMs > 0 ? 'ahead of' : 'behind';
-    return `the clock is ${seconds(Math.abs(aheadMs))} ${way} the members' median; let NTP set it`;
+    const direction = aheadMs > 0 ? 'ahead of' : 'behind';
+    return {
+      problem: `the clock is ${seconds(Math.abs(aheadMs))} ${direction} the cluster median`,
+      fix: 'synchronize the clock of this node (NTP).',
+    };
   }
 }
 

@@ -23,7 +23,7 @@ export interface LivenessEvents {
   /** All in one turn: one vote transaction, one frame to each peer. */
   campaign(groups: readonly ShardId[]): void;
   /** False: hand over what is led here, or step down. */
-  shouldLead(shouldLead: boolean, reason: string): void;
+  shouldLead(shouldLead: boolean, reason: string, fix?: string): void;
   /** A peer sent what cannot be: for log and metrics. */
   refused(node: NodeId, reason: string): void;
 }
@@ -208,7 +208,7 @@ export class Liveness implements TransportEvents {
           events.campaign(effect.groups);
           break;
         case 'shouldLead':
-          events.shouldLead(effect.shouldLead, effect.reason);
+          events.shouldLead(effect.shouldLead, effect.reason, effect.fix);
           break;
         case 'refused':
           events.refused(effect.node, effect.reason);

@@ -87,6 +87,6 @@ export type LivenessEffect =
   /** All groups whose turn has come, in one batch. */
   | { readonly kind: 'campaign'; readonly groups: readonly ShardId[] }
   /** False: hand over what is led here, or step down; `reason` says why and what cures it. */
-  | { readonly kind: 'shouldLead'; readonly shouldLead: boolean; readonly reason: string }
+  | { readonly kind: 'shouldLead'; readonly shouldLead: boolean; readonly reason: string; readonly fix?: string }
   /** A frame that a sound peer would not send; nothing of it was taken. */
   | { readonly kind: 'refused'; readonly node: NodeId; readonly reason: string };

@@ -92,13 +92,19 @@ export const livenessSettings: LivenessSettings = {
 /** @throws InvariantError when two numbers contradict each other */
 export function assertLivenessSettings(of: LivenessSettings): void {
   for (const [name, value] of Object.entries(of)) {
-    invariant(Number.isSafeInteger(value) && value > 0, `liveness setting ${name} is a whole number above 0`);
+    invariant(Number.isSafeInteger(value) && value > 0, `liveness setting ${name} is a positive integer`);
   }
   invariant(of.roundJoinMs < of.pingEveryMs, 'one ping is never answered by two rounds');
-  invariant(of.pingEveryMs < of.unscheduledMs, 'an ordinary round is not taken for a pause of our own');
-  invariant(of.unscheduledMs + of.pingEveryMs < of.silenceMs, 'a gap that is not discounted suspects nobody');
-  invariant(of.silenceMs < of.evidenceMs, 'a peer that is gone is suspected before its claims are given up');
-  invariant(of.pingsWaitingMax > of.silenceMs / of.claimsSoonMs, 'pings are remembered as long as silence is counted');
-  invariant(of.claimsSoonMs < of.rankStepMs, 'a winner is heard before the next rank moves');
-  invariant(of.steadyMsMin <= of.steadyMsMax && of.retryMsMin <= of.retryMsMax, 'waits grow');
+  invariant(of.pingEveryMs < of.unscheduledMs, 'a normal ping interval is not mistaken for a local pause');
+  invariant(
+    of.unscheduledMs + of.pingEveryMs < of.silenceMs,
+    'a pause too short to be detected cannot make a peer suspect',
+  );
+  invariant(of.silenceMs < of.evidenceMs, 'a dead peer is suspected before its claims expire');
+  invariant(of.pingsWaitingMax > of.silenceMs / of.claimsSoonMs, 'pings are remembered for the full silence timeout');
+  invariant(of.claimsSoonMs < of.rankStepMs, 'the claims of a winner arrive before the next candidate campaigns');
+  invariant(
+    of.steadyMsMin <= of.steadyMsMax && of.retryMsMin <= of.retryMsMax,
+    'each minimum delay is at most its maximum',
+  );
 }

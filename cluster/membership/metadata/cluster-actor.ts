@@ -84,7 +84,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'rebalance':
         return changeMembers(turn, command);
       case 'sealCa':
-        nodesOnly(turn, "the CA's key");
+        nodesOnly(turn, 'access the CA key');
         sealCa(turn, requireMap(turn), command);
         return null;
       case 'changeCa':
@@ -100,7 +100,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'map':
         return readMap(view);
       case 'ca':
-        nodesOnly(view, "the CA's key");
+        nodesOnly(view, 'access the CA key');
         return readCa(view, requireMap(view));
       case 'mayAdmit':
         return mayAdmit(view, query);
@@ -111,7 +111,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
 };
 
 function found(turn: Turn, command: CommandOf<'found'>): ClusterMap {
-  nodesOnly(turn, 'founding a cluster');
+  nodesOnly(turn, 'found a cluster');
   refuseUnfit(unfitFounding(command));
   const { clusterId, shardCount, replicas, caCertificate, node } = command;
   const known = readMap(turn);
@@ -130,8 +130,8 @@ const isOf = (node: NodeId, keyHash: string) => (record: NodeRecord) =>
 
 function createToken(turn: Turn, command: CommandOf<'createToken'>): ClusterAnswers['createToken'] {
   const { secretHash, lifeMs } = command;
-  if (turn.principal.kind !== 'operator') nodesOnly(turn, 'letting nodes in');
-  if (!isHash(secretHash)) throw badRecord('secretHash is no SHA-256 in base64url');
+  if (turn.principal.kind !== 'operator') nodesOnly(turn, 'create join tokens');
+  if (!isHash(secretHash)) throw badRecord('secretHash is not a base64url SHA-256 hash.');
   requireMap(turn);
   const known = turn.get<TokenRow>(tokenKey(secretHash));
   if (known !== undefined) return { expiresMs: known.expiresMs };
@@ -151,7 +151,7 @@ function sweepTokens(turn: Turn): number {
 }
 
 function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): ClusterAnswers['admit'] {
-  nodesOnly(turn, 'letting a node in');
+  nodesOnly(turn, 'admit a node');
   refuseUnfit(unfitNode(node));
   const joiner = { node: node.id, keyHash: node.keyHash };
   const { map, token, known } = judged(turn, secretHash, joiner);
@@ -170,7 +170,7 @@ function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): 
 }
 
 function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
-  nodesOnly(turn, 'starting a node');
+  nodesOnly(turn, 'record the start of a node');
   refuseUnfit(unfitStart(command));
   const map = requireMap(turn);
   const known = map.nodes.find(({ id }) => id === command.node);
@@ -196,7 +196,7 @@ function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
 }
 
 function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
-  nodesOnly(turn, 'changing who is in the cluster');
+  nodesOnly(turn, 'change cluster membership');
   const map = requireMap(turn);
   const next = changedMembers(map, command, turn.nowMs);
   if (next === null) return map;
@@ -205,9 +205,9 @@ function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
 }
 
 function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'>): ClusterMap {
-  nodesOnly(turn, 'a new generation of the cluster');
-  if (!Number.isSafeInteger(generation)) throw badRecord('generation is no whole number');
-  if (!Array.isArray(survivors)) throw badRecord('survivors is no list');
+  nodesOnly(turn, 'start a new cluster generation');
+  if (!Number.isSafeInteger(generation)) throw badRecord('generation is not an integer.');
+  if (!Array.isArray(survivors)) throw badRecord('survivors is not an array.');
   const map = requireMap(turn);
   if (generation <= map.generation) return map;
   const self = turn.principal.id;
@@ -226,8 +226,8 @@ function staying(node: NodeRecord): NodeRecord {
 }
 
 function renew(turn: Turn, { node, keyHash, certificate }: CommandOf<'renew'>): ClusterMap {
-  nodesOnly(turn, 'renewing a certificate');
-  if (turn.principal.id !== node) throw notAllowed(`renewing the certificate of ${node}`);
+  nodesOnly(turn, 'renew a certificate');
+  if (turn.principal.id !== node) throw notAllowed(`renew the certificate of ${node}`);
   refuseUnfit(unfitCertificate(certificate));
   const map = requireMap(turn);
   const known = map.nodes.find(isOf(node, keyHash));
@@ -237,7 +237,7 @@ function renew(turn: Turn, { node, keyHash, certificate }: CommandOf<'renew'>): 
 }
 
 function changeCa(turn: Turn, { caCertificate, sealed }: CommandOf<'changeCa'>): ClusterMap {
-  nodesOnly(turn, "changing the cluster's authority");
+  nodesOnly(turn, 'rotate the cluster CA');
   refuseUnfit(unfitCertificate(caCertificate));
   const map = requireMap(turn);
   requireFeature(map, feature.sealedCa);
@@ -247,8 +247,8 @@ function changeCa(turn: Turn, { caCertificate, sealed }: CommandOf<'changeCa'>):
 }
 
 function authorities(turn: Turn, { node, authorities: said }: CommandOf<'authorities'>): ClusterMap {
-  nodesOnly(turn, 'telling of certificates');
-  if (turn.principal.id !== node) throw notAllowed(`telling of the certificates of ${node}`);
+  nodesOnly(turn, 'report certificates');
+  if (turn.principal.id !== node) throw notAllowed(`report the certificates of ${node}`);
   refuseUnfit(unfitAuthorities(said));
   const known = requireMap(turn).nodes.find(({ id }) => id === node);
   if (known === undefined) throw nodeUnknown(node);
@@ -262,7 +262,7 @@ function readMap(view: View): ClusterMap | null {
 }
 
 function mayAdmit(view: View, query: ClusterQuery & { readonly kind: 'mayAdmit' }): ClusterAnswers['mayAdmit'] {
-  nodesOnly(view, 'letting a node in');
+  nodesOnly(view, 'admit a node');
   const { node, keyHash } = query;
   const { known } = judged(view, query.secretHash, { node, keyHash });
   return { certificate: known?.certificate ?? null };

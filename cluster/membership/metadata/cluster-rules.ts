@@ -90,35 +90,39 @@ export function judgeStart(known: NodeRecord | undefined, start: Start): Operati
 /** When a new token ends, or what is wrong with that. */
 export function tokenEnd(expiresMs: number | null, nowMs: number): number | OperationError {
   if (expiresMs === null) return nowMs + tokenLifeMs;
-  if (!Number.isSafeInteger(expiresMs)) return badRecord('expiresMs of a token is a time in ms since 1970, or null');
+  if (!Number.isSafeInteger(expiresMs))
+    return badRecord('expiresMs of a token must be a Unix time in milliseconds, or null.');
   if (expiresMs <= nowMs) return tokenExpired(expiresMs);
   if (expiresMs <= nowMs + tokenLifeMsMax) return expiresMs;
-  return badRecord('a token is good for 30 days at most; give it a shorter life with --expires');
+  return badRecord({ problem: 'A join token can be valid for at most 30 days.', fix: 'use a shorter --expires.' });
 }
 
 /** @returns what does not fit, from a node that may be broken */
 export function unfitNode(node: NewNode): OperationError | null {
   if (!isNodeName(node.id)) {
-    return badRecord(`${quoted(node.id)} is no name of a node: up to 32 of a-z, 0-9 and -, with no - in front`);
+    return badRecord({
+      problem: `${quoted(node.id)} is not a valid node name.`,
+      fix: 'use up to 32 characters from a-z, 0-9 and "-", not starting with "-".',
+    });
   }
-  if (!isHash(node.keyHash)) return badRecord('keyHash is no SHA-256 in base64url');
-  if (!roles.has(node.role)) return badRecord(`there is no role ${quoted(node.role)}: a node is full or a witness`);
+  if (!isHash(node.keyHash)) return badRecord('keyHash is not a base64url SHA-256 hash.');
+  if (!roles.has(node.role)) return badRecord(`Unknown role ${quoted(node.role)}: expected "full" or "witness".`);
   return unfitPlace(node) ?? unfitCertificate(node.certificate);
 }
 
 export function unfitStart(start: Start): OperationError | null {
   const { incarnation, mark, marksBefore, version } = start;
-  if (!isCount(incarnation)) return badRecord('incarnation is not 1, 2, 3 …');
-  if (!isText(version, 64)) return badRecord('version is no text of at most 64 characters');
+  if (!isCount(incarnation)) return badRecord('incarnation is not a positive integer.');
+  if (!isText(version, 64)) return badRecord('version is not a string of at most 64 characters.');
   if (!Array.isArray(marksBefore) || marksBefore.length > marksSentMax || ![mark, ...marksBefore].every(isMark)) {
-    return badRecord(`marks are pairs of a number and a nonce, at most ${marksSentMax}`);
+    return badRecord(`marks must be at most ${marksSentMax} pairs of a number and a nonce.`);
   }
   const { features = [], protocol = [1, 1] } = start;
   if (!Array.isArray(protocol) || protocol.length !== 2 || !protocol.every(isCount)) {
-    return badRecord('protocol is the first and the last version of the wire that the node speaks');
+    return badRecord('protocol must be the lowest and highest wire version that the node supports.');
   }
   if (!Array.isArray(features) || features.length > featuresMax || !features.every((each) => isText(each, 64))) {
-    return badRecord(`features are at most ${featuresMax} names`);
+    return badRecord(`features must be a list of at most ${featuresMax} names.`);
   }
   return unfitDuties(start.duties) ?? unfitPlace(start);
 }
@@ -127,7 +131,7 @@ function unfitDuties(duties: Start['duties']): OperationError | null {
   if (duties === undefined) return null;
   const { keepsMail, takesMail, hostname } = duties;
   if (typeof keepsMail === 'boolean' && typeof takesMail === 'boolean' && isText(hostname, 255)) return null;
-  return badRecord('duties are keepsMail, takesMail and hostname');
+  return badRecord('duties must contain keepsMail, takesMail and hostname.');
 }
 
 export function unfitFounding({
@@ -138,9 +142,10 @@ export function unfitFounding({
   caKey,
   node,
 }: Found): OperationError | null {
-  if (!isText(clusterId, 64) || clusterId === '') return badRecord('clusterId is no text of 1 to 64 characters');
-  if (!isCount(shardCount) || shardCount > shardCountMax) return badRecord(`shardCount is not 1 to ${shardCountMax}`);
-  if (!isCount(replicas) || replicas > replicasMax) return badRecord(`replicas is not 1 to ${replicasMax}`);
+  if (!isText(clusterId, 64) || clusterId === '') return badRecord('clusterId is not a string of 1 to 64 characters.');
+  if (!isCount(shardCount) || shardCount > shardCountMax)
+    return badRecord(`shardCount is not between 1 and ${shardCountMax}.`);
+  if (!isCount(replicas) || replicas > replicasMax) return badRecord(`replicas is not between 1 and ${replicasMax}.`);
   const unfitKey = typeof caKey === 'string' ? unfitCertificate(caKey) : unfitSealed(caKey);
   return unfitCertificate(caCertificate) ?? unfitKey ?? unfitNode(node);
 }
@@ -148,18 +153,18 @@ export function unfitFounding({
 export function unfitSealed(sealed: unknown): OperationError | null {
   const entries = typeof sealed === 'object' && sealed !== null ? Object.entries(sealed) : null;
   const isSound = entries?.every(([node, key]) => isNodeName(node) && isText(key, 1_024)) === true;
-  return isSound ? null : badRecord('sealed keys are texts of at most 1,024 characters, by node');
+  return isSound ? null : badRecord('Sealed keys must map node names to strings of at most 1,024 characters.');
 }
 
 export function unfitAuthorities(of: Authorities): OperationError | null {
   const { trusts, shows } = of;
   if (Array.isArray(trusts) && trusts.length <= 3 && [...trusts, shows].every(isHash)) return null;
-  return badRecord('authorities are up to three SHA-256 in base64url, and the one of them that is shown');
+  return badRecord('authorities must list up to three base64url SHA-256 hashes and name the one in use.');
 }
 
 export function unfitCertificate(pem: unknown): OperationError | null {
   if (isText(pem, certificateCharactersMax) && pem !== '') return null;
-  return badRecord(`a certificate or key is PEM of at most ${certificateCharactersMax} characters`);
+  return badRecord(`A certificate or key must be PEM of at most ${certificateCharactersMax} characters.`);
 }
 
 function unfitPlace(of: {
@@ -167,9 +172,9 @@ function unfitPlace(of: {
   readonly zone: string;
   readonly host: string;
 }): OperationError | null {
-  if (!isText(of.address, 300)) return badRecord('address is no text of at most 300 characters; see mesh.advertise');
-  if (!isText(of.zone, 255)) return badRecord('zone is no text of at most 255 characters; see node.zone');
-  return isText(of.host, 255) ? null : badRecord('host is no text of at most 255 characters; see node.host');
+  if (!isText(of.address, 300)) return badLabel('address', 300, 'mesh.advertise');
+  if (!isText(of.zone, 255)) return badLabel('zone', 255, 'node.zone');
+  return isText(of.host, 255) ? null : badLabel('host', 255, 'node.host');
 }
 
 const isText = (value: unknown, charactersMax: number): value is string =>
@@ -184,3 +189,9 @@ export const isMark = (value: unknown): value is Mark =>
   isText((value as Partial<Mark>).nonce, 64);
 
 const quoted = (text: unknown): string => JSON.stringify(text)?.slice(0, 80) ?? 'nothing';
+
+const badLabel = (field: string, charactersMax: number, configKey: string): OperationError =>
+  badRecord({
+    problem: `${field} is not a string of at most ${charactersMax} characters.`,
+    fix: `check ${configKey}.`,
+  });

@@ -1,121 +1,143 @@
-/** Every operating error of this folder. Each text says what is wrong and what cures it. */
-import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+/** Operating errors of the metadata actor. */
+import { type Explanation, type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 
 export const notFounded = (): OperationError =>
-  tryLater('notFounded', 'this cluster is not founded yet; try again when its first node has started');
+  tryLater('notFounded', {
+    problem: 'The cluster has not been founded yet.',
+    fix: 'try again after its first node has started.',
+  });
 
 export const clusterFounded = (clusterId: string): OperationError =>
-  refused(
-    'clusterFounded',
-    `this is cluster ${clusterId}, founded by another node. To add this node: ringpost join <host:port> --token <token>`,
-  );
+  refused('clusterFounded', {
+    problem: `Cluster ${clusterId} was already founded by another node.`,
+    fix: 'to add this node, run "ringpost join <host:port> --token <token>".',
+  });
 
 export const notAllowed = (what: string): OperationError =>
-  refused('notAllowed', `${what} is not for whoever asked; only nodes of the cluster may`);
+  refused('notAllowed', `The caller is not allowed to ${what}.`);
 
-export const badRecord = (what: string): OperationError => refused('badClusterRecord', what);
+export const badRecord = (message: string | Explanation): OperationError => refused('badClusterRecord', message);
 
-/** A newer node asks for what this one has not learned yet. */
 export const unknownCommand = (kind: string): OperationError =>
-  refused('unknownCommand', `this node does not know "${kind}"; is it older than the one that asks?`);
+  refused('unknownCommand', {
+    problem: `This node does not support the metadata command "${kind}".`,
+    fix: 'upgrade it to the version of the node that sent the command.',
+  });
 
-const newToken = 'Make a new one on a member: ringpost token create';
+const newToken = 'run "ringpost token create" on a member.';
 
 export const tokenUnknown = (): OperationError =>
-  refused('tokenUnknown', `this cluster gave out no such token, or it expired long ago. ${newToken}`);
+  refused('tokenUnknown', {
+    problem: 'This cluster did not issue the join token, or the token expired long ago.',
+    fix: newToken,
+  });
 
 export const tokenExpired = (expiresMs: number): OperationError =>
-  refused('tokenExpired', `the token expired at ${new Date(expiresMs).toISOString()}. ${newToken}`);
+  refused('tokenExpired', {
+    problem: `The join token expired at ${new Date(expiresMs).toISOString()}.`,
+    fix: newToken,
+  });
 
 export const tokenUsed = (node: string): OperationError =>
-  refused('tokenUsed', `the token was used already, by node ${node}; one token lets one node in. ${newToken}`);
+  refused('tokenUsed', {
+    problem: `The join token was already used by node ${node}. A token admits one node.`,
+    fix: newToken,
+  });
 
 export const tooManyTokens = (max: number): OperationError =>
-  refused('tooManyTokens', `${max} tokens wait to be used. Use one of them, or wait until one expires`);
+  refused('tooManyTokens', {
+    problem: `The cluster already has ${max} unused join tokens.`,
+    fix: 'use one of them, or wait until one expires.',
+  });
 
 export const nodeIdTaken = (node: string): OperationError =>
-  refused(
-    'nodeIdTaken',
-    `there is a node ${node} already, with a key or a disk of its own, and a name is never given twice. ` +
-      'Choose another with --node NAME',
-  );
+  refused('nodeIdTaken', {
+    problem: `The name ${node} belongs to a node with a different key or disk, and node names are never reused.`,
+    fix: 'choose another name with --node NAME.',
+  });
 
 export const keyTaken = (node: string): OperationError =>
-  refused(
-    'keyTaken',
-    `this key is that of node ${node}. Was its data directory copied? Join with an empty one: --data DIR`,
-  );
+  refused('keyTaken', {
+    problem: `This key belongs to node ${node}. Its data directory may have been copied.`,
+    fix: 'join with an empty directory (--data DIR).',
+  });
 
 export const nodeUnknown = (node: string): OperationError =>
-  refused(
-    'nodeUnknown',
-    `node ${node} was never admitted here. Let it join: ringpost join <host:port> --token <token>`,
-  );
+  refused('nodeUnknown', {
+    problem: `Node ${node} has never joined this cluster.`,
+    fix: 'check the name, or add the node with "ringpost join <host:port> --token <token>".',
+  });
 
 export const nodeRemoved = (node: string): OperationError =>
-  refused(
-    'nodeRemoved',
-    `node ${node} was removed from this cluster for ever. To use the machine again, join with an empty data directory ` +
-      'under another name',
-  );
+  refused('nodeRemoved', {
+    problem: `Node ${node} was permanently removed from this cluster.`,
+    fix: 'to reuse the machine, join with a new name and an empty data directory.',
+  });
 
 export const tooManyNodes = (max: number): OperationError =>
-  refused('tooManyNodes', `a cluster has at most ${max} nodes. Remove one first`);
+  refused('tooManyNodes', {
+    problem: `A cluster can have at most ${max} nodes.`,
+    fix: 'run "ringpost leave" on one of them first.',
+  });
 
 export const diskOlder = (node: string, known: number, shown: number): OperationError =>
-  refused(
-    'diskOlder',
-    `the data directory of node ${node} is older than what the cluster knows of it (start mark ${shown}; ${known} is ` +
-      'known): it was restored, copied or emptied. Put the newest back, or join with an empty one under another name',
-  );
+  refused('diskOlder', {
+    problem:
+      `The data directory of node ${node} is out of date: it has boot record ${shown}, and the cluster has seen ${known}. ` +
+      'It was restored, copied or emptied.',
+    fix: 'put the latest data directory back, or join with a new name and an empty directory.',
+  });
 
 export const lastMember = (node: string): OperationError =>
-  refused(
-    'lastMember',
-    `node ${node} is the only one that holds mail, and there would be no cluster without it. Let another join first: ` +
-      'ringpost token create',
-  );
+  refused('lastMember', {
+    problem: `Node ${node} is the only node that stores mail.`,
+    fix: 'add another node first, starting with "ringpost token create".',
+  });
 
 export const notStarted = (node: string): OperationError =>
-  refused(
-    'notStarted',
-    `node ${node} cannot take copies: it is no member, or it was never started. On its machine: ringpost start --data DIR`,
-  );
+  refused('notStarted', {
+    problem: `Node ${node} cannot receive replicas: it is not a member, or it has never started.`,
+    fix: 'run "ringpost start --data DIR" on its machine.',
+  });
 
 export const keepsNoMail = (node: string): OperationError =>
-  refused(
-    'keepsNoMail',
-    `node ${node} is an edge and takes no copies. Name another node, or start it with node.keepsMail = true`,
-  );
+  refused('keepsNoMail', {
+    problem: `Node ${node} is an edge node and holds no replicas.`,
+    fix: 'choose another node, or start it with node.keepsMail = true.',
+  });
 
 export const noSuchShard = (shard: number, count: number): OperationError =>
-  refused('noSuchShard', `there is no shard ${shard}: they are 0 to ${count - 1}. See: ringpost cluster shards --all`);
+  refused('noSuchShard', {
+    problem: `Shard ${shard} does not exist: shards are numbered 0 to ${count - 1}.`,
+    fix: 'list them with "ringpost cluster shards --all".',
+  });
 
-export const badMove = (text: string): OperationError =>
-  refused('badMove', `${text}. See who has which: ringpost cluster shards --all`);
+export const badMove = (problem: string): OperationError =>
+  refused('badMove', {
+    problem: `${problem}.`,
+    fix: 'see where the replicas are with "ringpost cluster shards --all".',
+  });
 
 export const tooManyMoves = (max: number): OperationError =>
-  refused(
-    'tooManyMoves',
-    `${max} copies are where they were moved by hand. Let all go back to where the ring wants them first: ringpost rebalance`,
-  );
+  refused('tooManyMoves', {
+    problem: `${max} replicas are already placed manually, which is the limit.`,
+    fix: 'run "ringpost rebalance" to return them to their default placement.',
+  });
 
 export const featureMissing = (node: string, version: string, missing: readonly string[]): OperationError =>
-  refused(
-    'featureMissing',
-    `node ${node} runs version ${version}, which cannot do what this cluster does by now (${missing.join(', ')}), and would ` +
-      'misread it. Start the newer version that it ran before; its data are as they were',
-  );
+  refused('featureMissing', {
+    problem: `Node ${node} runs version ${version}, which lacks features that this cluster uses (${missing.join(', ')}).`,
+    fix: 'start the newer version that it ran before. Its data is unchanged.',
+  });
 
 export const featureOff = (name: string, behind: readonly string[]): OperationError =>
-  tryLater(
-    'featureOff',
-    `this works once all nodes can do it (${name}), and ${behind.join(', ') || 'one of them'} has not said so. Upgrade it, or, ` +
-      'where that was done, repeat this in a moment',
-  );
+  tryLater('featureOff', {
+    problem: `All nodes must support this feature (${name}), and ${behind.join(', ') || 'one of them'} has not reported support for it.`,
+    fix: 'upgrade that node. If it is already upgraded, try again in a moment.',
+  });
 
 export const caKeyNotHere = (node: string): OperationError =>
-  tryLater(
-    'caKeyNotHere',
-    `node ${node} has not been given the key of the cluster's authority yet; another node does that within minutes`,
-  );
+  tryLater('caKeyNotHere', {
+    problem: `Node ${node} has not received the cluster's CA key yet.`,
+    fix: 'try again in a few minutes, after another node has shared it.',
+  });

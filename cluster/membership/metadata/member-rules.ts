@@ -103,7 +103,7 @@ function moved(map: ClusterMap, { shard, from, to }: MovedCopy): ClusterMap | nu
   if (!Number.isSafeInteger(shard) || shard < 0 || shard >= map.shardCount) throw noSuchShard(shard, map.shardCount);
   knownHere(map, from);
   requireHolder(map, knownHere(map, to));
-  if (from === to) throw badMove(`a copy moves from one node to another, not from ${from} to itself`);
+  if (from === to) throw badMove(`Cannot move a replica from ${from} to itself`);
   const before = map.moves ?? [];
   if (before.some((move) => move.shard === shard && move.from === from && move.to === to)) return null;
   // Back again is no move, and two in a row are one.

@@ -73,7 +73,7 @@ export class ShardBodies {
    * @param from key; what was added since the first was asked for is left out: whoever copies hears of it from the log
    */
   next(shard: ShardId, from: RowKey): { readonly start: RowKey; readonly end: RowKey } | null {
-    invariant(this.#shards !== null && this.#isKnown, 'references are asked for when all are known');
+    invariant(this.#shards !== null && this.#isKnown, 'body references are read only after they are loaded');
     const places = placesOf(this.#shards, shard);
     // All is forgotten when nobody asks for a minute: a copy that goes on after that finds its shard as the new pass left it.
     const isUnsorted = from <= all.start || places.sorted.length === 0;

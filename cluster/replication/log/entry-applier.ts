@@ -53,7 +53,7 @@ export class EntryApplier {
     let rows = 0;
     while (group.applied.index < upTo) {
       const entry = group.entry(group.applied.index + 1);
-      invariant(entry !== undefined, 'what is not applied is kept');
+      invariant(entry !== undefined, 'an entry is retained until it is applied');
       rows += this.#applyEntry(group, entry);
     }
     this.moved(group, rows);
@@ -102,7 +102,7 @@ export class EntryApplier {
     let rows = 0;
     if (entry.kind === 'data' && !group.isWitness) {
       const payload = entry.payload ?? cache.readBack(group, entry);
-      invariant(payload !== null, 'a committed entry is whole');
+      invariant(payload !== null, 'a committed entry has its payload');
       rows = applyPayload(payload, store, bodies);
     }
     const before = group.mark.configuration;

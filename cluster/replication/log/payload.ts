@@ -141,7 +141,7 @@ export function readPayload(
   try {
     value = unpackShared(packed);
   } catch (cause) {
-    throw new CorruptRowError('an entry with a good checksum does not unpack', { cause });
+    throw new CorruptRowError('an entry with a valid checksum cannot be decoded', { cause });
   }
   return payloadOfParts(value, of, bodies, packed);
 }
@@ -153,7 +153,7 @@ function payloadOfParts(
   packed?: Uint8Array,
 ): Payload {
   if (!Array.isArray(value) || !isStoredOps(value[0]) || !isHolds(value[1])) {
-    throw new CorruptRowError('an entry with a good checksum holds no write-set');
+    throw new CorruptRowError('an entry with a valid checksum is not a write set');
   }
   return new Payload({ timeMs, rows: storable(opsOf(value[0])), holds: value[1], bodies }, hashes, packed, sum);
 }

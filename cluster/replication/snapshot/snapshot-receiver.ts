@@ -79,7 +79,7 @@ export class SnapshotReceiver {
   /** A copy begins, or the one that is under way goes on, maybe from another node. */
   begin(group: HostedGroup, from: NodeId | null): void {
     const { installing } = group.mark;
-    invariant(installing !== null, 'a copy is marked before it begins');
+    invariant(installing !== null, 'a snapshot is recorded in the replica state before it starts');
     const base = installing.base.index;
     let job = this.#jobs.get(group);
     if (job === undefined || job.base !== base || job.from !== from) {
@@ -284,7 +284,7 @@ export class SnapshotReceiver {
 
   #mark(group: HostedGroup, changes: Partial<InstallingMark>): void {
     const { installing } = group.mark;
-    invariant(installing !== null, 'a copy under way is marked');
+    invariant(installing !== null, 'a snapshot in progress is recorded in the replica state');
     group.setInstalling({ ...installing, ...changes });
     this.#o.gathering.marked(group);
   }

@@ -100,10 +100,10 @@ function payloadOf(of: {
 }): Payload {
   const { timeMs, sum, hashes, packed, bodies, isWitness } = of;
   if (isWitness) return headOnly(timeMs, sum);
-  if (packed === null) throw frameRefused('an entry comes without what it holds, and this node is no witness');
+  if (packed === null) throw frameRefused('an entry has no payload, and this node is not a witness');
   for (const [hash, bytes] of bodies) {
-    if (!hashes.includes(hash)) throw frameRefused('a body comes that its entry does not name');
-    if (bodyHash(bytes) !== hash) throw frameRefused('a body is not what its hash says');
+    if (!hashes.includes(hash)) throw frameRefused('a body is not referenced by its entry');
+    if (bodyHash(bytes) !== hash) throw frameRefused('a body does not match its hash');
   }
   return readPayload(
     packed,

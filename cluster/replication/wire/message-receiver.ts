@@ -97,7 +97,7 @@ export class MessageReceiver implements TransportEvents {
       case 'copy': {
         const { base, after, part } = message;
         if (copying.received(group, from, base, after, part)) return;
-        return refused(from, frameRefused(`a copy of shard ${group.shard} brings rows of another`));
+        return refused(from, frameRefused(`a snapshot of shard ${group.shard} contains rows of another shard`));
       }
       case 'copied':
         giving.ended(group, from);

@@ -101,7 +101,7 @@ export class MessageSender {
       count++;
       if (group !== null) {
         group.waitingMessages--;
-        invariant(group.waitingMessages >= 0, 'a msg leaves once');
+        invariant(group.waitingMessages >= 0, 'a message is sent at most once');
       }
       this.send(to, lane, message, bytes, trails);
     }

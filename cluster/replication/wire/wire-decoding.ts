@@ -28,7 +28,7 @@ const hashBytesMax = 64;
 /** @throws {OperationError} `frameRefused` */
 export function decodeFrame(frame: unknown, bounds: { shardCount: number; messagesMax: number }): readonly Incoming[] {
   const [version, messages] = array(frame, 'frame', 2);
-  if (version !== frameVersion) throw frameRefused(`version ${String(version)} is not known here`);
+  if (version !== frameVersion) throw frameRefused(`unsupported version ${String(version)}`);
   return array(messages, 'messages', bounds.messagesMax).map((message) => {
     const fields = new MessageFields(array(message, 'message', 16));
     const kind = fields.count('kind');
@@ -37,7 +37,7 @@ export function decodeFrame(frame: unknown, bounds: { shardCount: number; messag
     const raftKind = raftKinds[kind];
     if (raftKind !== undefined) return decodeRaft(raftKind, shard, fields);
     const hostKind = hostKinds[kind - firstHostKind];
-    if (hostKind === undefined) throw frameRefused(`a message of kind ${kind} is not known here`);
+    if (hostKind === undefined) throw frameRefused(`unknown message kind ${kind}`);
     return { kind: 'host', shard, message: decodeHost(hostKind, fields) };
   });
 }
@@ -108,7 +108,7 @@ function decodeHost(kind: HostMessage['kind'], fields: MessageFields): HostMessa
       const base = fields.count('base');
       const after = textOrNull(fields.next());
       const rows = array(fields.next(), 'rows', 100_000).map((part, at) => (at % 2 === 0 ? text(part) : bytes(part)));
-      if (rows.length % 2 !== 0) throw frameRefused('a row has a key and a value');
+      if (rows.length % 2 !== 0) throw frameRefused('a row lacks its value');
       const next = text(fields.next());
       return { kind, base, after, part: { rows, next, end: decodeEnd(fields.next()) } };
     }
@@ -133,7 +133,7 @@ function decodeEnd(value: unknown): StateEnd | null {
 
 function decodeEntry(fields: readonly unknown[]): WireEntry {
   const [at, kind, size, timeMs, sum, hashes, packed, configuration, bodies] = fields;
-  if (kindOf(kind) === undefined) throw frameRefused('an entry has a kind that is known');
+  if (kindOf(kind) === undefined) throw frameRefused('unknown entry kind');
   if (kindOf(kind) === 'configuration' && configuration === null) throw frameRefused('a configuration is missing');
   return [
     count(at, 'term'),
@@ -152,7 +152,7 @@ function decodeEntry(fields: readonly unknown[]): WireEntry {
 }
 
 function decodeConfiguration(value: unknown): Configuration {
-  if (typeof value !== 'object' || value === null) throw frameRefused('a configuration is an object');
+  if (typeof value !== 'object' || value === null) throw frameRefused('a configuration is not an object');
   const { voters, learners, witness } = value as Record<string, unknown>;
   const nodes = (list: unknown) => array(list, 'nodes', membersMax).map((node) => nodeId(text(node)));
   return {
@@ -181,7 +181,7 @@ class MessageFields {
 
   flag(name: string): boolean {
     const value = this.next();
-    if (typeof value !== 'boolean') throw frameRefused(`${name} is true or false`);
+    if (typeof value !== 'boolean') throw frameRefused(`${name} is not a boolean`);
     return value;
   }
 
@@ -192,29 +192,29 @@ class MessageFields {
 }
 
 function array(value: unknown, name: string, lengthMax: number): readonly unknown[] {
-  if (!Array.isArray(value)) throw frameRefused(`${name} is no array`);
-  if (value.length > lengthMax) throw frameRefused(`${name} has ${value.length} parts of at most ${lengthMax}`);
+  if (!Array.isArray(value)) throw frameRefused(`${name} is not an array`);
+  if (value.length > lengthMax) throw frameRefused(`${name} has ${value.length} items, more than ${lengthMax}`);
   return value;
 }
 
 function count(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw frameRefused(`${name} is no number from 0 on`);
+  throw frameRefused(`${name} is not a non-negative integer`);
 }
 
 function time(value: unknown): number {
   if (typeof value === 'number' && Number.isFinite(value)) return value;
-  throw frameRefused('a time is no number');
+  throw frameRefused('a time is not a number');
 }
 
 function text(value: unknown): string {
-  if (typeof value !== 'string' || value.length > 4_096) throw frameRefused('a text is missing or too long');
+  if (typeof value !== 'string' || value.length > 4_096) throw frameRefused('a string is missing or too long');
   return value;
 }
 
 function cursorOrNull(value: unknown): string | null {
   const cursor = textOrNull(value);
-  if (cursor !== null && !isCursor(cursor)) throw frameRefused('a copy goes on from no place that there is');
+  if (cursor !== null && !isCursor(cursor)) throw frameRefused('invalid snapshot cursor');
   return cursor;
 }
 
@@ -223,10 +223,10 @@ const textOrNull = (value: unknown): string | null => (value === null ? null : t
 function hashText(value: unknown): string {
   if (typeof value === 'string' && value.length > 0 && value.length <= hashBytesMax && /^[\w-]+$/.test(value))
     return value;
-  throw frameRefused('a hash is base64url');
+  throw frameRefused('a hash is not base64url');
 }
 
 function bytes(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
-  throw frameRefused('bytes are missing');
+  throw frameRefused('a binary field is missing');
 }

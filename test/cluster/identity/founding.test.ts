@@ -173,5 +173,5 @@ void test('a node that joined founds nothing, and no second node founds over the
   await writeMembers(of.founderDirectory, { ...identity, role: 'joined' });
   await assert.rejects(foundCluster(foundingOf(of)), { code: 'notFounder' });
   const other = { ...foundingOf(of), dataDirectory: of.place('n2'), node: nodeId('n2') };
-  await assert.rejects(foundCluster(other), { code: 'clusterFounded', message: /ringpost join/ });
+  await assert.rejects(foundCluster(other), { code: 'clusterFounded', fix: /ringpost join/ });
 });

@@ -21,7 +21,7 @@ void test('a wrong clock and a version that does not fit are refused with the cu
   for (const [wrong, code, message] of [
     [{ clock: new FakeClock(of.clock.nowMs() + 600_000) }, 'clockOff', /600 s ahead of.*NTP/],
     [{ clock: new FakeClock(of.clock.nowMs() - 61_000) }, 'clockOff', /61 s behind.*NTP/],
-    [{ features: [] }, 'versionUnfit', /cannot do what the cluster does.*the version that n1 runs/],
+    [{ features: [] }, 'versionUnfit', /lacks features that the cluster uses.*the version that n1 runs/],
     [{ features: [...ownFeatures, 'mailbox.9'] }, 'versionUnfit', /rows that n1 cannot read \(mailbox\.9\)/],
   ] as const) {
     for (const act of [planJoin, join]) await assert.rejects(act({ ...options, ...wrong }), { code, message });
@@ -42,7 +42,7 @@ void test('a full disk is refused before anything is written or sent', async (t)
   const of = await identityWorld(t);
   const data = of.place('not/there/yet');
   const fullAtBytes = 2 * requireRoom(data, 0, 'full');
-  assert.throws(() => requireRoom(data, fullAtBytes, 'full'), { code: 'diskFull', message: /Cure: free space/ });
+  assert.throws(() => requireRoom(data, fullAtBytes, 'full'), { code: 'diskFull', fix: /^free space/ });
   assert.ok(requireRoom(data, fullAtBytes, 'witness') > 0, 'a witness needs less');
   // No store.freeBytesMin makes a larger disk a full one.
   if (fullAtBytes > 2 ** 40) return;

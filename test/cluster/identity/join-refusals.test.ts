@@ -25,20 +25,21 @@ async function refused(options: JoinOptions, code: string, message: RegExp): Pro
 /** It is not asked for one. */
 const noKey = (): never => assert.fail();
 
-void test('a token that is unknown, expired, used or torn opens nothing, and the refusal names the cure', async (t) => {
+void test('a token that is unknown, expired, used or torn opens nothing, and the refusal names the fix', async (t) => {
   const of = await identityWorld(t);
   const door = await openDoor(t, of);
-  const cure = /ringpost token create/;
+  const fix = /ringpost token create/;
   const good = await door.token();
-  await refused(door.options('n2', good.slice(0, -1)), 'badToken', cure);
+  await refused(door.options('n2', good.slice(0, -1)), 'badToken', fix);
   const soon = await door.token(of.clock.nowMs() + 1_000);
   of.clock.advance(2_000);
-  await refused(door.options('n2', soon), 'tokenExpired', cure);
+  await refused(door.options('n2', soon), 'tokenExpired', fix);
   await join(door.options('n3', good));
   await refused(door.options('n2', good), 'tokenUsed', /by node n3/);
   of.clock.advance(hourMs);
   await door.token();
-  await refused(door.options('n4', good), 'tokenUnknown', cure);
+  await assert.rejects(join(door.options('n4', good)), { code: 'tokenUnknown', fix });
+  assert.ok(!holdsNode(door.options('n4', good).dataDirectory), 'no node was made');
   assert.deepEqual(
     door.news.map(({ node, refusedWith }) => `${node} ${refusedWith?.code ?? 'in'}`),
     ['n2 tokenExpired', 'n3 in', 'n2 tokenUsed', 'n4 tokenUnknown'],
@@ -60,7 +61,7 @@ void test('a directory that holds a node is left alone: this one, one of another
   const door = await openDoor(t, of);
   await join(door.options('n2', await door.token()));
   const next = await door.token();
-  await assert.rejects(join(door.options('n2', next)), { code: 'alreadyJoined', message: /ringpost start --data/ });
+  await assert.rejects(join(door.options('n2', next)), { code: 'alreadyJoined', fix: /ringpost start --data/ });
   await assert.rejects(join({ ...door.options('n2', next), node: 'n3' }), { code: 'directoryTaken', message: /n2/ });
   const alone = { path: of.place('alone'), clock: of.clock };
   const create = () => ({ clusterId: 'other', nodeId: nodeId('n4'), shardCount: 8 });
@@ -100,7 +101,7 @@ void test('an SMTP port is told from a door', async (t) => {
   const door = await openDoor(t, of);
   const { port } = await plainServer(t, '220 mail.example.org ESMTP\r\n');
   const options = { ...door.options('n2', await door.token()), address: `127.0.0.1:${port}` };
-  await refused(options, 'notAMember', /speaks no TLS.*port of mesh\.listen/);
+  await refused(options, 'notAMember', /TLS handshake failed.*mesh\.listen port/);
 });
 
 void test('whoever takes the connection and says nothing is given up after ten seconds', async (t) => {
@@ -108,7 +109,7 @@ void test('whoever takes the connection and says nothing is given up after ten s
   const door = await openDoor(t, of);
   const { port, connected } = await plainServer(t, '');
   const options = { ...door.options('n2', await door.token()), address: `127.0.0.1:${port}` };
-  const refusal = refused(options, 'memberUnreachable', /no answer for 10 s/);
+  const refusal = refused(options, 'memberUnreachable', /no response for 10 s/);
   await connected;
   of.clock.advance(10_000);
   await refusal;
@@ -161,7 +162,7 @@ void test('a clock that is more than a day off is said to be off', async (t) => 
   const behind = new FakeClock(of.clock.nowMs() - 25 * hourMs);
   await refused({ ...door.options('n2', token), clock: behind }, 'clockOff', /NTP/);
   const ahead = new FakeClock(of.clock.nowMs() + 900 * 24 * hourMs);
-  await refused({ ...door.options('n2', token), clock: ahead }, 'clockOff', /ended at/);
+  await refused({ ...door.options('n2', token), clock: ahead }, 'clockOff', /expired at/);
   assert.deepEqual(door.requests, []);
 });
 

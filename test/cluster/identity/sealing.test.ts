@@ -17,7 +17,7 @@ void test('a sealed secret opens with the key that it is for, looks different ea
 void test('another key, a changed byte and half of it are refused with the cure', () => {
   const { key, publicKey } = newNodeKey();
   const sealed = seal(secret, publicKey);
-  const cure = { code: 'sealBroken', message: /ringpost ca rotate/ };
+  const cure = { code: 'sealBroken', fix: /ringpost ca rotate/ };
   assert.throws(() => unseal(sealed, newNodeKey().key), cure);
   const bytes = Buffer.from(sealed.slice(4), 'base64url');
   for (const at of [30, 95, bytes.length - 1]) {

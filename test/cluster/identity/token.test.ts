@@ -25,13 +25,13 @@ void test('a terminal that broke the line does no harm', () => {
   assert.deepEqual(parseToken(`  ${said.slice(0, 40)}\r\n   ${said.slice(40)}\n`), token);
 });
 
-void test('half a token, one with something behind it, and one with a slip are told apart', () => {
+void test('half a token, one with too long, and one with a slip are told apart', () => {
   const said = formatToken(token);
   const why = (given: string, message: RegExp) => assert.throws(() => parseToken(given), { code: 'badToken', message });
-  why(said.slice(0, 60), /60 characters in place of 79: a part is missing/);
-  why(`${said}x`, /something behind it/);
-  why(said.replace('J', 'K'), /a character of the token is wrong/);
-  why('', /begins with rp1\./);
+  why(said.slice(0, 60), /too short: it has 60 characters instead of 79/);
+  why(`${said}x`, /too long/);
+  why(said.replace('J', 'K'), /wrong character/);
+  why('', /start with "rp1\./);
   why('rp_account_credential_secret', /HTTP API/);
   why(`rp1.${'!'.repeat(75)}`, /wrong/);
 });

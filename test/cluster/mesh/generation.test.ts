@@ -26,7 +26,7 @@ void test('two nodes that were promoted on both sides of a cut: one of them give
   const [one, two] = [hello(a, 'n1'), hello(b, 'n2')];
   assert.equal(judged(one, two)?.code, 'generationOver');
   assert.equal(judged(two, one)?.code, 'otherGeneration');
-  assert.match(judged(two, one)!.text, /n1 is of generation 2-ff000001 of this cluster, and this node of 2-0f3a77c1/);
+  assert.match(judged(two, one)!.text, /^n1 .* 2-ff000001\b.* 2-0f3a77c1\b/);
 });
 
 void test('a generation is later than all before, also those of versions that counted 1, 2, 3', () => {

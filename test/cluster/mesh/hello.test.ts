@@ -96,9 +96,10 @@ void describe('the verdict on a hello', () => {
     assert.equal(verdict({ incarnation: 8 }, { record: started(7, 9, 'x9') }), null);
   });
 
-  void test('each refusal names the node and a cure', () => {
+  void test('each refusal names the node and a fix', () => {
     const refusal = judgeHello(own, helloOf(), { certificateName: 'n2', record: started(7, 10, 'x10'), seen: null });
-    assert.match(refusal?.text ?? '', /the disk of n2 .* join again/);
+    assert.match(refusal?.text ?? '', /disk of n2/);
+    assert.match(refusal?.fix ?? '', /^join again/);
   });
 });
 
@@ -112,9 +113,17 @@ void describe('what is said on a lane before frames', () => {
       { kind: 'knock', hello },
       { kind: 'ready' },
       { kind: 'refused', refusal: { code: 'nodeRemoved', text: 'why' } },
+      { kind: 'refused', refusal: { code: 'nodeRemoved', text: 'why', fix: 'how' } },
     ] as const) {
       assert.deepEqual(decode(encodeHandshake(said)), said);
     }
+  });
+
+  void test('the fix of a refusal is an optional last field, and an unprintable one is ignored', () => {
+    const refusal = { code: 'nodeRemoved', text: 'why' };
+    const released = ['refused', 'nodeRemoved', 'why'];
+    assert.deepEqual(encodeHandshake({ kind: 'refused', refusal: { ...refusal, fix: 'how' } }), [...released, 'how']);
+    assert.deepEqual(decode([...released, '\x1b[2J']), { kind: 'refused', refusal });
   });
 
   void test('a newer version may add fields at the end', () => {

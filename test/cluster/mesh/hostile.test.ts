@@ -63,7 +63,7 @@ void describe('a peer that sends what cannot be', () => {
   void test('a text instead of bytes: its link is broken', async (t) => {
     const scene = await beside(t);
     scene.link.log.ws.send('text');
-    await onlyThatLinkEnds(scene, /message of text/);
+    await onlyThatLinkEnds(scene, /text message/);
   });
 
   for (const [name, bytes] of [
@@ -149,7 +149,7 @@ void describe('a peer that does not do its part', () => {
       await new Promise<void>((resolve) => setImmediate(resolve));
     }
     link.log.ws.resume();
-    await onlyThatLinkEnds(scene, /does not read/);
+    await onlyThatLinkEnds(scene, /is not reading/);
     assert.equal(sent > 60, true, `${sent} MiB`);
   });
 
@@ -238,7 +238,7 @@ void describe('a peer that does not do its part', () => {
     const { port } = server.address() as { port: number };
     a.transport.peersAre([{ node: n2, addresses: [`127.0.0.1:${port}`] }]);
     await until(() => sockets.length > 6, 'it tries again');
-    assert.match(a.transport.links()[0]?.lastFailure ?? '', /no answer within 50 ms/);
+    assert.match(a.transport.links()[0]?.lastFailure ?? '', /no response within 50 ms/);
     assert.deepEqual(a.told, []);
   });
 
@@ -267,7 +267,7 @@ void describe('a peer that does not do its part', () => {
     await until(() => b.told.length === 1, 'it is linked');
     link.log.ws.pause();
     await until(() => b.told.includes('unlinked n1'), 'it is given up');
-    assert.match(b.logged.at(-1)?.text ?? '', /nothing moves on its log lane/);
+    assert.match(b.logged.at(-1)?.text ?? '', /the log stream is stalled/);
   });
 
   void test('a peer that takes a heap of bytes slowly is not taken for a dead one', async (t) => {
@@ -310,7 +310,7 @@ void describe('a peer that does not do its part', () => {
     }, 10);
     t.after(() => clearInterval(goOn));
     await until(() => b.told.includes('unlinked n1'), 'it is given up');
-    assert.match(b.logged.at(-1)?.text ?? '', /nothing moves on its log lane/);
+    assert.match(b.logged.at(-1)?.text ?? '', /the log stream is stalled/);
   });
 
   void test('an idle link that lives is kept', async (t) => {

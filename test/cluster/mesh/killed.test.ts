@@ -85,7 +85,7 @@ void describe('a process that is stopped', () => {
     const pair = await Pair.of(t, n1, n2, { lookMs: 50, connectMsMax: 300 });
     pair.child.kill('SIGSTOP');
     await until(() => pair.count('unlinked n2') === 1, 'it is given up');
-    assert.match(pair.own.logged.find(({ text }) => text.includes('is gone'))?.text ?? '', /nothing moves/);
+    assert.match(pair.own.logged.find(({ text }) => text.includes('lost the link'))?.text ?? '', /is stalled/);
     await until(() => (pair.own.transport.links()[0]?.lastFailure ?? '').includes('no answer'), 'it does not answer');
     assert.equal(pair.count('linkRefused n2'), 0);
     pair.child.kill('SIGCONT');

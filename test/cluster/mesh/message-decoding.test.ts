@@ -41,17 +41,17 @@ void describe('messages', () => {
 
   void test('a list that claims four billion values is refused before memory is taken for it', () => {
     const before = process.memoryUsage().heapUsed;
-    refusedWith(bytesOf(0x91, 0xdd, 0xff, 0xff, 0xff, 0xff, 0), /a list of 4294967295 values in 7 bytes/);
-    refusedWith(bytesOf(0x91, 0xdf, 0xff, 0xff, 0xff, 0xff, 0), /a list of 8589934590 values in 7 bytes/);
-    refusedWith(bytesOf(0xdd, 0x00, 0xff, 0xff, 0xff), /a list of/);
+    refusedWith(bytesOf(0x91, 0xdd, 0xff, 0xff, 0xff, 0xff, 0), /it declares 4294967295 values in 7 bytes/);
+    refusedWith(bytesOf(0x91, 0xdf, 0xff, 0xff, 0xff, 0xff, 0), /it declares 8589934590 values in 7 bytes/);
+    refusedWith(bytesOf(0xdd, 0x00, 0xff, 0xff, 0xff), /it declares/);
     assert.equal(process.memoryUsage().heapUsed - before < 10_000_000, true);
   });
 
   void test('bytes and texts that claim more than is there are refused', () => {
-    for (const head of [0xc6, 0xdb]) refusedWith(bytesOf(0x91, head, 0x40, 0, 0, 0, 1), /too early/);
-    for (const head of [0xc5, 0xda]) refusedWith(bytesOf(0x91, head, 0x40, 0, 1), /too early/);
-    for (const head of [0xc4, 0xd9, 0xbf]) refusedWith(bytesOf(0x91, head, 9, 1), /too early/);
-    refusedWith(bytesOf(0x91, 0xcb, 1), /too early/);
+    for (const head of [0xc6, 0xdb]) refusedWith(bytesOf(0x91, head, 0x40, 0, 0, 0, 1), /truncated/);
+    for (const head of [0xc5, 0xda]) refusedWith(bytesOf(0x91, head, 0x40, 0, 1), /truncated/);
+    for (const head of [0xc4, 0xd9, 0xbf]) refusedWith(bytesOf(0x91, head, 9, 1), /truncated/);
+    refusedWith(bytesOf(0x91, 0xcb, 1), /truncated/);
   });
 
   void test('many small values are refused beyond a bound: an empty list is one byte here and thirty in memory', () => {
@@ -69,12 +69,12 @@ void describe('messages', () => {
   });
 
   void test('a message is a list of frames, of so many, and nothing follows it', () => {
-    refusedWith(pack({ a: 1 }), /no list/);
-    refusedWith(pack(7), /no list/);
-    refusedWith(new Uint8Array(0), /too early/);
+    refusedWith(pack({ a: 1 }), /not an array/);
+    refusedWith(pack(7), /not an array/);
+    refusedWith(new Uint8Array(0), /truncated/);
     refusedWith(Buffer.concat([pack([1]), pack(2)]), /follows/);
-    refusedWith(pack(Array.from({ length: 1_001 }, () => 1)), /1001 frames of at most 1000/);
-    refusedWith(new Uint8Array(1_000_001), /bytes of at most/);
+    refusedWith(pack(Array.from({ length: 1_001 }, () => 1)), /1001 frames exceed the limit of 1000/);
+    refusedWith(new Uint8Array(1_000_001), /bytes exceed the limit/);
   });
 
   void test('a key that is no text is refused', () => {

@@ -68,7 +68,7 @@ void describe('refused links', () => {
     a.transport.peersAre([{ node: n2, addresses: [c.address] }]);
     await until(() => lastOf(a, 'n2') !== undefined, 'it is refused');
     assert.equal(lastOf(a, 'n2'), 'wrongName by us');
-    assert.match(a.transport.links()[0]?.lastRefusal?.text ?? '', /^n2 was looked for at .* and n3 is there/);
+    assert.match(a.transport.links()[0]?.lastRefusal?.text ?? '', /^Expected n2 at .* found n3/);
   });
 
   void test('a node that lies about its name is refused by its certificate, whatever it says', async (t) => {

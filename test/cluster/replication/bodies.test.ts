@@ -332,7 +332,7 @@ void test('bodies: bytes that are not what their hash says are refused, and the 
   world.deliver('n1', 'n2', [1, [[0, 0, term, applied, term, applied, [entry]]]]);
   await world.turn();
   assert.equal(node.refusedFrames.length, 1);
-  assert.match(String(node.refusedFrames[0]), /not what its hash says/);
+  assert.match(String(node.refusedFrames[0]), /does not match its hash/);
   assert.equal(node.host.lastIndex(shardId(0)), applied);
   assert.deepEqual(node.fatals, []);
 });

@@ -283,7 +283,7 @@ void test('copies: rows of another shard are refused, and a place that none has'
   assert.ok(!world.node('n2').store.has(key));
   for (const cursor of ['Z', '', '\0']) {
     world.deliver('n2', 'n1', [1, [[34, 0, base, cursor]]]);
-    assert.match(String(world.node('n1').refusedFrames.pop()), /no place that there is/);
+    assert.match(String(world.node('n1').refusedFrames.pop()), /invalid snapshot cursor/);
   }
 });
 

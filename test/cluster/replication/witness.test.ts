@@ -214,5 +214,5 @@ void test('witness: who keeps positions alone stops rather than count as a copy'
   await world.turn();
   await world.turn();
   const [error] = world.node('w').fatals.splice(0);
-  assert.match(String(error), /never counts as a copy/);
+  assert.match(String(error), /never counts as a full replica/);
 });

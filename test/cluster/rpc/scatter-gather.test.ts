@@ -104,7 +104,7 @@ void test('a list that would lack shards fails, with who is missing; a story is 
   world.mesh.stall('n2', 'n1');
   const page = { kind: 'queue', after: null, limit: 100 };
   await assert.rejects(world.until(world.nodes[0]!.gathering.inspect('actors', page)), (error: Error) => {
-    assert.match(error.message, /1 of 4 shards have no leader that answers \(n2 did not answer\)/);
+    assert.match(error.message, /1 of 4 shards have no reachable leader \(n2 did not answer\)/);
     return (error as Error & { code: string; transient: boolean }).code === 'listIncomplete';
   });
   const lines = (await world.until(world.nodes[0]!.gathering.inspect('events', { subject: 'm1' }))) as unknown[];

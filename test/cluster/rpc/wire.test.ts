@@ -16,6 +16,7 @@ import {
   type PeerAnswer,
   queryFields,
 } from '../../../cluster/rpc/wire.ts';
+import type { ErrorData } from '../../../runtime/base/errors.ts';
 import { decodePiece, inlineBytesMax, pieceFrame, splitBodies } from '../../../cluster/rpc/wire-bodies.ts';
 import { decodeNotice, decodeNoticed, noticedFrame, noticeFrame } from '../../../cluster/rpc/wire-notices.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';
@@ -95,6 +96,18 @@ void test('an answer and a refusal arrive as they were sent', () => {
     assert.deepEqual(frame.slice(0, 2), [kind.refusal, 7]);
     assert.deepEqual(decodeRefusal(new FrameFields(frame.slice(2))), answer);
   }
+});
+
+void test('the fix of a refusal is an optional last field, so the first release reads the frame and is understood', () => {
+  const error = { code: 'busy', transient: true, text: 'Busy. Fix: try again.' };
+  const refusalOf = (of: ErrorData): PeerAnswer => ({ outcome: { ok: false, error: of }, hint: null, doubt: 'none' });
+  const decode = (frame: unknown[]): PeerAnswer => decodeRefusal(new FrameFields(frame.slice(2)));
+  const released = [kind.refusal, 7, 'busy', true, error.text, null, 0];
+  const withFix = refusalOf({ ...error, fix: 'try again.' });
+  assert.deepEqual(answerFrame(7, withFix), [...released, 'try again.']);
+  assert.deepEqual(decode([...released, 'try again.']), withFix);
+  assert.deepEqual(decode(released), refusalOf(error));
+  assert.deepEqual(decode([...released, 5]), refusalOf(error));
 });
 
 void test('a notice, what came of it, and a piece arrive as they were sent', () => {

@@ -249,7 +249,8 @@ export class LivenessWorld {
           this.#tell(node, 'campaign', '', ids);
           for (const id of ids) this.#step(node, life, id, { kind: 'campaign' });
         },
-        shouldLead: (shouldLead, reason) => this.#tell(node, 'shouldLead', `${shouldLead}: ${reason}`),
+        shouldLead: (shouldLead, reason, fix) =>
+          this.#tell(node, 'shouldLead', `${shouldLead}: ${reason}${fix === undefined ? '' : `; ${fix}`}`),
         refused: (peer, reason) => this.#tell(node, 'refused', `${peer}: ${reason}`),
       },
       work: () => ({ commitMs: this.commitMs.get(node) ?? 0, turnMs: 0 }),

@@ -177,7 +177,7 @@ void test('a disk that hangs: its node says so, campaigns for nothing, and is pa
   const fromMs = world.nowMs;
   world.commitMs.set('n2' as never, 1_600);
   world.run(250);
-  assert.match(world.toldBy('n2', 'shouldLead', fromMs)[0]?.about ?? '', /^false: the disk hangs/);
+  assert.match(world.toldBy('n2', 'shouldLead', fromMs)[0]?.about ?? '', /^false: the disk is stalled/);
   // n2 is the second candidate of what n1 leads, and the first of those alive.
   const led = world.groups.filter((group) => world.leaderOf(group) === 'n1');
   world.kill('n1');
@@ -205,7 +205,7 @@ void test('rounds of pings fall together, so that nodes at rest seldom wake; eac
     const fromMs = world.nowMs;
     world.commitMs.set(name, 1_600);
     world.run(250);
-    assert.match(world.toldBy(name, 'shouldLead', fromMs)[0]?.about ?? '', /^false: the disk hangs/);
+    assert.match(world.toldBy(name, 'shouldLead', fromMs)[0]?.about ?? '', /^false: the disk is stalled/);
   }
 });
 
@@ -236,7 +236,7 @@ void test('a wall clock more than 5 s off the median leads nothing; the others d
   const told = world.told.filter(({ kind, atMs }) => kind === 'shouldLead' && atMs >= fromMs);
   assert.deepEqual(
     told.map(({ at, about }) => [at, about]),
-    [['n3', "false: the clock is 7.0 s behind the members' median; let NTP set it"]],
+    [['n3', "false: the clock is 7.0 s behind the cluster median; synchronize the clock of this node (NTP)."]],
   );
 });
 

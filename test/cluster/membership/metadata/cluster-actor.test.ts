@@ -88,7 +88,7 @@ void test('a token is good for an hour of entry time, or until the time that it 
   assert.equal(soon.expiresMs, bench.nowMs + 1_000);
   bench.nowMs += hourMs;
   const late = () => bench.ask({ kind: 'admit', secretHash, node: newNode('n2') });
-  assert.throws(late, { code: 'tokenExpired', message: /token create/ });
+  assert.throws(late, { code: 'tokenExpired', fix: /token create/ });
   givenToken(bench, 'fresh');
   assert.throws(late, { code: 'tokenUnknown' });
   assert.equal(bench.rows('t').length, 1);
@@ -232,7 +232,7 @@ void test('nobody is let in as a witness beside a node that would take it for a 
   const asWitness = { ...newNode('w1'), role: 'witness' as const };
   const join = () => bench.ask({ kind: 'admit', secretHash: givenToken(bench), node: asWitness });
   bench.ask({ ...startOf('n1', 1, [mark(1)]), features: ['sealedCa'] });
-  assert.throws(join, { code: 'featureOff', transient: true, message: /\(witness\), and n1 has not said so/ });
+  assert.throws(join, { code: 'featureOff', transient: true, message: /\(witness\), and n1 has not reported/ });
   bench.ask({ ...startOf('n1', 2, [mark(2), mark(1)]), features: ownFeatures });
   assert.equal(join().map.nodes.length, 2);
 });

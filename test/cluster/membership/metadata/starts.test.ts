@@ -59,7 +59,7 @@ void test('a higher mark with a lower count of starts is no disk of this node ei
 
 void test('who was never admitted does not start, and who has started does not come in once more', () => {
   const bench = foundedBench();
-  assert.throws(() => bench.ask(startOf('n2', 1, marksTo(1))), { code: 'nodeUnknown', message: /ringpost join/ });
+  assert.throws(() => bench.ask(startOf('n2', 1, marksTo(1))), { code: 'nodeUnknown', fix: /ringpost join/ });
   const secretHash = givenToken(bench);
   bench.ask({ kind: 'admit', secretHash, node: newNode('n2') });
   bench.ask(startOf('n2', 1, marksTo(1)));
