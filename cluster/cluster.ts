@@ -1,17 +1,16 @@
 /**
- * A node of the cluster, put together: host of Raft groups, liveness, membership, placement, routing, over one transport.
+ * Assembles one cluster node over one transport: Raft groups, failure detection, membership, placement and RPC.
  *
  *     engine <── log, notices ── GroupHost <── alive, claims, campaign ──── Liveness
  *       ^                          │  ^ └── roles, members of groups ──────────^
  *       │ ask, query     metadata  │  └──── changes, transfers ── Mover        │
- *     Router             applied   v                                ^          │
- *       ^                      Membership ── map ── placement ──────┴── who may lead, in which order
- *       └── calls of peers, of this node's edges
+ *     ShardRouter        applied   v                                ^          │
+ *       ^                      Membership ── map ── placement ──────┴── leader candidates, in order
+ *       └── calls from peers and from this node's edges
  *
- * The simulator runs this very class over its own transport, disk and clock.
- *
- * Promises: those of its parts. A lone node is a cluster of one: nobody to talk to, every answer at once.
- * Leaves to others: sockets, certificates and files, which `node/node-cluster.ts` puts around it.
+ * A single node is a cluster of one and runs the same code. The simulator runs this class over its own transport, disk and
+ * clock.
+ * Leaves to others: sockets, certificates and files (`node/node-cluster.ts`).
  */
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { LogParts, NodeLog } from '../runtime/actor/log.ts';
@@ -57,50 +56,50 @@ export interface ClusterOptions {
   readonly transport: Transport;
   readonly about: AboutNode;
   readonly incarnation: number;
-  /** Newest first. */
+  /** The boot records of this node, newest first. */
   readonly marks: () => readonly Mark[];
-  /** Of a node that began alone: makes the cluster, where there is none yet. Undefined of one that joined. */
+  /** Founds the cluster if it does not exist yet. Undefined on a node that joined. */
   readonly found: ((commands: MetadataClient) => Promise<void>) | undefined;
-  /** Who was there when this node ran last, as long as its own copy of the map is not there. */
+  /** The members at this node's last run. Used until its replica of the cluster map is readable. */
   readonly known: readonly NodeId[];
-  /** Keeps positions of all shards and no mail; the map says so too. Left out: no. */
+  /** A witness stores log positions for all shards and no mail. Default: false. */
   readonly isWitness?: boolean;
-  /** Of groups that are not on disk yet; default: alone with a node that began alone, nobody for one that joined. */
+  /** The members of a group that is not on disk yet. Default: this node on a founder, none on a node that joined. */
   readonly configurationOf?: (shard: ShardId) => Configuration;
   readonly host?: Pick<
     HostOptions,
     'batchesKept' | 'awayBatchesKept' | 'checkpointRows' | 'settings' | 'copyBytesPerSecond'
   >;
   readonly work?: () => WorkAges;
-  /** Kinds of actors whose changes other nodes are told of. */
+  /** Actor kinds whose changes are announced to other nodes, so that they can invalidate their caches. */
   readonly hintedKinds?: readonly string[];
-  /** A node that is dead for so long is not waited for any more; 0, or left out: always. */
+  /** How long a node may be dead before its replicas are rebuilt elsewhere. 0 or absent: never. */
   readonly repairAfterMs?: () => number;
   readonly events: ClusterEvents;
 }
 
 export interface ClusterEvents {
   mapChanged(map: ClusterMap): void;
-  /** A peer sent what cannot be, or what is not for it to say. Nothing of it was taken. */
+  /** A peer sent malformed data, or data that it may not send. It was discarded. */
   refused(from: NodeId, what: string, error: unknown): void;
   alive(node: NodeId, isAlive: boolean): void;
   shouldLead(shouldLead: boolean, reason: string, fix?: string): void;
-  /** A notice that waits, since a body of it cannot be read here. */
+  /** A notice is delayed, because it is too large to send or one of its bodies cannot be read here. */
   undeliverable(error: unknown): void;
-  /** Replicas do not agree, or a row is rotten. `isRepaired`: another replica has what is lacking here, and it is copied. */
+  /** Replicas have diverged, or a row is corrupt. `isRepaired`: the state is being restored from another replica. */
   damage(what: string, shard: ShardId, isRepaired: boolean): void;
-  /** This node's start is not in the map yet. */
+  /** This node's start could not be recorded in the cluster map yet. */
   waits(error: unknown): void;
   campaigns?(count: number): void;
-  /** Somebody leads the shard now. */
+  /** The shard has a new leader. */
   led?(shard: ShardId): void;
-  /** This node leaves, and others have all that it held: it may stop. */
+  /** This node is leaving and all its replicas have moved, so it may stop. */
   movedOff?(): void;
-  /** It stops, and has left. @param isKnown false: it could not say so, and its next start says it again */
+  /** This node has left and is stopping. @param isKnown false: the cluster was not notified, and the next start retries */
   gone?(isKnown: boolean): Promise<void>;
-  /** The engine runs. */
+  /** The engine is connected and all parts have started. */
   connected?(): void;
-  /** Nothing is said or heard here any more. */
+  /** All parts have stopped sending and receiving. */
   stopped?(): Promise<void>;
 }
 
@@ -113,7 +112,7 @@ export class Cluster implements CoreCluster {
   readonly mover: Mover;
   readonly hints: ChangeHints;
   readonly absence: AbsenceWatch;
-  /** Else an older node that leads a shard next would not find what had its effect. */
+  /** False until all nodes support it: an older leader would not find the deduplication records in reused slots. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
   readonly calls: PeerCalls;
   readonly #departure: Departure;
@@ -166,7 +165,7 @@ export class Cluster implements CoreCluster {
     this.#departure = this.#newDeparture(commands);
   }
 
-  /** The engine is there, and does not run yet. */
+  /** Starts all parts. Called after the engine is created and before it runs. */
   connect(engine: Engine): void {
     this.#engine = engine;
     for (const { shard, role, term, leader, configuration } of this.host.status()) {
@@ -182,12 +181,12 @@ export class Cluster implements CoreCluster {
     this.#o.events.connected?.();
   }
 
-  /** For others that speak over the same transport. */
+  /** Returns a channel of the shared transport, for parts outside this class. */
   channel(id: Channel): Transport {
     return this.#channels.of(id);
   }
 
-  /** A hint. */
+  /** Returns the last known leader of the shard, which may be out of date. */
   leaderOf(shard: ShardId): NodeId | null {
     return this.#leaders.of(shard);
   }
@@ -200,7 +199,7 @@ export class Cluster implements CoreCluster {
     return this.#desired;
   }
 
-  /** What this node offers its edges, made into what the cluster offers. To be called once. */
+  /** Extends this node's target so that edges reach every actor and body in the cluster. Call it once. */
   wholeTarget(local: CoreTarget): CoreTarget {
     const { host, liveness, router } = this;
     const { target, gathering } = wholeTarget(local, {
@@ -229,7 +228,7 @@ export class Cluster implements CoreCluster {
     await this.#o.events.stopped?.();
   }
 
-  /** The node is about to stop: settles when others lead what it led, or after a moment. One that leaves says that it has gone. */
+  /** Transfers leadership before a stop, and waits briefly for the transfers. A leaving node then reports that it has left. */
   async handOver(): Promise<void> {
     const { self, clock } = this.#o.parts;
     this.mover.stop();
@@ -243,12 +242,12 @@ export class Cluster implements CoreCluster {
     if (this.#departure.isOff) await this.#o.events.gone?.(await this.#departure.finish());
   }
 
-  /** Others take this node for removed. @returns whether it has left, so that this is as it should be */
+  /** Called when peers reject this node as removed. @returns true if that is expected, because the node has left */
   turnedAway(): boolean {
     return this.#departure.turnedAway();
   }
 
-  // ---- what ties the parts together ------------------------------------------------------------------------------
+  // ---- wiring ----------------------------------------------------------------------------------------------------
 
   #tellCandidates(shard: ShardId, configuration: Configuration): void {
     this.liveness.replicas(shard, candidatesOf(this.#desired, shard, configuration));
@@ -258,7 +257,8 @@ export class Cluster implements CoreCluster {
     const { events, parts } = this.#o;
     this.#desired = desiredOf(asPlaced(map), this.#desired);
     this.#heard.mapChanged();
-    // Liveness looks at members alone, and a log counts on whoever is not said to be dead: also the next life of this node.
+    // Liveness watches only members, and Raft treats a node as alive until told otherwise, also after a restart of this node.
+    // So removed nodes are reported as dead here.
     for (const { id, state } of map.nodes) if (state === 'removed' && id !== parts.self) this.host.alive(id, false);
     for (const { shard, configuration } of this.host.status()) this.#tellCandidates(shard, configuration);
     this.mover.wake();
@@ -268,7 +268,7 @@ export class Cluster implements CoreCluster {
     if (own?.state === 'removed' && !this.turnedAway()) parts.fatal(removedHere(parts.self));
   }
 
-  /** Committed rows of this node's own copy. */
+  /** Reads the committed cluster map from this node's replica. */
   #readMap(): ClusterMap | null {
     const { parts } = this.#o;
     if (this.#engine === undefined || !this.host.holds(metadataShard(parts.shardCount))) return null;
@@ -292,7 +292,8 @@ export class Cluster implements CoreCluster {
       shardCount: groupCount(shardCount),
       transport: this.#channels.of(channel.groups),
       configurationOf: configurationOf ?? (() => alone),
-      // The metadata are no mail: each node reads the map from its own disk.
+      // Commit notices of the metadata shard are not delayed, and a witness stores it in full: every node reads the map
+      // locally.
       mayTrail: (shard) => shard !== metadataShard(shardCount),
       keepsPositions: (shard) => isWitness && shard !== metadataShard(shardCount),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
@@ -318,12 +319,12 @@ export class Cluster implements CoreCluster {
         events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
       rotten: (shard, row, isRepaired) => events.damage(`row ${row} failed its checksum`, shard, isRepaired),
       isWanted: (shard) => this.#desired === null || isWanted(this.#desired, shard, self),
-      // Where there is no map, all were started as one.
+      // Without a map (in tests) all nodes run the same version.
       mayTellRemoved: () => this.membership.map === null || isOn(this.membership.map, feature.purging),
     });
   }
 
-  /** Not from within a step of the host. */
+  /** Defers `act`, so that it does not run inside a step of the host. */
   #later(act: () => void): void {
     this.#o.parts.clock.soon(act);
   }

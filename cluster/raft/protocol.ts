@@ -1,93 +1,90 @@
 /**
- * All that goes into the Raft core of one group and all that comes out of it.
+ * The contract between the Raft core of one group and its host: events in, effects out.
  *
- *                        +-------------------- host (groups/) --------------------+
- *     proposals, reads ->|  event -> step(group, event) -> effects                |-> one transaction a turn
- *     msgs from peers  ->|  the host persists, then sends what waited for it,     |-> msgs to peers
- *     liveness         ->|  and tells what is durable by the next event           |-> commits, role changes
- *                        +--------------------------------------------------------+
+ *                          +---------------- host (replication/) ----------------+
+ *     proposals, reads   ->|  event -> step(group, event) -> effects             |-> one transaction per turn
+ *     messages of peers  ->|  the host persists, sends what waited for that,     |-> messages to peers
+ *     liveness           ->|  and reports durability with a `persisted` event    |-> commits, role changes
+ *                          +-----------------------------------------------------+
  *
- * Promises asked of the host:
- * - `hardState`, `truncateFrom`, `append` and `snapshot` of one step become durable together, in the order of steps;
- * - a msg with `waits` leaves only after they are; msgs to one peer leave in the order in which they were handed out;
- * - `persisted` is told when appended entries are durable, never before.
+ * The host's obligations are stated on the fields of `Effects`.
  *
- * Leaves to others: when a leader is suspect (`liveness/`), what entries hold, disk, network, clock, chance.
+ * Leaves to others: failure detection (`../membership/liveness/`), entry payloads, disk, network, clock, randomness.
  *
- * Sources: Ongaro, "Consensus: Bridging Theory and Practice" (2014), cited as [R §n] throughout this folder.
+ * Source: Ongaro, "Consensus: Bridging Theory and Practice" (2014), cited as [R §n] throughout this folder.
  */
 import type { LogIndex, NodeId, Term } from '../../runtime/base/ids.ts';
 
-/** Where a log ends, or any place in it. Index 0 with term 0 is the place before the first entry. */
+/** A position in a log. Index 0 with term 0 is the position before the first entry. */
 export interface Position {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** [R §4.1] One voter more or less at a time, so that old and new majorities always meet. */
+/** [R §4.1] Changes by one voter at a time, so that the old and new majorities always overlap. */
 export interface Configuration {
   readonly voters: readonly NodeId[];
-  /** [R §4.2.1] They get the log and do not vote. */
+  /** [R §4.2.1] Learners receive the log and do not vote. */
   readonly learners: readonly NodeId[];
-  /** One of `voters`, which holds positions and no entries (plan §8). */
+  /** The one of `voters` that stores only log positions, no payloads. */
   readonly witness: NodeId | null;
 }
 
-/** What the core knows of an entry. What it holds (`payload`) is the host's business and never looked at. */
+/** The part of an entry that the core reads. The payload belongs to the host. */
 export interface EntryHead {
   readonly index: LogIndex;
   readonly term: Term;
   readonly kind: 'noop' | 'data' | 'configuration';
-  /** Of the payload, for the byte window. */
+  /** The payload size, counted against the send window. */
   readonly bytes: number;
-  /** Of a `configuration` entry; else null. */
+  /** Set only on a `configuration` entry. */
   readonly configuration: Configuration | null;
 }
 
-/** As it is appended: `payload` is what the proposal or the msg brought; null of a no-op, a configuration, or at a witness. */
+/** `payload` comes from the proposal or message. It is null for a no-op, a configuration, or on a witness. */
 export interface Entry extends EntryHead {
   readonly payload: unknown;
 }
 
-/** Must be durable before any msg that rests on it [R §3.8]. */
+/** Must be durable before any message that depends on it is sent [R §3.8]. */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: NodeId | null;
 }
 
-/** What a group starts from: that of a new group, or what its disk says. */
+/** The initial state of a group, new or read from disk. */
 export interface Restored {
   readonly self: NodeId;
   readonly hardState: HardState;
-  /** What was compacted away ends here; that of a new group is 0/0. */
+  /** The last compacted position; 0/0 for a new group. */
   readonly base: Position;
   /** In force at `base`. */
   readonly configuration: Configuration;
-  /** Heads of the kept entries, from `base.index` + 1 on, without a gap. */
+  /** The retained entries, from `base.index` + 1 on, without gaps. */
   readonly entries: readonly EntryHead[];
-  /** Known to be committed: `base.index` at least. */
+  /** The highest index known to be committed; at least `base.index`. */
   readonly committed: LogIndex;
   /**
-   * The state at `base` is being copied and is not whole: this replica does not campaign and its acks do not count. It votes
-   * by `base`, so all that it acked while it was whole has to lie at or before that. A host that gives up a state by itself
-   * cannot promise it, and gives no votes until `installed`.
+   * A snapshot at `base` is being installed: this replica does not campaign, and its acknowledgements do not count. It votes by
+   * `base`, so everything it acknowledged earlier must be at or before `base`. A host that discards a state on its own
+   * initiative cannot guarantee that, and must withhold votes until `installed`.
    */
   readonly isInstalling: boolean;
   /**
-   * The first entry whose bytes are lost (a rotten disk). Its head is known, so the log ends where it ends and votes are
-   * given by that; but it never campaigns, and acks and asks only for what is before, until the leader has repaired it.
+   * The first entry whose payload is corrupt. Its position is known, so the replica votes by the true end of its log. It does
+   * not campaign, and acknowledges only earlier entries until the leader has repaired it.
    */
   readonly damagedFrom: LogIndex | null;
 }
 
 export interface Settings {
-  /** Bytes of entries on their way to one follower before its acks. */
+  /** Unacknowledged entry bytes in flight to one follower. */
   readonly windowBytesMax: number;
-  /** Bytes of entries of one msg. */
+  /** Entry bytes in one message. */
   readonly appendBytesMax: number;
-  /** Without an answer, what was asked (a vote, a probe, a read round) is asked again after this. */
+  /** An unanswered vote request, probe or read round is repeated after this time. */
   readonly retryMs: number;
-  /** A transfer that takes longer is given up [R §3.10]. */
+  /** A leadership transfer is aborted after this time [R §3.10]. */
   readonly transferMsMax: number;
 }
 
@@ -97,31 +94,31 @@ export type RaftEvent =
   | { readonly kind: 'changeConfiguration'; readonly change: ConfigurationChange }
   /** ReadIndex [R §6.4]: answered in `reads` once a majority has confirmed that this node still leads. */
   | { readonly kind: 'read'; readonly token: number }
-  /** `hearsLeader`: the host hears a living leader of the group (liveness: it answers pings and claims the group). */
+  /** `hearsLeader`: a live peer claims to lead the group, so a vote request is rejected [R §4.2.3]. */
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: RaftMessage; readonly hearsLeader: boolean }
   /** All entries appended up to this one are durable here. */
   | { readonly kind: 'persisted'; readonly upTo: Position }
-  /** Liveness has it that there is no leader, and this replica's turn has come (delay by rank is the host's). */
+  /** Liveness sees no leader, and it is this replica's turn to campaign. The host delays candidates by rank. */
   | { readonly kind: 'campaign' }
-  /** A living peer claims to lead in `term`: a follower that has just started learns its leader without a msg. */
+  /** A live peer claims to lead in `term`. A restarted follower learns its leader this way, without a Raft message. */
   | { readonly kind: 'claimed'; readonly leader: NodeId; readonly term: Term }
   /** The node is suspect or is not any more. A leader without a majority of living voters steps down [R §6.2]. */
   | { readonly kind: 'alive'; readonly node: NodeId; readonly isAlive: boolean }
-  /** The connection to the peer is new: what was on its way may be lost. */
+  /** There is a new connection to the peer. Messages in flight may have been lost. */
   | { readonly kind: 'linkReset'; readonly node: NodeId }
-  /** The host kept back what it was to send there; now it may go. */
+  /** The host held back messages to the node and is now ready to send them. */
   | { readonly kind: 'heldBack'; readonly node: NodeId }
-  /** [R §3.10] Leadership is to go to this voter. */
+  /** [R §3.10] Transfer leadership to this voter. */
   | { readonly kind: 'transfer'; readonly to: NodeId }
-  /** Leader: what the host has sent of a snapshot is installed over there, or could not be. */
+  /** Leader: the follower has installed the snapshot, or the snapshot failed. */
   | { readonly kind: 'snapshotSent'; readonly to: NodeId; readonly isInstalled: boolean }
-  /** Follower: the copy that `installing` effects began is whole and durable. */
+  /** Follower: the snapshot started by an `installing` effect is complete and durable. */
   | { readonly kind: 'installed' }
-  /** The host has dropped the log up to here; all of it is applied. */
+  /** The host has dropped the log up to this index, all of which is applied. */
   | { readonly kind: 'compacted'; readonly upTo: LogIndex }
-  /** The bytes of entries before `damagedFrom` were repaired; null: of all. Always more than is known to be whole. */
+  /** The entries before `damagedFrom` are repaired; null: all are. It never decreases. */
   | { readonly kind: 'repaired'; readonly damagedFrom: LogIndex | null }
-  /** Unsafe: the others are gone for good (`alone.ts`). */
+  /** Unsafe quorum recovery: all other members are permanently lost (`alone.ts`). */
   | { readonly kind: 'standAlone' }
   | { readonly kind: 'commitAll' }
   /** `wakeAtMs` has come. */
@@ -133,26 +130,26 @@ export type ConfigurationChange =
   | { readonly kind: 'promote'; readonly node: NodeId; readonly isWitness: boolean }
   | { readonly kind: 'remove'; readonly node: NodeId };
 
-/** Every msg carries its sender's term [R §3.3]; a `preVote` and an answer that grants it, the term asked for [R §9.6]. */
+/** Every message carries its sender's term [R §3.3]. A `preVote` and its grant carry the proposed term [R §9.6]. */
 export type RaftMessage =
   | {
       readonly kind: 'append';
       readonly term: Term;
       readonly previous: Position;
-      /** The host adds payloads when it sends, and gives them back with the msg that it hands to `step`. */
+      /** The host adds the payloads when it sends, and the receiving host passes them to `step`. */
       readonly entries: readonly Entry[];
       readonly committed: LogIndex;
     }
   | {
       readonly kind: 'appendAnswer';
       readonly term: Term;
-      /** True: all entries up to `index` are durable here and equal to the leader's. */
+      /** True for a match: the log up to `at` is durable here and equals the leader's. False for a rejection. */
       readonly isTaken: boolean;
-      /** Taken: the last one that is equal. Refused: where the leader should look next, with the term found there. */
+      /** On a match, the match position. On a rejection, the conflict hint: where the leader should probe next. */
       readonly at: Position;
-      /** Of what was refused (`append.previous.index`), so that late refusals are told apart. */
+      /** The rejected `append.previous.index`, so that the leader can ignore a stale rejection. */
       readonly refused: LogIndex | null;
-      /** The state below is not whole: the leader counts it neither for a commit nor as caught up. */
+      /** True while the state is incomplete: the leader counts the follower neither for a commit nor as caught up. */
       readonly isInstalling: boolean;
     }
   | { readonly kind: 'preVote'; readonly term: Term; readonly last: Position }
@@ -160,18 +157,18 @@ export type RaftMessage =
       readonly kind: 'preVoteAnswer';
       readonly term: Term;
       readonly isGranted: boolean;
-      /** Of who answers: a candidate with a shorter log wakes the one with the longer. */
+      /** The end of the voter's log. A candidate with a shorter log wakes the voter with the longer one. */
       readonly last: Position;
     }
-  /** `isTransfer`: asked for by the leader itself, so hearing it is no reason to refuse. */
+  /** `isTransfer`: the leader requested this election, so hearing that leader is no reason to reject the vote. */
   | { readonly kind: 'vote'; readonly term: Term; readonly last: Position; readonly isTransfer: boolean }
   | { readonly kind: 'voteAnswer'; readonly term: Term; readonly isGranted: boolean; readonly last: Position }
-  /** You would win where I cannot: campaign now, if you hear no leader. */
+  /** Asks a replica with a longer log to campaign now, if it hears no leader. */
   | { readonly kind: 'wake'; readonly term: Term }
   | { readonly kind: 'timeoutNow'; readonly term: Term }
   | { readonly kind: 'readProbe'; readonly term: Term; readonly round: number }
   | { readonly kind: 'readAnswer'; readonly term: Term; readonly round: number }
-  /** The log that you need is gone: take the state. The host brings it; entries behind `base` follow at once. */
+  /** Offers a snapshot, because the entries that the follower needs are compacted. Entries after `base` follow immediately. */
   | {
       readonly kind: 'install';
       readonly term: Term;
@@ -183,9 +180,9 @@ export type RaftMessage =
 export interface Outgoing {
   readonly to: NodeId;
   readonly message: RaftMessage;
-  /** It says something of this step's or an earlier step's durable state: it leaves after the transaction. */
+  /** True if the message depends on durable state of this or an earlier step. It must wait for the transaction. */
   readonly waits: boolean;
-  /** It only says what is committed, or answers that. The host may let it wait for other msgs to that node. */
+  /** True for a commit notice or its answer. The host may delay it until another message goes to that node. */
   readonly isNotice: boolean;
 }
 
@@ -196,37 +193,69 @@ export interface Refusal {
   readonly reason:
     | 'notLeader'
     | 'transferring'
-    /** Also: a leader whose own term has no committed entry yet changes nothing (Ongaro, raft-dev 2015). */
+    /** Also returned until the leader has committed an entry of its own term (Ongaro, raft-dev, 2015). */
     | 'changePending'
     | 'notCaughtUp'
     | 'noSuchNode'
-    /** Added or promoted before; or there is a witness already. */
+    /** The node was already added or promoted, or there already is a witness. */
     | 'alreadyThere'
-    /** The last voter, or the last that holds mail; or of the voters left no majority lives. */
+    /** The node is the last voter or the last that stores mail, or the remaining voters have no live majority. */
     | 'lastVoter';
 }
 
-/** What is to be done, in this order. Fields that ask for nothing are null or empty. */
+/**
+ * What the host must do after a step, in field order. Unused fields are null or empty.
+ *
+ * `hardState`, `truncateFrom`, `append` and `installing` must become durable in the order of the steps, and before any message
+ * with `waits` from this or a later step is sent.
+ */
 export interface Effects {
+  /**
+   * The new term and vote. Must be durable before a message with `waits` is sent. Otherwise a restarted replica could vote
+   * twice in one term, and two leaders could be elected [R §3.8].
+   */
   readonly hardState: HardState | null;
-  /** Entries from here on are gone before `append` begins. */
+  /**
+   * Delete the entries from this index on, before `append` and in the same transaction as its first entry. Otherwise a crash
+   * could leave entries of an old leader after those of a new one. A committed entry is never truncated [R §3.6.3].
+   */
   readonly truncateFrom: LogIndex | null;
+  /**
+   * Entries to append to the log. Report them with `persisted` only once they are durable: the core counts this replica
+   * towards a commit from then on. A leader may send them to followers while it writes them [R §10.2.1].
+   */
   readonly append: readonly Entry[];
-  /** Follower: forget the state, begin a copy that starts from here, durably marked as not whole until `installed`. */
+  /**
+   * Follower: discard the state and install a snapshot from `base`. The replica must be durably marked as incomplete before any
+   * row is deleted, and stay so until `installed`. Otherwise it could lead with a partial state after a crash.
+   */
   readonly installing: { readonly from: NodeId; readonly base: Position; readonly configuration: Configuration } | null;
+  /**
+   * Messages to send, in order for each peer. One with `waits` is a promise about the disk, such as a vote or an acknowledgement,
+   * and must not be sent before the writes above are durable. Messages may be lost; report a new connection with `linkReset`.
+   */
   readonly messages: readonly Outgoing[];
-  /** All entries up to this one are committed: those that are durable here may be applied, the others once they are. */
+  /**
+   * All entries up to this index are committed. Apply each once, in order, and only when it is also durable here. Otherwise the
+   * state could be ahead of the log after a crash.
+   */
   readonly committed: LogIndex | null;
   /**
-   * Set when role, term or leader changed. `serves`: leader, and its no-op is committed. A lone voter is a candidate until
-   * its term is durable: what is told here may be claimed at once.
+   * Set when the role, term or leader changed. Serve only while `serves` is true: the leader's no-op is then committed, so it
+   * has every earlier committed entry [R §6.4]. A sole voter stays a candidate until its term is durable, so the host may
+   * announce any leadership reported here immediately.
    */
   readonly role: RoleChange | null;
+  /** Confirmed reads. Answer one only after the state is applied up to its `index`, or the answer may be stale [R §6.4]. */
   readonly reads: readonly { readonly token: number; readonly index: LogIndex }[];
-  /** Reads that can no longer be confirmed here: ask again elsewhere. */
+  /** Reads that can no longer be confirmed here. They must not be answered from local state; retry them at the new leader. */
   readonly readsLost: readonly number[];
-  /** Leader: this follower needs a snapshot, whose log goes on behind `base`. The host keeps the log from there on. */
+  /**
+   * Leader: this follower needs a snapshot. Read the state only when `base` is applied, and retain the log after `base` until
+   * `snapshotSent`.
+   */
   readonly snapshotFor: { readonly to: NodeId; readonly base: Position } | null;
+  /** Why the event was refused. A refused proposal or change is not in the log, so it is safe to retry. */
   readonly refused: Refusal | null;
 }
 

@@ -1,12 +1,12 @@
 /**
- * The host of many Raft groups over one store: a replica of each shard, one transaction a loop turn for all of them.
+ * Hosts one Raft group per shard over one store. All groups share one transaction per event-loop turn (group commit).
  *
- * Promises: nothing that promises durability leaves before its transaction; entries are applied once, in order, when they
- * are committed and durable here; an idle group costs nothing; a write that fails, or a broken promise, ends the node.
- * On a lone node every shard is a group with one voter: same path.
+ * Guarantees: a message that promises durability is sent only after its transaction is durable. Entries are applied once, in
+ * order, when they are committed and durable here. An idle group costs nothing. A failed write or a broken invariant stops the
+ * node. On a single node every shard is a group with one voter and takes the same path.
  *
- * Leaves to others: who is alive and when to campaign (`liveness/`), which node holds which shard (`placement/`), what
- * entries mean (the engine). The parts and one turn are drawn in README.md.
+ * Leaves to others: failure detection and election timing (`../membership/liveness/`), replica placement (`../placement/`), the
+ * meaning of entries (the engine). README.md has a diagram of one turn.
  */
 import type { Commit, Damage, RoleEvents, ShardLog, WriteSet } from '../../runtime/actor/log.ts';
 import type { Copies } from '../../runtime/actor/request.ts';
@@ -23,7 +23,7 @@ import { payloadOf } from './log/payload.ts';
 import { hasOtherCopies, isWholeElsewhere } from './recovery/quarantine.ts';
 import { type GroupStatus, statusOf } from './status.ts';
 
-/** A shard is given away because of a rotten row once in so long. */
+/** The minimum time between two leadership changes of one shard because of a corrupt row. */
 const handOverMsMin = 24 * 3_600_000;
 
 export class GroupHost implements ShardLog {
@@ -34,12 +34,14 @@ export class GroupHost implements ShardLog {
   #isStopped = false;
   #isHalted = false;
   #idle: (() => void)[] = [];
-  /** When shards were given to another leader because of a rotten row. */
+  /** When each shard was last handed to another leader because of a corrupt row. */
   readonly #handedOverMs = new Map<ShardId, number>();
-  /** In this loop turn. */
+  /** Shards being handed over in the current turn. */
   readonly #handingOver = new Set<ShardId>();
 
-  /** @throws {OperationError} `entryDamaged`, `logDamaged`: a lone voter cannot mend its disk */
+  /**
+   * @throws {OperationError} `entryDamaged`, `logDamaged`: the log is corrupt and there is no other replica to repair it from
+   */
   constructor(options: HostOptions) {
     this.#o = options;
     this.#parts = new HostParts(options, {
@@ -111,9 +113,9 @@ export class GroupHost implements ShardLog {
     if (this.#handingOver.has(shard)) return 'handedOver';
     const group = this.#group(shard);
     if (!hasOtherCopies(group)) return 'gone';
-    // Without one the shard would be led by nobody.
+    // Without another complete replica, stepping down would leave the shard leaderless.
     if (!isWholeElsewhere(group)) return 'elsewhere';
-    // The other one may have its copy of this very row from here, or a bad row of its own: they would hand the shard back and forth.
+    // The next leader may have the same corrupt row, or one of its own. The limit keeps the shard from moving back and forth.
     const { clock } = this.#o;
     if (clock.monotonicMs() < (this.#handedOverMs.get(shard) ?? Number.NEGATIVE_INFINITY) + handOverMsMin)
       return 'gone';
@@ -158,12 +160,12 @@ export class GroupHost implements ShardLog {
     reads.flush();
     stepping.flush();
     if (!gathering.hasWork && !writer.isWriting) outgoing.durable(gathering.order);
-    // Before the disk: followers write while this node does [R §10.2.1].
+    // Send before the local write, so that followers write in parallel [R §10.2.1].
     outgoing.flush();
     if (!writer.write()) for (const done of this.#idle.splice(0)) done();
   }
 
-  /** Settles when nothing is pending here and all that is applied is in the tree. */
+  /** Resolves when no write is pending and all applied rows are checkpointed. */
   drained(): Promise<void> {
     return new Promise((resolve) => {
       this.#parts.checkpoints.hurry();
@@ -172,7 +174,7 @@ export class GroupHost implements ShardLog {
     });
   }
 
-  /** Hears and says nothing any more; what is on its way to the disk gets there. */
+  /** Stops sending and receiving. A write in progress still completes. */
   stop(): void {
     this.#isStopped = true;
     this.#parts.outgoing.flushAll();
@@ -185,7 +187,7 @@ export class GroupHost implements ShardLog {
 
   // ---- liveness --------------------------------------------------------------------------------------------------
 
-  /** The node is suspect, or is not any more. Told to all groups: it may become a member of any, and is not told of then. */
+  /** Reports that a node is suspect or alive. All groups are notified, because the node may join any of them later. */
   alive(node: NodeId, isAlive: boolean): void {
     this.#event(() => {
       for (const group of this.#groups) this.#parts.stepping.step(group, { kind: 'alive', node, isAlive });
@@ -193,7 +195,7 @@ export class GroupHost implements ShardLog {
     });
   }
 
-  /** All that the node claims to lead, in which terms. */
+  /** Reports all shards that the node claims to lead, with their terms. */
   claimed(node: NodeId, claims: readonly (readonly [ShardId, Term])[]): void {
     this.#event(() => {
       for (const [shard, term] of claims) {
@@ -204,36 +206,36 @@ export class GroupHost implements ShardLog {
     });
   }
 
-  /** All in one turn: one frame a peer, one transaction of votes. */
+  /** Starts the elections in one turn, so that they share one frame per peer and one transaction. */
   campaign(shards: readonly ShardId[]): void {
     this.#event(() => {
       for (const shard of shards) this.#parts.stepping.step(this.#group(shard), { kind: 'campaign' });
     });
   }
 
-  /** Who leads the shard, as far as this replica knows. */
+  /** Returns the leader of the shard as far as this replica knows. */
   leader(shard: ShardId): NodeId | null {
     return this.#group(shard).raft.leader;
   }
 
-  /** Whether there is a whole replica of the shard here, so that its state may be read. */
+  /** True if this node has a complete replica of the shard, so that its state may be read. */
   holds(shard: ShardId): boolean {
     const { raft, isWitness } = this.#group(shard);
     const { voters, learners } = raft.configuration;
     return !raft.isInstalling && !isWitness && [...voters, ...learners].includes(this.#o.self);
   }
 
-  /** Whether this node keeps positions of the shard, and no state. */
+  /** True if this node stores only log positions of the shard, and no state. */
   isWitness(shard: ShardId): boolean {
     return this.#group(shard).isWitness;
   }
 
-  /** Age of the write that this node's disk works on: for liveness, whose pings prove work. */
+  /** How long the current write has been pending. Liveness uses it to detect a stalled disk. */
   get writingMs(): number {
     return this.#parts.writer.writingMs;
   }
 
-  /** What this node leads, also while it does not serve yet. */
+  /** Returns the shards that this node leads, including those that it does not serve yet. */
   claims(): readonly (readonly [ShardId, Term])[] {
     return this.#groups
       .filter(({ raft }) => raft.role === 'leader' && !raft.mustWait)
@@ -242,24 +244,24 @@ export class GroupHost implements ShardLog {
 
   // ---- placement and operators -----------------------------------------------------------------------------------
 
-  /** @param done null: it is in the leader's log, on its way; else why not */
+  /** @param done receives null once the change is appended (not yet committed), or the reason for refusing it */
   changeConfiguration(shard: ShardId, change: ConfigurationChange, done: (refused: Refusal | null) => void): void {
     this.#ask(shard, { kind: 'changeConfiguration', change }, done);
   }
 
-  /** Leadership is to go to another voter; meanwhile the shard is not served here. */
+  /** Starts a leadership transfer to another voter. The shard is not served here in the meantime. */
   transfer(shard: ShardId, to: NodeId, done: (refused: Refusal | null) => void): void {
     this.#ask(shard, { kind: 'transfer', to }, done);
   }
 
-  /** This node should have no replica of them: whoever leads them says whether it is a member still. */
+  /** Asks the leaders whether this node is still a member of shards that placement no longer assigns to it. */
   askWhetherMember(shards: readonly ShardId[]): void {
     this.#event(() => {
       for (const shard of shards) this.#parts.purging.ask(this.#group(shard));
     });
   }
 
-  /** Unsafe: all others are gone for good, and this node leads every shard by itself. Only before it hears anybody. */
+  /** Unsafe quorum recovery: makes this node the only voter of every shard. Call it only before any peer is connected. */
   standAlone(): void {
     this.#event(() => {
       for (const group of this.#groups) {
@@ -269,7 +271,7 @@ export class GroupHost implements ShardLog {
     });
   }
 
-  /** For the rest of this life nothing is served, and no log takes anything from anybody. */
+  /** Stops serving and freezes every log until the process restarts. */
   halt(): void {
     this.#event(() => {
       for (const group of this.#groups) {
@@ -279,7 +281,7 @@ export class GroupHost implements ShardLog {
       }
     });
     this.#isHalted = true;
-    // What is due would stay so, and wake the loop without end.
+    // An overdue timer would never be cleared and would wake the event loop continuously.
     this.#parts.wakes.stop();
   }
 
@@ -287,22 +289,25 @@ export class GroupHost implements ShardLog {
     return this.#isHalted;
   }
 
-  /** Unsafe: this node leads by itself what it is the heir of, and gives up the rest. Only before it hears anybody. */
+  /**
+   * Unsafe quorum recovery by several nodes: this node becomes the only voter of the shards for which it is the recovery
+   * source, and discards its other replicas. Call it only before any peer is connected.
+   */
   inherit(heirs: readonly Heir[]): Promise<void> {
     return inherit({ parts: this.#parts, event: (act) => this.#event(act), drained: () => this.drained() }, heirs);
   }
 
-  /** The last entry that it would apply as the heir. */
+  /** Returns the last entry that this node would apply as the recovery source. */
   readableEnd(shard: ShardId): Position {
     return readableEnd(this.#group(shard).raft);
   }
 
-  /** What that would change. */
+  /** Returns the rows that applying up to `readableEnd` would change. */
   waitingRows(shard: ShardId): readonly StoreOp[] {
     return waitingRows(this.#parts, this.#group(shard));
   }
 
-  /** Which entries of the shard are kept here. */
+  /** Returns the positions of the entries that are retained for the shard. */
   places(shard: ShardId): readonly Position[] {
     return this.#group(shard).entries;
   }
@@ -311,7 +316,7 @@ export class GroupHost implements ShardLog {
     return this.#groups.map(statusOf);
   }
 
-  /** Of one replica: cheaper than all, for whoever looks often. */
+  /** Cheaper than `status()` for callers that poll one shard. */
   statusOf(shard: ShardId): GroupStatus {
     return statusOf(this.#group(shard));
   }
@@ -330,7 +335,7 @@ export class GroupHost implements ShardLog {
     return group;
   }
 
-  /** Something that came in from outside, in a loop turn of its own. */
+  /** Runs one external event, notifies the engine and schedules a flush. Any error stops the node. */
   #event(act: () => void): void {
     if (this.#isStopped || this.#isHalted) return;
     try {
@@ -349,7 +354,7 @@ export class GroupHost implements ShardLog {
     reads.tell();
   }
 
-  /** At the end of the turn, once, however much came in. */
+  /** Schedules one flush at the end of the turn, however many events arrive. */
   #wake(): void {
     if (this.#isWakeAsked || this.#isStopped) return;
     this.#isWakeAsked = true;

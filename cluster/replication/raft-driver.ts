@@ -1,11 +1,11 @@
 /**
- * Gives the core of a group an event and carries out what it answers.
+ * Feeds an event to the Raft core of a group and carries out the effects.
  *
- *     event -> step -> truncations, entries, marks -> gathering       (durable with the next transaction)
- *                      msgs -> outgoing                               (at the end of the turn, or after it)
- *                      committed -> applying;  role -> roles;  reads -> read rounds;  copies -> copies
+ *     event -> step -> truncations, entries, replica state -> PendingBatch    (durable with the next transaction)
+ *                      messages  -> MessageSender                             (at the end of the turn, or after the fsync)
+ *                      committed -> EntryApplier;  role -> RoleNotifier;  reads -> ReadRounds;  installing -> SnapshotReceiver
  *
- * Leaves to others: when the turn ends (`host.ts`), the transaction (`log/batch-writer.ts`).
+ * Leaves to others: ending the turn (`host.ts`), writing the transaction (`log/batch-writer.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { type LogIndex, logIndex, type NodeId, type ShardId } from '../../runtime/base/ids.ts';
@@ -35,19 +35,19 @@ import type { RoleNotifier } from './role-notifier.ts';
 import type { WakeScheduler } from './wake-scheduler.ts';
 import { encodeRaft } from './wire/wire.ts';
 
-/** Brings a copy of a state (`snapshot/snapshot-receiver.ts`). Who is offered one asks for it by itself. */
+/** Fetches a snapshot (`snapshot/snapshot-receiver.ts`). The follower pulls it after the leader offers one. */
 export interface Copies {
   begin(group: HostedGroup, from: NodeId | null): void;
 }
 
-/** Told of replicas in the step that changes them, before its msgs leave: liveness must claim by then what they say. */
+/** Notified during the step, before its messages are sent, so that liveness claims are never behind those messages. */
 export interface GroupWatch {
   roleChanged(shard: ShardId, is: Pick<RoleChange, 'role' | 'term' | 'leader'>): void;
-  /** The newest in the log, committed or not. */
+  /** Reports the newest configuration in the log, committed or not. */
   membersChanged(shard: ShardId, configuration: Configuration): void;
-  /** The state of the shard is another one here; also where it is not led. */
+  /** The state of the shard has changed on this node, as leader or as follower. */
   applied?(shard: ShardId): void;
-  /** A member of a shard that is led here has its copy by now. */
+  /** A member of a shard that this node leads has installed its snapshot. */
   copied?(): void;
 }
 
@@ -68,7 +68,7 @@ export interface SteppingOptions {
   readonly bodyInlineBytesMax: number;
 }
 
-/** What is small and decides something goes past what is large. */
+/** These small messages use the control stream, so that large appends cannot delay them. */
 const controlKinds = new Set<RaftMessage['kind']>([
   'preVote',
   'preVoteAnswer',
@@ -82,9 +82,9 @@ const controlKinds = new Set<RaftMessage['kind']>([
 
 export class RaftDriver {
   readonly #o: SteppingOptions;
-  /** Entries that a follower needs and whose bytes are rotten here, though they are applied. */
+  /** Applied entries that a follower needs but that are corrupt in the local log. */
   readonly #unreadable = new Map<HostedGroup, LogIndex>();
-  /** Of the append that was packed last: the same msg goes to all followers that need the same. */
+  /** The most recently packed append, reused for all followers that need the same message. */
   #packed: { readonly message: RaftMessage; readonly isWitness: boolean; readonly of: PackedEntries } | undefined;
 
   constructor(options: SteppingOptions) {
@@ -108,12 +108,12 @@ export class RaftDriver {
     }
     if (event.kind === 'snapshotSent' && event.isInstalled) watch?.copied?.();
     this.#carry(group, effects);
-    // While leadership is on its way to another node nothing is taken, so the shard is not served.
+    // Raft rejects proposals during a leadership transfer, so the shard is not served.
     if (raft.transfer !== null && group.servesFrom !== null) this.#serves(group, false);
     else if (raft.transfer === null && raft.serves && group.servesFrom === null) {
       this.#serves(group, true);
     }
-    // A member again, by the log alone: its leader may take a copy for under way that went with the state.
+    // A purged replica was added again. Its leader may believe that an earlier snapshot is still in progress, so request one.
     if (wasPurged && !group.isPurged && group.mark.installing?.from === null) this.#o.copies().begin(group, null);
     wakes().stepped(group);
     return effects;
@@ -127,11 +127,11 @@ export class RaftDriver {
       gathering.marked(group);
     }
     if (truncateFrom !== null && installing === null) this.#truncate(group, truncateFrom);
-    // An empty one is frozen, and a loop that has met such an array makes an iterator from then on.
+    // Empty arrays are frozen. After a loop has seen a frozen array, V8 allocates an iterator on every later run.
     if (append.length > 0) for (const entry of append) this.#append(group, entry);
     if (installing !== null) this.#install(group, installing);
     if (messages.length > 0) for (const outgoing of messages) this.#send(group, outgoing);
-    // Before the commits of the same step, which may be the next leader's.
+    // Report the loss of leadership before this step's commits, which may be entries of the next leader.
     if (role?.serves === false) {
       this.#serves(group, false);
       for (const entry of group.notApplied) applying.notPending(entry);
@@ -168,9 +168,9 @@ export class RaftDriver {
     const payload = entry.payload instanceof Payload ? entry.payload : null;
     const known = group.entry(entry.index);
     if (known !== undefined) {
-      // They came already. The second time they may come without the bodies, which a leader lets go of.
+      // A duplicate. It may lack the bodies, which the leader drops from memory, so keep the first one.
       if (known.payload !== null || cache.readBack(group, known) !== null) return;
-      // Its bytes were lost here and come again; it stands where it stood.
+      // The leader has resent a damaged entry. It keeps its position in the log.
       const held = known.hashes;
       known.payload = payload;
       known.hashes = payload === null ? [] : payload.hashes;
@@ -193,18 +193,18 @@ export class RaftDriver {
       payload,
       pendingBytes: 0,
     };
-    // From now on, since the sweep of a group commit in between must not take a body that this entry found in the store.
+    // Hold the bodies now, so that a garbage sweep before the entry is written cannot delete one that is already stored.
     for (const hash of kept.hashes) bodies.entryHolds(hash);
     group.push(kept);
     gathering.append(group, kept);
   }
 
-  /** The log begins anew behind `base`; the core kept what lies behind if it knew that place. */
+  /** Restarts the log after `base`. The core has kept the entries after `base` if its log matched there. */
   #install(group: HostedGroup, installing: NonNullable<Effects['installing']>): void {
     const { from, base, configuration } = installing;
     const { gathering, copies, applying } = this.#o;
     const underWay = group.mark.installing;
-    // The same one again: a msg was lost, or came twice.
+    // The same snapshot again: a message was lost or duplicated.
     if (underWay?.base.index === base.index && underWay.from === from) return copies().begin(group, from);
     if (group.raft.lastPosition.index === base.index && group.last > base.index) {
       for (const entry of group.entries.splice(Math.max(0, base.index + 1 - group.firstIndex))) this.#letGo(entry);
@@ -224,7 +224,7 @@ export class RaftDriver {
     if (message.kind === 'append' && message.entries.length > 0) {
       if (this.#isOnDiskAlone(group, to, message.entries[0]!) && this.#o.catchingUp().mustWait(group, to)) return;
       const found = this.#pack(group, to, message);
-      // What cannot be read here any more, another replica has to give.
+      // The entries cannot be read here. `flush` drops them from the log where a snapshot can replace them.
       if (found === null) return;
       packed = found;
     }
@@ -252,14 +252,14 @@ export class RaftDriver {
     return of;
   }
 
-  /** The turn is over: what was packed is not kept longer, and what cannot be sent any more leaves the log. */
+  /** Ends the turn: releases the packed append, and drops entries from the log that can no longer be sent. */
   flush(): void {
     this.#packed = undefined;
     if (this.#unreadable.size === 0) return;
     const unreadable = [...this.#unreadable];
     this.#unreadable.clear();
     for (const [group, index] of unreadable) {
-      // In the tree it is whole, so a copy of the state brings what the log cannot.
+      // The checkpointed state includes the entry, so a snapshot can deliver what the log cannot.
       if (index < group.firstIndex || index > group.treeApplied) continue;
       for (const entry of group.compact(index)) this.#letGo(entry);
       this.step(group, { kind: 'compacted', upTo: index });
@@ -268,8 +268,8 @@ export class RaftDriver {
   }
 
   /**
-   * Nobody can take an entry of the log whose body is rotten here, if no other node has that. Copies may lack a body, so the log is to
-   * begin behind it: else nothing would be committed with the help of who was away when it came.
+   * Handles a corrupt body that no other node has. No follower can accept its entry, so the log is compacted past it and the
+   * follower gets a snapshot, which may lack a body. Otherwise a follower that missed the entry could never acknowledge again.
    */
   bodyDamaged(groups: readonly HostedGroup[], hash: string): void {
     for (const group of groups) {

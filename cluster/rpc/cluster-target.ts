@@ -1,8 +1,7 @@
 /**
- * What one node offers to its edges, made into what the cluster offers: any edge on any node reaches any actor and reads
- * any body.
+ * Wraps a node's `CoreTarget` so that an edge on any node reaches every actor and body in the cluster.
  *
- * Leaves to others: everything; counters stay those of the node, and topics but those of rows.
+ * Counters, and all subscription topics except row topics, stay local to the node.
  */
 import type { Settle } from '../../runtime/actor/request.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
@@ -19,10 +18,10 @@ export interface ClusterTargetParts {
   readonly news: Pick<RowUpdates, 'follow'>;
 }
 
-/** `row <kind> <key> <row>`, published with each change of that row of an actor, wherever it lives (`row-updates.ts`). */
+/** `row <kind> <key> <row>`: published when that row of an actor changes on any node (`row-updates.ts`). */
 const rowTopic = /^row ([^ ]+) ([^ ]+) ([^ ]+)$/;
 
-/** Another node may have a body that is not here, or rotten here. */
+/** After these errors, another node may still have an intact copy of the body. */
 const elsewhere = new Set(['bodyMissing', 'bodyDamaged']);
 
 export function clusterTarget(local: CoreTarget, { router, bodies, gathering, news }: ClusterTargetParts): CoreTarget {
@@ -41,7 +40,7 @@ export function clusterTarget(local: CoreTarget, { router, bodies, gathering, ne
         return await local.readBody(hash, range);
       } catch (error) {
         if (!(error instanceof OperationError) || !elsewhere.has(error.code)) throw error;
-        // A damaged one that nobody else has is damaged, not missing.
+        // If no other node has the body, report the local corruption rather than `bodyMissing`.
         return await bodies.read(hash, range).catch((other: unknown) => {
           throw error.code === 'bodyDamaged' && isMissing(other) ? error : other;
         });

@@ -1,4 +1,4 @@
-/** What a node offers its edges, made into what the cluster offers: any actor, body and list, wherever it is. */
+/** Builds the parts that `cluster-target.ts` needs: remote body reads, scatter-gather and row subscriptions. */
 import type { LogParts } from '../../runtime/actor/log.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,9 +1,8 @@
 /**
- * What was asked of peers and is not answered yet.
+ * Tracks the calls to peers that have no answer yet.
  *
- * Promises: each ends exactly once: by the answer of the peer that was asked, by the loss of the link to it, by its
- * deadline, by suspicion of that peer unless it is patient, or by nobody when it was forgotten before. Bounded in all and
- * for each peer. One timer serves all deadlines.
+ * Guarantees: unless it is withdrawn, each call ends exactly once: by an answer from the peer it was sent to, link loss, its
+ * deadline, or suspicion of the peer. The number of calls is bounded in total and per peer. One timer serves all deadlines.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
@@ -13,7 +12,7 @@ export type Ending<T> = { readonly kind: 'answered'; readonly value: T } | { rea
 
 export interface Wait {
   readonly timeoutMs: number;
-  /** It goes on when the peer falls suspect: nobody else can answer, or whoever asks sees to that himself. */
+  /** True: suspicion of the peer does not end the call, because no other node can answer or the caller handles suspicion. */
   readonly isPatient: boolean;
 }
 
@@ -30,7 +29,7 @@ export interface InFlightOptions {
   readonly perPeerMax: number;
 }
 
-/** The sweep wakes at most so often, however close together the deadlines lie. */
+/** The minimum interval between two checks for expired deadlines. */
 const sweepMsMin = 20;
 const lost = { kind: 'lost' } as const;
 const late = { kind: 'late' } as const;
@@ -51,7 +50,7 @@ export class InFlightCalls<T> {
     return this.#waiting.size;
   }
 
-  /** @returns its id (1, 2, 3 …); null: too many wait already */
+  /** @returns the call id (1, 2, 3 …), or null if too many calls are in flight */
   add(to: NodeId, { timeoutMs, isPatient }: Wait, end: (ending: Ending<T>) => void): number | null {
     const { clock, max, perPeerMax } = this.#o;
     const ofPeer = this.#perPeer.get(to) ?? 0;
@@ -72,7 +71,7 @@ export class InFlightCalls<T> {
     return this.#of(peer).filter(([, { isPatient }]) => !isPatient);
   }
 
-  /** @returns false when nothing with that id waits for an answer of that peer: it comes too late, or is made up */
+  /** @returns false if no call with that id waits for that peer: the answer is late or bogus */
   answered(from: NodeId, id: number, value: T): boolean {
     const waiting = this.#waiting.get(id);
     if (waiting === undefined || waiting.to !== from) return false;
@@ -81,7 +80,7 @@ export class InFlightCalls<T> {
     return true;
   }
 
-  /** Nobody is told. */
+  /** Withdraws a call without running its callback. */
   forget(id: number): void {
     const waiting = this.#waiting.take(id);
     if (waiting === undefined) return;
@@ -94,12 +93,12 @@ export class InFlightCalls<T> {
     this.#endAll(this.#of(peer), lost);
   }
 
-  /** The link to a machine that has lost its power stands for seconds more, and another node may answer long before. */
+  /** The link to a machine that lost power stays up for seconds, and another node may be able to answer much sooner. */
   suspected(peer: NodeId): void {
     this.#endAll(this.impatientFor(peer), lost);
   }
 
-  /** All that wait are told that they are lost. */
+  /** Ends all calls as `lost`. */
   stop(): void {
     this.#stopSweep();
     this.#endAll(this.#waiting.entries(), lost);
@@ -109,7 +108,7 @@ export class InFlightCalls<T> {
     return this.#perPeer.has(peer) ? this.#waiting.entries().filter(([, { to }]) => to === peer) : [];
   }
 
-  /** All are forgotten before the first is told, since who is told may ask again at once. */
+  /** Removes all calls before running the first callback, because a callback may start a new call. */
   #endAll(of: readonly [number, Waiting<T>][], ending: Ending<T>): void {
     for (const [id] of of) this.forget(id);
     for (const [, { end }] of of) end(ending);

@@ -1,6 +1,6 @@
 /**
- * Who leads which shard, as far as anybody told this node: its own replicas, and what its peers claim. A hint costs one
- * redirect when it is wrong; whoever is asked looks for himself.
+ * The last known leader of each shard, from this node's replicas and from the claims of its peers. A wrong hint costs one
+ * redirect, because the receiver of a call checks its own leadership.
  */
 import type { NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 
@@ -13,22 +13,22 @@ export class LeaderHints {
   readonly #byShard = new Map<ShardId, Hint>();
   readonly #changed: (shard: ShardId) => void;
 
-  /** @param changed somebody else leads the shard, or somebody at last */
+  /** @param changed called when a shard has a new leader */
   constructor(changed: (shard: ShardId) => void) {
     this.#changed = changed;
   }
 
-  /** Null: nobody knows. */
+  /** Returns null if no leader is known. */
   of(shard: ShardId): NodeId | null {
     return this.#byShard.get(shard)?.node ?? null;
   }
 
-  /** What a replica here has learned. It names nobody while it waits for an election. */
+  /** Records what a local replica knows. `node` is null during an election. */
   learned(shard: ShardId, node: NodeId | null, term: Term): void {
     this.#take(shard, { node, term });
   }
 
-  /** All that a living peer claims. */
+  /** Records all leadership claims of a live peer. */
   claimed(node: NodeId, claims: readonly (readonly [ShardId, Term])[]): void {
     for (const [shard, term] of claims) this.#take(shard, { node, term });
   }
@@ -37,7 +37,7 @@ export class LeaderHints {
     const known = this.#byShard.get(shard);
     if (known !== undefined) {
       if (hint.term < known.term) return;
-      // In a term there is one leader at most: once it is known it stays known.
+      // A term has at most one leader, so a known leader is never replaced within its term.
       if (hint.term === known.term && (known.node !== null || hint.node === null)) return;
     }
     this.#byShard.set(shard, hint);

@@ -1,4 +1,4 @@
-/** Who leads a shard as far as this node knows, and how a frame gets there. Hints: whoever is asked looks for himself. */
+/** Finds the last known leader of a shard and a route to it. The result is a hint: the receiver checks its own leadership. */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 
 export interface ReachOptions {
@@ -23,7 +23,7 @@ export class LeaderLocator {
     return this.#o.isLinked(node);
   }
 
-  /** There is a link, and it answers. */
+  /** True if the node is linked and not suspected. */
   isOpen(node: NodeId): boolean {
     return this.#o.isLinked(node) && this.#o.isAlive(node);
   }
@@ -36,7 +36,7 @@ export class LeaderLocator {
     return this.#o.linkedPeers().length > 0;
   }
 
-  /** A third node that may have the link to it that this one lacks. */
+  /** Returns a peer that may be able to relay to a leader that this node cannot reach. */
   relayTo(leader: NodeId, not: readonly NodeId[]): NodeId | null {
     return this.peers().find((peer) => peer !== leader && !not.includes(peer) && this.isOpen(peer)) ?? null;
   }

@@ -1,16 +1,15 @@
 /**
- * Notices between nodes: the route that the engine hands its notices to (`runtime/actor/notice-route.ts`), over the channel
- * `notices`.
+ * Delivers notices between actors on different nodes, over the `notices` channel. Implements the engine's `NoticeRoute`.
  *
  *     engine -- deliver --> NoticeTransport ~ [notice, id, …] ~> NoticeTransport -- receive --> engine of the target's leader
- *            <--- done -----           <~ [noticed, id, …]            <---- done ---
+ *            <--- done ----                <~ [noticed, id, …] ~                 <--- done ----
  *
- * Bodies are sent along only when the other end says that it lacks them: as a rule its copy of them came by the log.
+ * Bodies are sent only when the receiver reports them missing, since replication has usually delivered them already.
  *
- * Promises: `done` is called once, also when the link is lost, the peer falls suspect, or nobody answers. 'applied' is told
- * only when the leader of the target said so of this very notice: an answer goes back over the link that brought the notice
- * or not at all. A notice is handed on once at most, by a third node where the straight way is cut.
- * Leaves to others: order, and trying again (the engine).
+ * Guarantees: `done` is called exactly once, also on link loss, suspicion or timeout. `applied` is reported only when the
+ * target's leader confirmed this notice: an answer returns over the link that brought the notice or not at all. A notice is
+ * relayed at most once, when there is no direct link.
+ * Leaves to others: ordering and retries (the engine).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
 import type { NoticeOutcome, NoticeRoute, ReceivedNotice } from '../../runtime/actor/notice-route.ts';
@@ -46,9 +45,9 @@ export interface NoticeMailOptions extends Omit<ReachOptions, 'isLinked'> {
   readonly self: NodeId;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** What one value in a frame may have, as `PeerCalls` has it. */
+  /** Size and depth limits for one value in a frame, the same as in `PeerCalls`. */
   readonly valueBounds: ValueBounds;
-  /** Shards of actors and the cluster's own. */
+  /** The number of shards, including the metadata shard. */
   readonly shards: number;
   readonly serves: (shard: ShardId) => boolean;
   readonly bodies: StoredBodies;
@@ -56,14 +55,14 @@ export interface NoticeMailOptions extends Omit<ReachOptions, 'isLinked'> {
   readonly receive: (notice: ReceivedNotice) => void;
   readonly reports: {
     refusedFrame(from: NodeId, error: unknown): void;
-    /** A body that a notice names cannot be read here, or it cannot travel: the notice waits. */
+    /** The notice is too large to send, or one of its bodies cannot be read here. It stays in the outbox. */
     undeliverable(error: unknown): void;
   };
 }
 
-/** The engine has 16 of each pair of shards under way, and tries again what is refused. */
+/** The engine has at most 16 notices in flight for each pair of shards, and retries those that are rejected. */
 const underWayMax = 10_000;
-/** Beside the time that bodies take on their way. */
+/** The timeout, not counting the time allowed for transferring bodies. */
 const answerMsMax = 10_000;
 
 export class NoticeTransport implements NoticeRoute {
@@ -72,7 +71,7 @@ export class NoticeTransport implements NoticeRoute {
   readonly #inFlight: InFlightCalls<Noticed>;
   readonly #sending: BodySender;
   readonly #assembly: BodyAssembler;
-  /** Peer -> notices of it that the engine has not answered; another object for each link. */
+  /** The number of unanswered notices from each peer. The object is replaced with each link, and so identifies the link. */
   readonly #links = new Map<NodeId, { receiving: number }>();
 
   constructor(options: NoticeMailOptions) {
@@ -93,7 +92,7 @@ export class NoticeTransport implements NoticeRoute {
     return this.#inFlight.size;
   }
 
-  /** Whether a notice without large bodies waits for that peer. */
+  /** True if a notice without large bodies is waiting for an answer from that peer. */
   waitsFor(peer: NodeId): boolean {
     return this.#inFlight.impatientFor(peer).length > 0;
   }
@@ -105,19 +104,19 @@ export class NoticeTransport implements NoticeRoute {
     if (to === null) return done('notLeader');
     if (this.#fits(notice) === undefined) return done('failed');
     const of = { target, source, seq, notice };
-    // Always with leave to hand it on: of a leader behind a cut link this node may never hear, and a notice gets no redirect.
+    // Always allow a relay: notices are not redirected, and this node may never hear of a leader behind a broken link.
     this.#send(to, leader, of, noBodies, (noticed) => {
       if (noticed === 'bodyNotHere') this.#sendWithBodies(to, leader, of, done);
       else done(noticed);
     });
   }
 
-  /** All later notices of a pair of shards wait behind one that lies with a dead node, though the next leader serves. */
+  /** Ends the notices sent to the peer. Otherwise they would block all later ones, although a new leader is already serving. */
   suspected(peer: NodeId): void {
     this.#inFlight.suspected(peer);
   }
 
-  /** Whoever waits is told that nobody knows. */
+  /** Ends all notices in flight as not delivered. They may still be applied. */
   stop(): void {
     this.#inFlight.stop();
     this.#sending.stop();
@@ -142,7 +141,7 @@ export class NoticeTransport implements NoticeRoute {
     done: (noticed: Noticed) => void,
   ): void {
     const { transport } = this.#o;
-    // Large bodies would begin anew at each false suspicion, and over a slow link never arrive.
+    // Large bodies would restart at each false suspicion, and on a slow link never arrive.
     const wait = { timeoutMs: answerMsFor(sources), isPatient: sources.length > 0 };
     const id = this.#inFlight.add(to, wait, (ending) => done(noticedOf(ending)));
     if (id === null) return done('failed');
@@ -169,18 +168,18 @@ export class NoticeTransport implements NoticeRoute {
     this.#send(to, onTo, of, bodies, once);
   }
 
-  /** Null: one of them cannot be read here now. */
+  /** Returns null if a body cannot be read here. */
   #bodiesOf({ bodies }: Notice): OutgoingBodies | null {
     const hashes = bodies.map(({ hash }) => hash);
     const stored: StoredBodies = {
       size: (hash) => this.#o.bodies.size(hash),
-      // Read later as well, when nobody catches what it throws.
+      // Chunks are also read later, outside the `#reading` call below.
       read: (...piece) => this.#reading(() => this.#o.bodies.read(...piece)),
     };
     return this.#reading(() => bodiesInStore(hashes, stored)) ?? null;
   }
 
-  /** Undefined: it would break the link. */
+  /** Returns undefined if the notice exceeds the frame limits. */
   #fits(notice: Notice): true | undefined {
     return this.#reading(() => {
       requireFitting(notice.notice, `the notice ${notice.notice.kind}`, this.#o.valueBounds);
@@ -192,7 +191,7 @@ export class NoticeTransport implements NoticeRoute {
     try {
       return read();
     } catch (error) {
-      // A rotten disk, or a notice that no link takes. It waits until that is mended, or another node leads its source.
+      // A corrupt body or an oversized notice. The notice waits until that is repaired or another node leads its source shard.
       if (!(error instanceof CorruptRowError) && !(error instanceof OperationError)) throw error;
       this.#o.reports.undeliverable(error);
       return undefined;
@@ -205,7 +204,7 @@ export class NoticeTransport implements NoticeRoute {
     try {
       this.#take(from, new FrameFields(frame));
     } catch (error) {
-      // A broken peer; anything else is a bug of this node and stops it (plan, P6).
+      // A faulty peer must not stop this node. Any other error is a local bug and does.
       if (!(error instanceof OperationError)) throw error;
       this.#o.reports.refusedFrame(from, error);
     }
@@ -241,7 +240,7 @@ export class NoticeTransport implements NoticeRoute {
     });
   }
 
-  /** Null: it has too many under way here, and has been told so. */
+  /** Returns the answer callback, or null after rejecting the notice because the peer has too many in flight. */
   #answerTo(from: NodeId, id: number): ((noticed: Noticed) => void) | null {
     const { transport } = this.#o;
     let link = this.#links.get(from);

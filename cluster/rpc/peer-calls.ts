@@ -1,13 +1,13 @@
 /**
- * Calls between two nodes, over the channel `calls`: what is asked, what is answered, what is told.
+ * Requests, answers and one-way messages between two nodes, over the `calls` channel.
  *
  *     router, remote reads, hints  -- open, send -->  PeerCalls  ~ ~ [kind, id, …] ~ ~>  PeerCalls  -- serve -->  the same
  *                                  <-- ended ------             <~ ~ [answer, id, …] ~ ~            <-- reply ---
  *
- * Promises: a call ends once (`in-flight-calls.ts`). An answer goes back over the link that brought its call or not at all: the
- * asker may have started anew since, and counts from 1 again. A peer that is broken is refused by name, and what it may
- * have going on here is bounded.
- * Leaves to others: whom to ask, and asking again.
+ * Guarantees: a call ends exactly once (`in-flight-calls.ts`). An answer returns over the link that brought the call or not at
+ * all, because a restarted caller numbers its calls from 1 again. Malformed frames are reported with the peer's name, and the
+ * number of calls served for one peer is bounded.
+ * Leaves to others: choosing the peer, and retries.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData, OperationError } from '../../runtime/base/errors.ts';
@@ -24,13 +24,13 @@ import { answerFrame, decodeAnswer, decodeRefusal, kind, type PeerAnswer } from 
 import { decodePiece } from './wire-bodies.ts';
 
 /**
- * `callsInFlightMax`: without an answer, of all peers together and of one; the same number may be served for one peer.
- * `frameBytesMax`, `frameDepthMax`: what would break a link.
+ * `callsInFlightMax` bounds the unanswered outgoing calls, and separately the calls being served for each peer. `frameBytesMax`
+ * and `frameDepthMax` are the limits beyond which a frame would break the link.
  */
 export type CallLimits = Pick<Limits, 'callsInFlightMax' | 'frameBytesMax' | 'frameDepthMax'>;
 
 export interface CallReports {
-  /** A peer sent what cannot be. */
+  /** A peer sent a malformed frame. */
   refusedFrame(from: NodeId, error: unknown): void;
 }
 
@@ -45,29 +45,29 @@ export interface ReceivedCall {
   readonly from: NodeId;
   readonly id: number;
   readonly fields: FrameFields;
-  /** Called once, at once or later. */
+  /** Must be called exactly once, synchronously or later. */
   readonly reply: (answer: PeerAnswer, lane?: Lane) => void;
 }
 
 /** May throw an `OperationError` instead of replying. */
 export type Serve = (call: ReceivedCall) => void;
 
-/** Of a frame, for what is in it beside one value. */
+/** Bytes of a frame that are reserved for everything except its one large value. */
 const roomBytes = 2 * 1024 * 1024;
-/** Message, channel, frame, and one list in it. */
+/** Nesting levels around a value: message, channel, frame, and one array in the frame. */
 const roomDepth = 4;
 
 export class PeerCalls {
   readonly sending: BodySender;
   readonly assembly: BodyAssembler;
-  /** What one value in a frame may have. */
+  /** Size and depth limits for one value in a frame. */
   readonly valueBounds: ValueBounds;
   readonly #o: PeerCallsOptions;
   readonly #inFlight: InFlightCalls<PeerAnswer>;
   readonly #serves = new Map<number, Serve>();
   readonly #told = new Map<number, (from: NodeId, fields: FrameFields) => void>();
   readonly #linked: ((peer: NodeId) => void)[] = [];
-  /** Peer -> what is being served for it over this link; another object for each link. */
+  /** The number of calls being served for each peer. The object is replaced with each link, and so identifies the link. */
   readonly #links = new Map<NodeId, { serving: number }>();
   #beforeAnswer: () => void = () => undefined;
   #isStopped = false;
@@ -89,7 +89,7 @@ export class PeerCalls {
     });
   }
 
-  /** Calls without an answer. */
+  /** The number of unanswered calls. */
   get size(): number {
     return this.#inFlight.size;
   }
@@ -98,7 +98,7 @@ export class PeerCalls {
     return this.#o.transport.isLinked(peer);
   }
 
-  /** One for each kind of call, said before the first frame. */
+  /** Registers the handler for one kind of call. Must be called before the first frame arrives. */
   serve(of: number, serve: Serve): void {
     this.#serves.set(of, serve);
   }
@@ -107,17 +107,17 @@ export class PeerCalls {
     this.#told.set(of, told);
   }
 
-  /** Calls that were under way have ended when it is told. */
+  /** Registers a listener for new links. Calls on the previous link have ended when it runs. */
   onLinked(tell: (peer: NodeId) => void): void {
     this.#linked.push(tell);
   }
 
-  /** Right before each answer leaves: what has to be told first. */
+  /** Registers a hook that runs before each answer is sent, for messages that must arrive first. */
   beforeAnswer(tell: () => void): void {
     this.#beforeAnswer = tell;
   }
 
-  /** @returns the id that its frame carries; null: too many wait already */
+  /** @returns the id to put in the frame, or null if too many calls are in flight */
   open(to: NodeId, wait: Wait, end: (ending: Ending<PeerAnswer>) => void): number | null {
     return this.#isStopped ? null : this.#inFlight.add(to, wait, end);
   }
@@ -126,7 +126,7 @@ export class PeerCalls {
     return this.#inFlight.isWaiting(id);
   }
 
-  /** Nobody waits for it any more. */
+  /** Withdraws a call without running its callback. */
   forget(id: number): void {
     this.#inFlight.forget(id);
   }
@@ -135,7 +135,7 @@ export class PeerCalls {
     if (!this.#isStopped) this.#o.transport.send(to, lane, frame);
   }
 
-  /** A call in one: `ended` is told `lost` at once when there are too many. */
+  /** Opens and sends a call. If too many are in flight, `ended` receives `lost` immediately. */
   call(
     to: NodeId,
     of: number,
@@ -148,7 +148,7 @@ export class PeerCalls {
     this.send(to, 'log', [of, id, ...fields]);
   }
 
-  /** Calls to it end as lost, unless they are patient. */
+  /** Ends the calls to the peer as `lost`, except those with `isPatient`. */
   suspected(peer: NodeId): void {
     this.#inFlight.suspected(peer);
   }
@@ -173,7 +173,7 @@ export class PeerCalls {
     try {
       this.#take(from, frame);
     } catch (error) {
-      // A broken peer; anything else is a bug of this node and stops it (plan, P6).
+      // A faulty peer must not stop this node. Any other error is a local bug and does.
       if (!(error instanceof OperationError)) throw error;
       this.#o.reports.refusedFrame(from, error);
     }
@@ -214,13 +214,13 @@ export class PeerCalls {
       serve({ from, id, fields, reply });
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
-      // The asker hears it as well: he would wait to his deadline for what never comes.
+      // Answer with the error, or the caller would wait until its deadline.
       reply(refusal(error));
       if (error.code === 'frameRefused') this.#o.reports.refusedFrame(from, error);
     }
   }
 
-  /** An answer that would break the link is refused instead. */
+  /** Replaces an answer that exceeds the frame limits by a refusal. */
   #fitting(answer: PeerAnswer): PeerAnswer {
     if (!answer.outcome.ok) return answer;
     try {
@@ -233,7 +233,7 @@ export class PeerCalls {
   }
 }
 
-/** Of a call that was not begun. */
+/** Builds the answer for a call that was rejected. */
 export function refusal(error: unknown): PeerAnswer {
   return { outcome: { ok: false, error: errorData(error) }, hint: null, doubt: 'none' };
 }

@@ -1,7 +1,7 @@
 /**
- * A command or a query as frames to one peer, with its bodies: small ones inside, large ones in pieces ahead of it.
+ * Sends a command or query to one peer. Small bodies travel in its frame; large ones are sent ahead in chunks.
  *
- * Leaves to others: which peer (`rpc-client.ts`), what its answer means.
+ * Leaves to others: choosing the peer and interpreting the answer (`rpc-client.ts`).
  */
 import type { CommandRequest, QueryRequest } from '../../runtime/actor/request.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
@@ -17,25 +17,25 @@ export type Request =
 
 export interface Leg {
   readonly to: NodeId;
-  /** Whom the peer should hand it on to if it does not lead itself; null: to nobody. */
+  /** The node to relay to if the peer does not lead. Null: do not relay. */
   readonly onTo: NodeId | null;
   readonly leftMs: number;
-  /** As in `Wait`. */
+  /** See `Wait` in `in-flight-calls.ts`. */
   readonly isPatient: boolean;
 }
 
-/** Whoever asks has the deadline himself; this is for what he forgot. */
+/** The caller enforces its own deadline. This later one only cleans up calls that it did not withdraw. */
 const graceMs = 1_000;
-/** A second of a slow link: what takes longer might never get through between two false suspicions. */
+/** One second of a slow link. A larger transfer might never finish between two false suspicions. */
 const costlyBytesMin = 1024 * 1024;
 
-/** Its bodies would begin anew: suspicion alone is no reason to send it again. */
+/** True if a retry would resend so many body bytes that suspicion alone does not justify it. */
 export function isCostly(of: Request): boolean {
   return of.is === 'ask' && of.request.bodies.reduce((sum, { bytes }) => sum + bytes.byteLength, 0) >= costlyBytesMin;
 }
 
 /**
- * @returns the id to forget it by; null: too much is on its way, and `ended` is not called
+ * @returns the call id, or null if too many calls are in flight (`ended` is then not called)
  * @throws {OperationError} `doesNotFit`
  */
 export function sendRequest(
@@ -59,7 +59,7 @@ export function sendRequest(
     sendCall();
     return id;
   }
-  // Out of memory all of them can be read, so that they are handed over whole or not wanted any more.
+  // Reading bodies from memory cannot fail, so `done` means that they were sent completely or are no longer wanted.
   const isQueued = calls.sending.send({ to, id, bodies: sources, isWanted: () => calls.isOpen(id), done: sendCall });
   if (isQueued) return id;
   calls.forget(id);

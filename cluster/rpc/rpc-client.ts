@@ -1,19 +1,18 @@
 /**
- * One end of a call: finds who leads the shard, and asks again until somebody answered or the deadline has passed.
+ * The calling side of an RPC: finds the leader of the shard, and retries until there is an answer or the deadline passes.
  *
  *               led here ------> engine -------.
  *              /                                \   answered -> settle
- *     attempt ---- leader known -> its node -----+  notLeader -> who leads? there at once, or wait
+ *     attempt ---- leader known -> its node -----+  notLeader -> try the hinted leader, or wait
  *        ^     \                                /   link lost -> wait
- *        |      `- no way there -> a third node'
+ *        |      `- no link -> relay node ------'
  *        |
- *        `--- wait: 5 ms, doubling to 200; ended at once when somebody else is known to lead
+ *        `--- wait: 5 ms, doubling to 200 ms; ends early when a new leader is known
  *
- * Promises: a call is settled exactly once, at its deadline at the latest. A command has one id in all its attempts, so
- * that its effect happens once. What is told of it is true: a refusal is handed on only when no attempt can have had its
- * effect, or have it yet; else the caller hears that it is unknown. Two nodes that name each other as the leader cost an
- * attempt each before there is a wait.
- * Leaves to others: the other end (`rpc-server.ts`).
+ * Guarantees: a call is settled exactly once, by its deadline. All attempts of a command carry the same id, so it takes effect
+ * at most once. A refusal reaches the caller only if no attempt took effect or still can; otherwise the caller gets
+ * `outcomeUnknown`. Two nodes that name each other as leader cost one attempt each before the next wait.
+ * Leaves to others: the serving side (`rpc-server.ts`).
  */
 import type { Outcome, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
@@ -35,23 +34,23 @@ export interface AskingOptions {
   readonly calls: PeerCalls;
   readonly callsMax: number;
   readonly reach: LeaderLocator;
-  /** Whether this node answers itself. */
+  /** True if this node can answer the call itself. */
   readonly serves: (shard: ShardId, isLocal: boolean) => boolean;
   readonly here: (of: Request, leftMs: number, settle: Settle) => void;
 }
 
 export interface AskingStats {
-  /** Calls that are not settled. */
+  /** Calls that are not settled yet. */
   readonly calls: number;
-  /** Of them, those that wait for a leader. */
+  /** The subset that waits for a leader. */
   readonly waiting: number;
-  /** Since the start: frames to a leader, to a third node, and answers that it is not the leader. */
+  /** Counted since the start: frames sent to a leader, frames sent to a relay, and `notLeader` answers. */
   readonly forwarded: number;
   readonly relayed: number;
   readonly redirected: number;
 }
 
-/** A class, not a literal of several: each mail makes one. */
+/** The state of one call across its attempts. A class with a fixed shape, because one is allocated for every message. */
 class Call {
   readonly of: Request;
   readonly shard: ShardId;
@@ -59,24 +58,24 @@ class Call {
   readonly deadlineMs: number;
   readonly settle: Settle;
   pendingId = 0;
-  /** Grows with each attempt: what is told of an earlier one is not believed. */
+  /** Incremented for each attempt, so that a late result of an earlier attempt is ignored. */
   attempt = 0;
   state: 'waiting' | 'here' | 'sent' | 'over' = 'waiting';
-  /** Of `sent`: where to, and whom it is meant for. */
+  /** In state `sent`: the call id, the peer it was sent to, and the leader it is meant for. */
   id = 0;
   to: NodeId | null = null;
   leader: NodeId | null = null;
-  /** Whom this node took for the leader then. */
+  /** The node that this node believed to be the leader when it sent the call. */
   believed: NodeId | null = null;
   cancelWait: (() => void) | undefined = undefined;
   waits = 0;
-  /** How often it was taken away from a suspect. */
+  /** How often the call was withdrawn from a suspected node. */
   suspectsLeft = 0;
-  /** Named by the node that was asked last. */
+  /** The leader named by the last node that was asked. */
   hint: NodeId | null = null;
-  /** Asked since the last wait. */
+  /** Nodes asked since the last wait. */
   readonly tried: NodeId[] = [];
-  /** The worst of all its attempts. */
+  /** The greatest doubt of any attempt so far. */
   doubt: Doubt = 'none';
 
   constructor(of: Request, shard: ShardId, deadlineMs: number, settle: Settle) {
@@ -90,13 +89,13 @@ class Call {
 
 const waitMsMin = 5;
 const waitMsMax = 200;
-/** Nodes asked in a row without a wait. */
+/** Nodes asked in a row before a wait. */
 const triedMax = 3;
-/** A third node is troubled only when the straight way has failed for so long: mostly somebody is just being elected. */
+/** A relay is used only after this many waits, because the usual cause of failure is an election, where it would not help. */
 const waitsBeforeRelay = 3;
-/** How long a node that was deposed may take to say so. */
+/** How long a deposed leader gets to answer `notLeader` itself, which removes the doubt about the attempt. */
 const lastWordMs = 30;
-/** Said by an engine before it looks whether it knows the command. */
+/** The engine returns these before it checks for a duplicate, so they say nothing about earlier attempts. */
 const beforeLookup = new Set(['busy', 'storageFull', 'deadlinePassed', 'stopping', 'commandSettled', 'doesNotFit']);
 
 export class RpcClient {
@@ -128,7 +127,7 @@ export class RpcClient {
     this.#attempt(call);
   }
 
-  /** Somebody else is known to lead it. */
+  /** Redirects the calls of a shard that has a new leader. */
   leaderChanged(shard: ShardId): void {
     for (const call of [...(this.#byShard.get(shard) ?? [])]) {
       if (call.state === 'waiting') this.#wake(call, 0);
@@ -140,14 +139,14 @@ export class RpcClient {
     for (const call of this.#all()) if (call.state === 'waiting') this.#wake(call, call.waits);
   }
 
-  /** It is not known any more whether that node lives: what it was asked is asked where an answer may come from. */
+  /** Withdraws the calls sent to a suspected peer and retries them elsewhere. */
   suspected(peer: NodeId): void {
     for (const call of this.#all()) {
       if (call.state !== 'sent' || call.to !== peer) continue;
-      // A costly one goes on until somebody else leads, or the link breaks.
+      // A call with large bodies stays until another node leads or the link breaks.
       const staysLeader = (this.#leaderNow(call.shard) ?? call.leader) === call.leader;
       if (!isCostly(call.of) || !staysLeader) this.#giveUp(call);
-      // Any other leader is news from now on, also one that was believed when it was sent.
+      // From now on any other leader counts as a change, even the one that was believed when the call was sent.
       else call.believed = call.leader;
     }
   }
@@ -166,7 +165,7 @@ export class RpcClient {
     if (!call.isLocal && this.#isElsewhere(call)) this.#giveUpSoon(call);
   }
 
-  /** What was known before it was asked is no news: a peer may have named it a better one. */
+  /** Ignores the leader that was believed at send time, because a peer may have given a newer hint. */
   #isElsewhere({ shard, leader, believed }: Call): boolean {
     const now = this.#leaderNow(shard);
     return now !== null && now !== leader && now !== believed;
@@ -194,10 +193,10 @@ export class RpcClient {
     call.tried.push(self);
     here(call.of, call.deadlineMs - clock.monotonicMs(), (outcome) => {
       if (call.state === 'over' || call.attempt !== attempt) return;
-      // On its way out this node answers nothing more, but its shards find another leader.
+      // A stopping node answers no more calls, but its shards will get new leaders.
       const isLeaving = !outcome.ok && outcome.error.code === 'stopping' && reach.hasPeers();
       if (outcome.ok || (outcome.error.code !== 'notLeader' && !isLeaving)) return this.#answered(call, outcome);
-      // The engine had it in hand and lost the shard, perhaps behind the effect.
+      // The engine accepted the command and then lost leadership, possibly after appending the entry.
       if (!isLeaving) this.#doubt(call, 'ended');
       this.#attempt(call);
     });
@@ -212,7 +211,7 @@ export class RpcClient {
       const to = reach.relayTo(leader, call.tried) ?? (reach.isLinked(leader) ? leader : null);
       if (to !== null) return { to, leader };
     }
-    // A leader behind a cut link is heard of only from those who reach it: whoever is asked names it.
+    // This node does not hear the claims of a leader behind a broken link. Any peer that reaches it can name it.
     const isUnknown = call.hint === null && (reach.leaderOf(call.shard) ?? this.#o.self) === this.#o.self;
     const to = isUnknown && call.waits >= waitsBeforeRelay ? reach.relayTo(this.#o.self, call.tried) : null;
     return to === null ? null : { to, leader: to };
@@ -247,7 +246,7 @@ export class RpcClient {
         if (call.state === 'sent' && call.attempt === attempt) this.#ended(call, ending);
       });
     } catch (error) {
-      // It would break the link wherever it is sent: nothing was, this time.
+      // The request exceeds the frame limits for every peer. This attempt sent nothing.
       if (!(error instanceof OperationError)) throw error;
       return this.#answered(call, { ok: false, error: error.data });
     }
@@ -255,13 +254,13 @@ export class RpcClient {
     call.id = id;
     if (onTo === null) this.#forwarded++;
     else this.#relayed++;
-    // Sending may have broken the link, and ended the attempt.
+    // Sending may have broken the link and ended the attempt already.
     if (call.attempt === attempt && call.state === 'sent' && !reach.isOpen(to)) this.#watchSuspect(call, to);
   }
 
   /**
-   * A suspect cannot fall suspect again, and news of a leader may have come before or never: so it is looked whether there is
-   * another way by now. Each time it gets twice as long, since it may be the leader, and slow.
+   * Polls for another route while a call is with a peer that was already suspect: no further suspicion or leader change may be
+   * reported. The interval doubles with each withdrawal, because the suspect may be a slow but working leader.
    */
   #watchSuspect(call: Call, suspect: NodeId): void {
     const { clock, reach } = this.#o;
@@ -269,7 +268,7 @@ export class RpcClient {
     call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft, () => {
       if (call.state !== 'sent' || call.attempt !== attempt) return;
       call.cancelWait = undefined;
-      // News of a leader that came meanwhile found it being waited for.
+      // The peer has recovered. A leader change during the wait was not acted on, so check for one now.
       if (reach.isOpen(suspect)) return this.#followLeader(call);
       const isOtherWay = (this.#leaderNow(call.shard) ?? suspect) !== suspect || reach.relayTo(suspect, []) !== null;
       if (!isOtherWay) return this.#watchSuspect(call, suspect);
@@ -285,7 +284,7 @@ export class RpcClient {
     }
     const { outcome, hint, doubt } = ending.value;
     const code = outcome.ok ? '' : outcome.error.code;
-    // It ran there, and its answer does not get here.
+    // The command ran, but its answer is too large to be sent back.
     if (code === 'doesNotFit') this.#doubt(call, 'open');
     if (code !== 'notLeader' && code !== 'stopping') return this.#answered(call, outcome);
     this.#doubt(call, doubt);
@@ -294,10 +293,10 @@ export class RpcClient {
     this.#attempt(call);
   }
 
-  /** One that lives and leads no more says so itself, and then nothing is in doubt. */
+  /** Gives a reachable former leader a moment to answer `notLeader` before the call is withdrawn. */
   #giveUpSoon(call: Call): void {
     if (call.to === null || !this.#o.reach.isOpen(call.to)) return this.#giveUp(call);
-    // It is being waited for already.
+    // A timer is already running for this attempt.
     if (call.cancelWait !== undefined) return;
     const { attempt } = call;
     call.cancelWait = this.#o.clock.after(lastWordMs, () => {
@@ -325,13 +324,13 @@ export class RpcClient {
     this.#track(call);
     const fullMs = Math.min(waitMsMax, waitMsMin * 2 ** call.waits);
     const chance = (random.bytes(1)[0] ?? 0) / 256;
-    // What was named before this node learned better is worth nothing.
+    // Drop a hint that is older than this node's own knowledge of the leader.
     if (reach.leaderOf(call.shard) !== call.believed) call.hint = null;
     call.cancelWait?.();
     call.cancelWait = clock.after(fullMs * (0.5 + chance), () => this.#wake(call, Math.min(call.waits + 1, 16)));
   }
 
-  /** @param waits 0: there is news. A leader that was just elected serves some milliseconds later: asked again soon. */
+  /** @param waits 0 resets the backoff: a newly elected leader starts to serve a few milliseconds later */
   #wake(call: Call, waits: number): void {
     call.waits = waits;
     call.cancelWait?.();
@@ -349,7 +348,7 @@ export class RpcClient {
 
   #answered(call: Call, outcome: Outcome): void {
     if (outcome.ok || call.of.is === 'query' || call.doubt === 'none') return this.#over(call, outcome);
-    // Nothing is said of what the attempts before did: the next one may tell.
+    // This refusal says nothing about earlier attempts. A retry may find out.
     if (beforeLookup.has(outcome.error.code)) return this.#wait(call);
     this.#over(call, call.doubt === 'open' ? { ok: false, error: outcomeUnknown().data } : outcome);
   }
@@ -369,7 +368,7 @@ export class RpcClient {
     call.cancelWait?.();
     const calls = this.#byShard.get(call.shard);
     if (calls?.delete(call) === true && calls.size === 0) this.#byShard.delete(call.shard);
-    // Takes it out; that it calls `#deadline` does nothing now.
+    // Removes the deadline. This calls `#deadline`, which does nothing in state `over`.
     this.#pending.settle(call.pendingId, outcome);
     call.settle(outcome);
   }

@@ -1,9 +1,9 @@
 /**
- * The other end of a call: a peer takes this node for the leader, or asks it to hand the call on.
+ * The serving side of an RPC: runs a peer's call here, relays it, or answers `notLeader` with a hint.
  *
- * Promises: whether this node leads is asked of the engine's own log, never of the hint that brought the call. A call is
- * handed on once at most, and is not left with a node that falls suspect: whoever asked watches this node, and not that one.
- * A costly one is: it comes back when the link breaks, and the asker takes it away when he hears of another leader.
+ * Guarantees: leadership is checked against the local log, never taken from the caller's hint. A call is relayed at most once.
+ * A relayed call ends when its target becomes suspect, because the caller watches only this node. The exception is a call with
+ * large bodies: it ends when the link breaks, and the caller withdraws it when it learns of another leader.
  */
 import { notLeader } from '../../runtime/actor/codes.ts';
 import type { Outcome, Settle } from '../../runtime/actor/request.ts';
@@ -43,14 +43,14 @@ export class RpcServer {
     options.calls.serve(kind.query, (call) => this.#query(call));
   }
 
-  /** Since the start: calls of peers that were run here, and those handed on. */
+  /** Counted since the start: calls of peers that ran here, and calls that were relayed. */
   get stats(): { readonly served: number; readonly handedOn: number } {
     return { served: this.#served, handedOn: this.#handedOn };
   }
 
   #ask({ from, id, fields, reply }: ReceivedCall): void {
     const { onTo, request, staged } = decodeAsk(fields);
-    // What is stored under a hash is given out for it: a broken peer must not poison that.
+    // Bodies are stored and served by hash, so wrong bytes from a faulty peer would reach every later reader.
     if (request.bodies.some(({ hash, bytes }) => bodyHash(bytes) !== hash)) return reply(refusal(bodyBroken()));
     if (staged.length === 0) return this.#run(from, { is: 'ask', request }, onTo, request.timeoutMs, reply);
     const { clock, calls } = this.#o;
@@ -90,14 +90,14 @@ export class RpcServer {
     if (to === undefined) return reply({ outcome: ledElsewhere, hint, doubt: 'none' });
     const id = sendRequest(calls, of, { to, onTo: null, leftMs, isPatient: isCostly(of) }, (ending) => {
       if (ending.kind === 'answered') reply(ending.value);
-      // It may be on its way to the engine there still.
+      // The command may still reach the engine of that node.
       else reply({ outcome: ledElsewhere, hint: null, doubt: 'open' });
     });
     if (id === null) reply({ outcome: ledElsewhere, hint, doubt: 'none' });
     else this.#handedOn++;
   }
 
-  /** Never this node: it has just said that it does not lead. */
+  /** Never returns this node, which has just answered that it does not lead. */
   #hint(shard: ShardId): NodeId | null {
     const leader = this.#o.reach.leaderOf(shard);
     return leader === this.#o.self ? null : leader;

@@ -1,14 +1,14 @@
 /**
- * Reaches every actor from every node: `ask` and `query` as the engine has them, wherever the shard is led.
+ * Routes `ask` and `query` from any node to the leader of the actor's shard, with the same interface as the engine.
  *
- *      edges, cluster/                                  peers
- *            | ask, query                                | frames
- *            v                                           v
- *        [Asking] -- led here --> engine <-- led here -- [Serving]
- *            '------ led elsewhere --> PeerCalls ~ ~ ~ ~ ~'
+ *      edges, cluster/                                    peers
+ *            | ask, query                                   | frames
+ *            v                                              v
+ *        RpcClient -- led here --> engine <-- led here -- RpcServer
+ *            '------ led elsewhere --> PeerCalls ~ ~ ~ ~ ~ ~'
  *
- * Promises: as `rpc-client.ts` and `rpc-server.ts`. On a lone node it adds a look at the log to each call.
- * Leaves to others: the turns (the engine), who leads (`leaderOf`: a hint), links (`mesh/`).
+ * Guarantees: see `rpc-client.ts` and `rpc-server.ts`.
+ * Leaves to others: running commands (the engine), tracking leaders (`leader-hints.ts`), links (`../mesh/`).
  */
 import type { CommandRequest, QueryRequest, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
@@ -31,11 +31,11 @@ export interface RouterOptions {
     query(request: QueryRequest, settle: Settle): void;
   };
   readonly shardOf: (kind: string, key: string) => ShardId;
-  /** Whether turns of the shard may run here: the log's word. */
+  /** True if this node leads the shard and may run its commands. Authoritative, unlike `leaderOf`. */
   readonly serves: (shard: ShardId) => boolean;
-  /** Whether a whole copy of the shard is here, for queries that bear an old answer. */
+  /** True if this node has a complete replica of the shard, for queries that accept a stale answer. */
   readonly holds: (shard: ShardId) => boolean;
-  /** A hint; null: nobody knows. */
+  /** The last known leader, or null. May be out of date. */
   readonly leaderOf: (shard: ShardId) => NodeId | null;
   readonly isAlive: (node: NodeId) => boolean;
   readonly linkedPeers: () => readonly NodeId[];
@@ -69,7 +69,7 @@ export class ShardRouter {
     return { ...this.#asking.stats, ...this.#serving.stats };
   }
 
-  /** @param settle called exactly once, at the request's deadline at the latest, and never before the effect is committed */
+  /** @param settle called exactly once, by the request's deadline, and with success only after the effect is committed */
   ask(request: CommandRequest, settle: Settle): void {
     const shard = this.#o.shardOf(request.kind, request.key);
     this.#asking.start({ is: 'ask', request }, shard, request.timeoutMs, settle);
@@ -80,19 +80,19 @@ export class ShardRouter {
     this.#asking.start({ is: 'query', request }, shard, this.#o.limits.askTimeoutMs, settle);
   }
 
-  /** To be told whenever `leaderOf(shard)` or `serves(shard)` may answer otherwise than before. */
+  /** Must be called whenever the result of `leaderOf(shard)` or `serves(shard)` may have changed. */
   leaderChanged(shard: ShardId): void {
     this.#asking.leaderChanged(shard);
   }
 
-  /** To be told when liveness has given a peer up, or has it back. */
+  /** Must be called when the failure detector suspects a peer or sees it alive again. */
   aliveChanged(peer: NodeId, isAlive: boolean): void {
     if (isAlive) return this.#asking.linked();
     this.#asking.suspected(peer);
     this.#o.calls.suspected(peer);
   }
 
-  /** Whoever waits is told so; what is under way may still have its effect. */
+  /** Fails all pending calls. Commands that were already sent may still take effect. */
   stop(): void {
     this.#asking.stop();
   }

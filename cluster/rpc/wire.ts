@@ -1,9 +1,9 @@
 /**
- * Frames of the channel `calls`: arrays that begin with a kind and an id.
+ * The frames of the `calls` channel: arrays that start with a kind and an id.
  *
- * Promises: what `decode…` gives is of the right shape in every field and within bounds, whoever sent it. What commands,
- * queries and answers hold is for actors to judge, as it is when it comes from an edge.
- * Leaves to others: bodies (`wire-bodies.ts`), notices (`wire-notices.ts`), who may be asked what.
+ * Guarantees: the decoders check the type and bounds of every field. Actors validate the contents of commands and queries, as
+ * they do for requests from an edge.
+ * Leaves to others: bodies (`wire-bodies.ts`), notices (`wire-notices.ts`), authorization (the actors).
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { CommandRequest, Outcome, QueryRequest } from '../../runtime/actor/request.ts';
@@ -19,7 +19,7 @@ import {
   wireBodies,
 } from './wire-bodies.ts';
 
-/** Part of the wire (`contract.md`): a number that is not used any more is never given to another. */
+/** Part of the wire contract (`../mesh/contract.md`): a retired number is never reused. */
 export const kind = {
   answer: 0,
   refusal: 1,
@@ -34,14 +34,14 @@ export const kind = {
 } as const;
 
 export const kindCharactersMax = 64;
-/** Longer than any actor has: the engine says so better. */
+/** Above the key limit of every actor, so that the engine reports an overlong key with a better message. */
 export const keyCharactersMax = 4_096;
 const callerCharactersMax = 64;
 export const traceCharactersMax = 256;
 const principalCharactersMax = 512;
 const codeCharactersMax = 64;
 const textCharactersMax = 4_096;
-/** Nobody waits longer; a number beyond it is no time. */
+/** A larger timeout is treated as malformed. */
 const timeoutMsMax = 24 * 3_600_000;
 
 const principalKinds = ['node', 'operator', 'account', 'anonymous'] as const;
@@ -56,7 +56,7 @@ export function askFields(request: CommandRequest, onTo: NodeId | null, leftMs: 
 }
 
 export interface ReceivedAsk {
-  /** Whom the peer should hand it on to if it does not lead itself; null: to nobody. */
+  /** The node to relay to if the receiver does not lead. Null: do not relay. */
   readonly onTo: NodeId | null;
   readonly request: CommandRequest;
   readonly staged: readonly StagedBody[];
@@ -105,19 +105,19 @@ function decodePrincipal(fields: FrameFields): Principal {
 // ---- answers -----------------------------------------------------------------------------------------------------
 
 /**
- * What an attempt of a command may have done that was not answered. `ended`: perhaps it had its effect; whoever leads now
- * knows. `open`: it may have its effect yet.
+ * What an attempt without a definite answer may have done. `ended`: it is over and may have taken effect; the current leader
+ * knows. `open`: it may still take effect.
  */
 export type Doubt = (typeof doubts)[number];
-/** Their places are what travels. */
+/** The index is sent on the wire. */
 const doubts = ['none', 'ended', 'open'] as const;
 
-/** What comes back of a call. */
+/** The answer to a call. */
 export interface PeerAnswer {
   readonly outcome: Outcome;
-  /** Of `notLeader`: who leads, as far as the peer knows. */
+  /** With `notLeader`: the leader as far as the peer knows. */
   readonly hint: NodeId | null;
-  /** Of `notLeader` to a command. */
+  /** With `notLeader` for a command: whether it may have taken effect. */
   readonly doubt: Doubt;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The marks that say how far the tree is: `['a']` the last batch that is in it, `['a', shard]` what was applied then.
+ * The rows that record the last checkpoint: `['a']` is its last batch, `['a', shard]` the applied position of a shard.
  *
  * Leaves to others: when they are written (`checkpoints.ts`).
  */
@@ -14,14 +14,14 @@ const version = 1;
 const batchKey = rowKey([keyspace.applied]);
 const positionKey = (shard: number): RowKey => rowKey([keyspace.applied, shard]);
 
-/** @param positions of the shards that changed since the last time */
+/** @param positions only of the shards that changed since the previous checkpoint */
 export function appliedRows(batch: number, positions: ReadonlyMap<ShardId, AppliedPosition>): StoreOp[] {
   const rows: StoreOp[] = [{ key: batchKey, value: encodeRow(version, batch) }];
   for (const [shard, applied] of positions) rows.push({ key: positionKey(shard), value: encodeRow(version, applied) });
   return rows;
 }
 
-/** 0: none. */
+/** Returns 0 if there has been no checkpoint. */
 export function readAppliedBatch(store: ReadableStore): number {
   const row = store.get(batchKey);
   return row === undefined ? 0 : (decodeRow(row).value as number);
@@ -31,6 +31,6 @@ export function readApplied(store: ReadableStore, shard: ShardId): AppliedPositi
   const row = store.get(positionKey(shard));
   if (row === undefined) return { index: logIndex(0), term: term(0), timeMs: 0, hash: 0 };
   const applied = decodeRow(row).value as Partial<AppliedPosition> & Pick<AppliedPosition, 'index' | 'timeMs'>;
-  // As the lone log wrote it (`legacy-batch.ts`): no hash, and all its entries are of term 1.
+  // Rows of the legacy format (`legacy-batch.ts`) have no hash, and their term is always 1.
   return { term: term(1), hash: 0, ...applied };
 }

@@ -1,15 +1,15 @@
 /**
- * One transaction after another: what was gathered goes into it, and what waits for it goes on when it is durable.
+ * Writes the pending batch as one transaction, one at a time, and releases what waited for it once it is durable.
  *
- *     flush -> take -> compact, attach bodies, sweep -> [bytes of bodies, batch rows] -> tree
+ *     flush -> take -> compact, attach bodies, sweep -> [body bytes, batch rows] -> store
  *                                     |                                 one fsync
- *              the host's own rows -> active layer         -> persisted, acks, commits, the next one
+ *              the host's own rows -> active layer         -> persisted, acks, commits, next transaction
  *
- *     sealed layer -> slice -> tree, past the journal and beside all that (`checkpoints.ts`)
+ *     sealed layer -> slice -> store, bypassing the journal and in parallel (`checkpoints.ts`)
  *
- * The host's own rows (heads and candidates of bodies, marks, copied rows) enter the layer when the transaction is *made*:
- * entries are applied while it is on its way, and recovery must repeat both in one order. So until it is durable the
- * layer shows rows that nobody may count on; none of them is an actor's, and a write that fails ends the node.
+ * The host's own rows (body metadata, replica state, snapshot rows) enter the layer when the transaction is built, not when it
+ * is durable. Entries are applied while it is in flight, and recovery must replay both in the same order. So the layer briefly
+ * shows rows that are not durable. That is safe: no actor reads them, and a failed write stops the node.
  */
 import type { GroupCommit } from '../../../runtime/actor/log.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -28,7 +28,7 @@ import { type HostedGroup, storedHead } from '../hosted-group.ts';
 import type { PayloadParts } from './payload.ts';
 import { storedOps } from './stored-ops.ts';
 
-/** Garbage candidates among the bodies that are looked at in one transaction. */
+/** The number of possibly unreferenced bodies that one transaction checks. */
 const sweepMax = 64;
 
 export interface WriterOptions {
@@ -45,12 +45,12 @@ export interface WriterOptions {
   readonly groupCommitBytesMax: number;
   readonly writing: (bytes: number) => void;
   readonly observe: (commit: GroupCommit) => void;
-  /** These are durable, and all that was gathered up to `order`. */
+  /** Called when these entries, and everything queued up to `order`, are durable. */
   readonly durable: (entries: readonly GatheredEntry[], order: number) => void;
   readonly compacted: (upTo: ReadonlyMap<HostedGroup, LogIndex>) => void;
-  /** After `durable`: told to whoever waits for it. */
+  /** Called after `durable`, to notify the engine. */
   readonly written: () => void;
-  /** After `written`, when the next may be made. */
+  /** Called after `written`, when the next transaction may start. */
   readonly next: () => void;
   readonly fatal: (error: unknown) => void;
 }
@@ -66,7 +66,7 @@ export class BatchWriter {
   #nextBatch: number;
   isWriting = false;
   #begunMs = 0;
-  /** Since when something is gathered that waits for the checkpoint. */
+  /** When the pending batch began to wait for the checkpoint. */
   #waitsSinceMs: number | null = null;
   readonly #buffer = new PackBuffer();
 
@@ -75,13 +75,13 @@ export class BatchWriter {
     this.#nextBatch = options.nextBatch;
   }
 
-  /** How long the write that is on its way takes by now, or what must wait for the tree waits: 0 when there is neither. */
+  /** How long the current write has taken, or how long the pending batch has waited for the checkpoint. 0 when idle. */
   get writingMs(): number {
     const sinceMs = this.isWriting ? this.#begunMs : this.#waitsSinceMs;
     return sinceMs === null ? 0 : this.#o.clock.monotonicMs() - sinceMs;
   }
 
-  /** Writes what there is to write. False: nothing. */
+  /** Starts any write that is due. Returns true while a write is in progress. */
   write(): boolean {
     const { checkpoints } = this.#o;
     if (!this.isWriting) this.#writeNext();
@@ -92,7 +92,7 @@ export class BatchWriter {
   #writeNext(): void {
     const { gathering, checkpoints, clock } = this.#o;
     if (checkpoints.mustWait(this.#nextBatch - 1)) {
-      // Told to liveness: a tree that hangs stops all that this node leads.
+      // Liveness reads this time, because a stalled store blocks every shard that this node leads.
       if (gathering.hasWork) this.#waitsSinceMs ??= clock.monotonicMs();
       return;
     }
@@ -101,7 +101,7 @@ export class BatchWriter {
       checkpoints.isBusy();
       this.#writeBatch();
     } else if (checkpoints.isDue) {
-      // The tree must not be ahead of what the log says to be applied.
+      // The checkpoint must not be ahead of what the log records as applied.
       if (gathering.hasApplied) this.#writeBatch();
       if (!checkpoints.isSealed) this.#begin();
     }
@@ -114,7 +114,7 @@ export class BatchWriter {
     const begunMs = clock.monotonicMs();
     this.#begunMs = begunMs;
     this.isWriting = true;
-    // Once in the log's row and once in the tree; bodies once, so this errs on the safe side.
+    // Rows are written twice (log and checkpoint) and bodies once, so this is an upper bound.
     writing(2 * bytes);
     const told = tree.write(ops).then(() => {
       this.isWriting = false;
@@ -127,12 +127,12 @@ export class BatchWriter {
       checkpoints.waitForIdle();
       written();
     });
-    // A step of its own: answers that this set free leave for their threads before the next transaction is made, which takes as
-    // long as all of their clients need to read them. What goes wrong in either nobody else would hear of.
+    // A separate microtask, so that the answers released above reach their threads before the next transaction is built.
+    // Clients then read them in parallel. Nothing else would report an error in either step.
     told.then(next).catch(fatal);
   }
 
-  /** All that is in the layer goes into the tree, with the rows of the last batch that was made. */
+  /** Starts a checkpoint of the active layer, which includes the rows of the last batch that was built. */
   #begin(): void {
     const { checkpoints, gathering, groups } = this.#o;
     const batch = this.#nextBatch - 1;
@@ -144,9 +144,9 @@ export class BatchWriter {
     const durable = this.isWriting ? this.#nextBatch - 2 : this.#nextBatch - 1;
     const ops = checkpoints.slice(durable);
     if (ops === undefined) return;
-    // Their bytes came through the journal, so what takes them away has to come behind them.
+    // Body bytes were written through the journal, so their deletes must go through it too, to stay in order.
     const behind = ops.filter(({ key }) => isBodyBytes(key));
-    // First they, since the last slice says that all is done.
+    // Write those deletes first, because the last slice marks the checkpoint as complete.
     const slice =
       behind.length === 0
         ? tree.writeApart(ops)
@@ -154,7 +154,7 @@ export class BatchWriter {
     const settled = slice.then(() => {
       for (const [shard, { index }] of checkpoints.sliceWritten() ?? []) {
         const group = groups[shard]!;
-        // Less when the state was given up for a copy meanwhile.
+        // The applied index is lower if the state was discarded for a snapshot in the meantime.
         group.treeApplied = logIndex(Math.min(index, group.applied.index));
       }
       checkpoints.waitForIdle();

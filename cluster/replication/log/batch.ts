@@ -1,12 +1,12 @@
 /**
- * The two rows of one group commit, and what is read from them.
+ * The on-disk format of one group commit: two rows.
  *
- *     ['l', batch]     heads of the entries, truncations, Raft states that changed, what was applied since the batch before
- *     ['l', batch, 1]  what the entries hold, the rows that the host itself writes, and an outline of the heads
+ *     ['l', batch]     head: entry headers, truncations, changed replica states, what was applied since the previous batch
+ *     ['l', batch, 1]  data: entry payloads, the host's own rows, and an outline of the head
  *
- * Two, so that a rotten byte among megabytes of payload costs payloads and never the knowledge where a log ends (plan §6).
- * Where the heads rot, the outline says which logs were in them, and the host's rows what their Raft states are.
- * Batches of before (`legacy-batch.ts`) are read, too.
+ * The rows are separate so that a corrupt byte in megabytes of payload loses only payloads, never the end position of a log. If
+ * the head is corrupt, the outline shows which logs were affected, and the host's rows hold their Raft state. The older
+ * single-row format is in `legacy-batch.ts`.
  */
 import { logIndex, nodeId, type NodeId, term, type Term, type LogIndex } from '../../../runtime/base/ids.ts';
 import type { PackBuffer } from '../../../runtime/codec/codec.ts';
@@ -20,15 +20,15 @@ import type { PayloadParts } from './payload.ts';
 import type { StoredOps } from './stored-ops.ts';
 
 const headVersion = 2;
-/** Stands where heads were that could not be read. */
+/** The version of a tombstone that replaces an unreadable head. */
 const lostVersion = 3;
-/** 1 has no outline. */
+/** Version 1 has no outline. */
 const dataVersion = 2;
 const markVersion = 1;
 
 const kinds = ['data', 'noop', 'configuration'] as const;
 
-/** One entry as its batch's head row has it: all but what it holds. */
+/** An entry in the head row: everything except its payload. */
 export type StoredHead = readonly [
   shard: number,
   term: number,
@@ -40,35 +40,35 @@ export type StoredHead = readonly [
   sum: number,
   hashes: readonly string[],
   configuration: Configuration | null,
-  /** It was in an older batch and is said again here, so that the older one could go: truncates nothing. */
+  /** True if the entry was copied from an older batch during compaction. Such an entry truncates nothing. */
   isCarried: boolean,
 ];
 
-/** A replica's state beside its log, which only its row `['h', shard]` has. */
+/** The durable state of a replica apart from its log. Stored in the row `['h', shard]`. */
 export interface ReplicaMark {
   readonly term: number;
   readonly votedFor: string | null;
-  /** In force at what is applied. */
+  /** The configuration in force at the applied index. */
   readonly configuration: Configuration;
   readonly installing: InstallingMark | null;
 }
 
-/** The state is not whole: it is being copied, for entries behind `base`. */
+/** The state is incomplete: a snapshot is being installed, and the log continues after `base`. */
 export interface InstallingMark {
   readonly base: Position;
-  /** Who gives it; null: nobody yet. A copy from another node begins anew, since its state may be an older one. */
+  /** The sender, or null if there is none yet. A snapshot from another node restarts, because its state may be older. */
   readonly from: NodeId | null;
-  /** Nobody knows any more where its log ended, so it gives no votes either. */
+  /** True if the end of the log was lost. The replica must not vote. */
   readonly isMute: boolean;
-  /** Old rows are gone; before that, nothing of the copy is here. */
+  /** True once the old rows are deleted. No snapshot row is written before that. */
   readonly isCleared: boolean;
-  /** Where the next part of the copy begins (`cluster/replication/snapshot/snapshot-parts.ts`); null: with the first. */
+  /** The cursor of the next part (`../snapshot/snapshot-parts.ts`). Null: start with the first part. */
   readonly copiedTo: string | null;
-  /** Where the leader's state was when the last row was read: whole once applied up to here. null: more rows to come. */
+  /** The leader's position when it read the last row; the state is complete once applied up to it. Null: more rows follow. */
   readonly end: StateEnd | null;
 }
 
-/** A leader's state at one moment. */
+/** A leader's applied position, state hash and entry time at one moment. */
 export interface StateEnd {
   readonly index: number;
   readonly hash: number;
@@ -77,31 +77,31 @@ export interface StateEnd {
 
 export interface BatchHead {
   readonly entries: readonly StoredHead[];
-  /** Before `entries`. */
+  /** Replayed before `entries`. */
   readonly truncations: readonly (readonly [shard: number, from: number])[];
   readonly marks: readonly (readonly [shard: number, mark: ReplicaMark])[];
-  /** Before this batch's own rows: entries up to the index were applied since the batch before. */
+  /** The index up to which entries were applied since the previous batch. Replayed before this batch's own rows. */
   readonly applied: readonly (readonly [shard: number, index: number])[];
-  /** Instead of it: the state was given up, and what is applied from now on stands behind this place. */
+  /** Shards whose state was discarded for a snapshot. Applying continues after this position. */
   readonly givenUp: readonly (readonly [shard: number, index: number, term: number])[];
 }
 
 export interface BatchData {
   /**
-   * In the order of the head's entries; null of a no-op, a configuration, and of all at a witness. Where a group has one
-   * voter, as values of the row: to pack each by itself as well cost 8 us an entry.
+   * In the order of the head's entries. Null for a no-op, a configuration, and every entry on a witness. A group with one voter
+   * stores the parts unpacked, which saves packing each entry separately (about 8 µs).
    */
   readonly payloads: readonly (Uint8Array | PayloadParts | null)[];
-  /** Of the host itself, for the layers: heads, references and candidates of bodies, marks, copied rows. */
+  /** The host's own rows for the layers: body metadata, references and garbage candidates, replica state, snapshot rows. */
   readonly rows: StoredOps;
-  /** null: the row is of an older version. */
+  /** Null in rows of version 1. */
   readonly outline: Outline | null;
 }
 
-/** Which logs the heads are about, and the last entry of each in them; null: they say that one is shorter, or given up. */
+/** The shards in the head, each with its last index there. Null: the head truncates or discards that log. */
 export type Outline = readonly (readonly [shard: number, last: number | null])[];
 
-/** A row that cannot be read is `rotten`. */
+/** The result of reading a head row. */
 export type ReadHead =
   | { readonly kind: 'heads'; readonly head: BatchHead }
   | ({ readonly kind: 'lone' } & LoneBatch)
@@ -110,7 +110,7 @@ export type ReadHead =
 export const batchKey = (batch: number): RowKey => rowKey([keyspace.log, batch]);
 const dataKey = (batch: number): RowKey => rowKey([keyspace.log, batch, 1]);
 
-/** The bytes of the second row are overwritten by the next call with that buffer. */
+/** The next call with the same buffer overwrites the bytes of the data row. */
 export function batchRows(batch: number, head: BatchHead, data: BatchData, into: PackBuffer): StoreOp[] {
   const { entries, truncations, marks, applied, givenUp } = head;
   return [
@@ -127,8 +127,8 @@ export function batchDeletes(batch: number): StoreOp[] {
 }
 
 /**
- * What could not be read stays lost: a later life must not find it readable again (a cable, a bad block that was read at
- * the third try), since this life goes on as if it had never been.
+ * Marks an unreadable row as permanently lost. This process continues without the row, so a later start must not find it
+ * readable again, for example after a transient disk error.
  */
 export const lostHeads = (batch: number): StoreOp => ({ key: batchKey(batch), value: encodeRow(lostVersion, null) });
 export const lostData = (batch: number): StoreOp => ({ key: dataKey(batch), value: null });
@@ -162,7 +162,7 @@ export function outlineOf({ entries, truncations, givenUp }: BatchHead): Outline
   return [...last];
 }
 
-/** undefined: rotten or gone. */
+/** Returns undefined if the row is corrupt or missing. */
 export function readData(store: ReadableStore, batch: number): BatchData | undefined {
   const row = store.get(dataKey(batch));
   if (row === undefined) return undefined;
@@ -175,7 +175,7 @@ export function readData(store: ReadableStore, batch: number): BatchData | undef
   }
 }
 
-/** Head rows of all kept batches, oldest first, one read at a time. Their payloads are skipped. */
+/** Yields the head rows of all retained batches, oldest first, without reading their payloads. */
 export function* keptHeads(store: ReadableStore): Iterable<readonly [batch: number, head: ReadHead]> {
   const all = below(rowKey([keyspace.log]));
   for (let start = all.start; ; ) {
@@ -183,7 +183,7 @@ export function* keptHeads(store: ReadableStore): Iterable<readonly [batch: numb
     if (row === undefined) return;
     const parts = keyParts(row.key);
     const batch = parts[1] as number;
-    // Its head row is gone: only a data row is left.
+    // A data row without its head row counts as corrupt.
     yield [batch, parts.length > 2 ? { kind: 'rotten' } : readHead(row.value)];
     start = batchKey(batch + 1);
   }
@@ -196,7 +196,7 @@ export const markRow = (shard: number, mark: ReplicaMark): StoreOp => ({
   value: encodeRow(markVersion, mark),
 });
 
-/** Those among the host's own rows. */
+/** Returns the replica states among the host's own rows. */
 export function marksIn(rows: readonly StoreOp[]): (readonly [shard: number, mark: ReplicaMark])[] {
   const marks: (readonly [number, ReplicaMark])[] = [];
   for (const { key, value } of rows) {
@@ -214,7 +214,7 @@ export function readMark(store: ReadableStore, shard: number): ReplicaMark | und
 
 export const kindNumber = (kind: EntryHead['kind']): number => kinds.indexOf(kind);
 
-/** @param number from the disk or a peer */
+/** @param number an unchecked value from disk or from a peer */
 export function kindOf(number: unknown): EntryHead['kind'] | undefined {
   return typeof number === 'number' ? kinds[number] : undefined;
 }

@@ -1,14 +1,14 @@
 /**
- * When rows go from the layers into the tree, and how many at a time.
+ * Decides when applied rows move from the in-memory layers to the store, and how many at a time.
  *
- *     layer is full, or nothing comes -> sealed -> the batch that says what of it is applied is durable -> slices, one at a time
- *                                                                               last slice: with "applied up to here" -> ended
+ *     layer full, or node idle -> seal -> wait until the batch that records it as applied is durable
+ *                              -> write slices, one at a time -> the last slice carries the applied positions
  *
- * Slices go past the log, which has their rows already: a power loss may keep a batch without the slices that were made
- * before it, and the other way round.
+ * Slices bypass the journal, because the log already has their rows. After a power loss, a batch may survive without earlier
+ * slices, or a slice without earlier batches.
  *
- * Promises: the tree is never ahead of what durable batches say to be applied; the mark that says how far it is comes with the
- * last slice, so it is never ahead of its rows; layers are bounded, since batches wait for slices (`mustWait`).
+ * Guarantees: the store is never ahead of what durable batches record as applied. The applied positions are written with the
+ * last slice, so they are never ahead of their rows. Layers are bounded, because batches wait for slices (`mustWait`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
@@ -18,26 +18,26 @@ import { appliedRows } from './applied-rows.ts';
 import type { AppliedPosition } from '../hosted-group.ts';
 
 export interface CheckpointRows {
-  /** Of a layer before it is sealed. More share their pages better and cost memory. */
+  /** Rows in a layer before it is sealed. A larger layer shares page writes better and uses more memory. */
   readonly layer: number;
-  /** Of a slice. They are owed until there are so many: each slice writes its own copy of the pages above its rows. */
+  /** Rows in a slice. Smaller slices are avoided, because each one rewrites the B-tree pages above its rows. */
   readonly slice: number;
 }
 
 /**
- * About 4,000 mails, some 20 MB. The loop stands still for a slice: with 500 rows, of others' mail beside a `STORE 1:*` one in a hundred
- * took 37 ms, with 2,000 it took 47.
+ * A layer is about 4,000 messages, or 20 MB. A slice blocks the event loop, so larger slices raise the tail latency of
+ * delivery.
  */
 const usualRows: CheckpointRows = { layer: 40_000, slice: 500 };
-/** Batches wait for the checkpoint that is under way once the next layer is so many times as large as it should be. */
+/** Batches wait for the running checkpoint once the next layer has reached this multiple of its normal size. */
 const overrunBy = 2;
-/** A checkpoint writes so many rows for each that comes in: it must be through before the next layer is full. */
+/** Rows checkpointed for each new row. Above 1, so that the checkpoint ends before the next layer is full. */
 const outrunBy = 1.25;
-/** Of a node whose entries bring no rows (a witness), so that its batches go in time, too. */
+/** Batches before a checkpoint starts regardless of rows. A witness has no rows, and its log must be compacted too. */
 const batchesMax = 4_096;
-/** So many slices are written at once at most, however many rows are owed: the loop stands still for some 2 us a row. */
+/** The most slices that are combined into one write, because each row blocks the event loop for about 2 µs. */
 const slicesAtOnce = 2;
-/** A node with nothing to do brings its tree up to date after this. */
+/** An idle node starts a checkpoint after this time. */
 const idleMs = 200;
 
 export type Positions = ReadonlyMap<ShardId, AppliedPosition>;
@@ -46,21 +46,21 @@ export interface CheckpointsOptions {
   readonly store: LayeredStore;
   readonly clock: Clock;
   readonly rows?: CheckpointRows | undefined;
-  /** There may be something to write now. */
+  /** Called when a write may be due. */
   readonly wake: () => void;
 }
 
 interface Sealed {
-  /** The last one whose rows are in the layer. */
+  /** The last batch whose rows are in the layer. */
   readonly batch: number;
-  /** The first one that says all of it to be applied. */
+  /** The first batch that records all of the layer as applied. */
   readonly saidBy: number;
   readonly positions: Positions;
-  /** That are in no slice yet. */
+  /** Rows that are not in a slice yet. */
   rowsLeft: number;
   /**
-   * It is too large, so it goes at full pace. A start puts all that no checkpoint has ended for into one layer: at the pace
-   * of what comes in, a node that dies again and again under load would never end one, and have more to replay each time.
+   * True if the layer is oversized and is written at full speed. A restart replays everything since the last complete
+   * checkpoint into one layer. At the normal pace, a node that crashes repeatedly under load would never finish a checkpoint.
    */
   readonly isOverdue: boolean;
 }
@@ -68,9 +68,9 @@ interface Sealed {
 export class Checkpoints {
   readonly #o: CheckpointsOptions;
   readonly #rows: CheckpointRows;
-  /** All batches up to this one are in the tree. */
+  /** All batches up to this one are checkpointed. */
   appliedBatch = 0;
-  /** Shards with entries since the last seal. */
+  /** Shards with applied entries since the last seal. */
   #changed = new Set<ShardId>();
   #sealed: Sealed | undefined;
   #owedRows = 0;
@@ -90,22 +90,22 @@ export class Checkpoints {
     this.#changed.add(shard);
   }
 
-  /** Everything into the tree as soon as can be, from now on: the node stops. */
+  /** Checkpoints everything as fast as possible from now on. Used when the node stops. */
   hurry(): void {
     this.#isHurried = true;
   }
 
-  /** The node goes on after all. */
+  /** Undoes `hurry`. */
   calm(): void {
     this.#isHurried = false;
   }
 
-  /** Nobody waits for the disk, and the tree is behind. */
+  /** True if the node is idle or stopping, and the store is behind the layers. */
   get isDue(): boolean {
     return (this.#isIdle || this.#isHurried) && this.#isBehind;
   }
 
-  /** A witness has positions and no rows. */
+  /** Checks `#changed` as well, because a witness has positions but no rows. */
   get #isBehind(): boolean {
     return this.#sealed !== undefined || this.#changed.size > 0 || this.#o.store.activeRows > 0;
   }
@@ -114,12 +114,12 @@ export class Checkpoints {
     return this.#sealed !== undefined;
   }
 
-  /** A slice is on its way to the tree. */
+  /** True while a slice is being written. */
   get isSlicing(): boolean {
     return this.#isSlicing;
   }
 
-  /** Rows come in faster than the tree takes them: only slices, now. There is one to be written then, or on its way. */
+  /** True if rows arrive faster than the store takes them, so that batches must wait. A slice is then due or in progress. */
   mustWait(durable: number): boolean {
     return this.#isOverrun && this.#sealed !== undefined && durable >= this.#sealed.saidBy;
   }
@@ -134,9 +134,9 @@ export class Checkpoints {
   }
 
   /**
-   * Seals the active layer. None may be sealed.
-   * @param batch the last one whose rows are in it
-   * @param saidBy the first one that says all of it to be applied
+   * Seals the active layer. No other layer may be sealed.
+   * @param batch the last batch whose rows are in the layer
+   * @param saidBy the first batch that records all of the layer as applied
    */
   begin(batch: number, saidBy: number, applied: (shard: ShardId) => AppliedPosition): void {
     const { store } = this.#o;
@@ -148,13 +148,13 @@ export class Checkpoints {
     this.#sealed = { batch, saidBy, positions, rowsLeft, isOverdue: rowsLeft >= overrunBy * this.#rows.layer };
   }
 
-  /** So many rows came into the layer since the batch before. */
+  /** Records a new batch. @param rows the rows that entered the layer since the previous batch */
   batchMade(rows: number): void {
     this.#batches++;
     if (this.#sealed !== undefined) this.#owedRows += Math.ceil(outrunBy * rows);
   }
 
-  /** What is to be written now; undefined: nothing. `durable` is the last batch that is. Ends with `sliceWritten`. */
+  /** Returns the slice to write now, if any. Call `sliceWritten` afterwards. @param durable the last durable batch */
   slice(durable: number): readonly StoreOp[] | undefined {
     if (this.#sealed === undefined || this.#isSlicing || durable < this.#sealed.saidBy) return undefined;
     const rows = this.#rowsDue(this.#sealed);
@@ -172,13 +172,13 @@ export class Checkpoints {
     const { slice } = this.#rows;
     const most = slicesAtOnce * slice;
     if (this.#isOverrun || isOverdue) return most;
-    // There is no use in waiting with the rest, which may be nothing but the marks.
+    // Do not delay the last slice, which may hold only the applied positions.
     const isRest = rowsLeft < slice;
     if (this.#isIdle || this.#isHurried || isRest) return slice;
     return this.#owedRows < slice ? 0 : Math.min(this.#owedRows, most);
   }
 
-  /** @returns what the tree has applied now, when it was the last slice */
+  /** @returns the checkpointed positions, if this was the last slice */
   sliceWritten(): Positions | undefined {
     this.#isSlicing = false;
     if (!this.#isLastSlice || this.#sealed === undefined) return undefined;
@@ -190,16 +190,16 @@ export class Checkpoints {
     return positions;
   }
 
-  /** Entries are to be written. */
+  /** Records that a batch is about to be written, so the node is not idle. */
   isBusy(): void {
     this.#isIdle = false;
   }
 
-  /** Something was written: from now on it may come to rest. */
+  /** Restarts the idle timer after a write. */
   waitForIdle(): void {
     const { clock, wake } = this.#o;
     const hasWork = this.#isBehind;
-    // It stays so until all is in the tree or a commit comes.
+    // The node stays idle until the checkpoint is complete or a new batch arrives.
     if (this.#isIdle && hasWork) return;
     this.#isIdle = false;
     this.#cancelIdle?.();

@@ -1,9 +1,9 @@
 /**
- * Which batches of the log go, and what of theirs goes on living in a new one.
+ * Log compaction: deletes the oldest batches, and copies the entries that are still needed into the new batch.
  *
- * Promises: a batch goes only when the tree has all that it says; entries that are not applied yet, or that a living
- * follower still needs within a bound, are said again in the batch that takes the old one away. So the oldest batch
- * can always go, and one slow shard never pins the batches of all others. For a member that is away it waits, within bounds.
+ * Guarantees: a batch is deleted only after it is checkpointed. Entries that are not checkpointed yet, or that a live follower
+ * needs (up to a limit), are copied in the transaction that deletes their batch, so one slow shard never pins the log of all
+ * others. While a member is down, compaction is delayed up to a limit.
  */
 import { logIndex, type LogIndex } from '../../../runtime/base/ids.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
@@ -14,28 +14,27 @@ import type { EntryCache } from './entry-cache.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import type { HostedGroup, KeptEntry } from '../hosted-group.ts';
 
-/** Group commits kept behind the newest: what a follower that lags a little reads on from. */
+/** Batches that are retained, so that a slightly lagging follower can catch up from the log. */
 export const batchesKept = 256;
 /**
- * And while a member is away, or back and behind: else it needs a copy of every shard. Under load 256 are gone in a second or
- * two, which is less than a restart takes. They cost disk, some 500 bytes of memory an entry, and a look at each at the next start.
+ * The retention while a member is down or far behind. Under load 256 batches last a second or two, so without this every
+ * restart would need a snapshot of every shard. The cost is disk, about 500 bytes of memory per entry, and a longer next start.
  */
 const awayBatchesKept = 16_384;
 const awayEntriesMax = 32_768;
 const awayBytesMax = 128 * 1024 * 1024;
-/** Beyond that only shards with no more entries than this have them kept: they are most, and a few large ones are copied. */
+/** Past those limits, only logs up to this size are retained. That covers most shards; the few large ones get a snapshot. */
 const awayTailBytesMax = 16 * 1024;
 /**
- * Every so many batches some of the oldest go: half as many again as came, so that those which a checkpoint lets go of
- * are gone before the next one is through. Few at a time, since LMDB looks over all free pages that it has in hand in
- * every transaction: with all of a checkpoint's at once (900 runs of pages) each commit took 0.13 ms more, and a mail at
- * 10 sessions 504 us of CPU where it takes 442. Not with every batch, since each time the first page of the log is written.
+ * Every 8th batch deletes up to 12 old ones, so that the batches freed by a checkpoint are gone before the next one ends. Few
+ * are deleted at once, because LMDB scans all its free pages in every transaction. Not every batch deletes, because each delete
+ * rewrites the first page of the log.
  */
 export const compactedEvery = 8;
 const compactedAtOnce = 12;
-/** Bytes of entries that are kept for one lagging follower; a copy of the state costs less than more of them. */
+/** Entry bytes retained for one lagging follower. Beyond this, a snapshot is cheaper. */
 const wantedBytesMax = 16 * 1024 * 1024;
-/** And for one that takes a copy: what it needs behind it must be there when the copy ends. */
+/** The limit for a follower that is installing a snapshot: it needs the entries after the base when the snapshot ends. */
 const copyTailBytesMax = 256 * 1024 * 1024;
 
 export interface KeptBatch {
@@ -49,7 +48,7 @@ export interface CompactionOptions {
   readonly gathering: PendingBatch;
   readonly cache: EntryCache;
   readonly batchesKept: number | undefined;
-  /** Left out where `batchesKept` is said: as many, so that nobody is waited for. */
+  /** Defaults to `batchesKept` if that is set, so that compaction waits for no member. */
   readonly awayBatchesKept: number | undefined;
 }
 
@@ -59,7 +58,7 @@ export class Compaction {
   readonly #awayBatchesKept: number;
   /** Batches on disk, oldest first. */
   readonly #batches: KeptBatch[];
-  /** Of them. */
+  /** Totals over `#batches`. */
   #entries = 0;
   #bytes = 0;
 
@@ -81,14 +80,14 @@ export class Compaction {
   }
 
   /**
-   * For the transaction of batch `next`, before its entries are taken.
-   * @returns deletes of batches, and how far each group's log may go
+   * Plans the compaction for batch `next`. Call it before the entries of that batch are taken.
+   * @returns the deletes, and the index up to which each group's log may be dropped
    */
   compact(next: number): { readonly ops: StoreOp[]; readonly upTo: ReadonlyMap<HostedGroup, LogIndex> } {
     const ops: StoreOp[] = [];
     const upTo = new Map<HostedGroup, LogIndex>();
     if (next % compactedEvery !== 0 || this.#batches.length <= this.#batchesKept) return { ops, upTo };
-    // Before the look at all groups: most of the time the oldest waits for a checkpoint.
+    // Check this before scanning all groups: most of the time the oldest batch is waiting for a checkpoint.
     if (this.#batches[0]!.batch > this.#o.checkpoints.appliedBatch) return { ops, upTo };
     const isAnyAway = this.#awayBatchesKept > this.#batchesKept && this.#o.groups.some(hasAway);
     if (this.#waitsForCopies) return { ops, upTo };
@@ -100,7 +99,7 @@ export class Compaction {
       this.#count(entries, -1);
       ops.push(...batchDeletes(batch));
       for (const { group, entry } of entries) {
-        // It was truncated, or is said in a later batch already.
+        // The entry was truncated, or has been copied to a later batch.
         if (entry.batch !== batch || group.entry(entry.index) !== entry) continue;
         let from = wanted.get(group);
         if (from === undefined) {
@@ -115,8 +114,8 @@ export class Compaction {
   }
 
   /**
-   * What is written while a state is copied waits for the end, which may take many minutes: it would be said again every few seconds.
-   * So as much may be written behind it as there is, and each entry is said again once for one that comes.
+   * Entries received during a snapshot cannot be applied until it ends, which may take minutes, and would be copied every few
+   * seconds. Letting the log grow to twice their size limits this to one copied entry for each new one.
    */
   get #waitsForCopies(): boolean {
     let bytes = 0;
@@ -137,15 +136,15 @@ export class Compaction {
   }
 
   #carry(group: HostedGroup, entry: KeptEntry): void {
-    // Damaged ones go on as heads: the leader brings the rest.
+    // A damaged entry is copied without its payload, which the leader resends.
     this.#o.cache.sayAgain(group, entry);
     this.#o.gathering.carry(group, entry);
   }
 }
 
 /**
- * Some member is away, or back and far behind, or it is not known yet how far its log is: it may need any entry. Not only the
- * leader keeps them, since another may lead by then.
+ * True if a member is down, far behind, or still being probed, and so may need any entry. Followers retain entries too, because
+ * one of them may lead when the member returns.
  */
 function hasAway(group: HostedGroup): boolean {
   const { raft } = group;
@@ -157,7 +156,7 @@ function hasAway(group: HostedGroup): boolean {
   return [...configuration.voters, ...configuration.learners].some((node) => suspects.has(node));
 }
 
-/** The first entry that must stay. */
+/** Returns the first index that must be retained. */
 function neededFrom(group: HostedGroup, isAnyAway: boolean): number {
   let from = logIndex(group.treeApplied + 1);
   if (isAnyAway && hasAway(group)) {
@@ -167,7 +166,7 @@ function neededFrom(group: HostedGroup, isAnyAway: boolean): number {
   if (group.raft.role !== 'leader') return from;
   const { log } = group.raft;
   for (const { isAlive, match, snapshotBase } of group.raft.followers.values()) {
-    // Who takes a copy keeps what it has acked, and needs from its base on what it has not.
+    // A follower that installs a snapshot needs the entries after both its match index and the snapshot base.
     const needs = Math.max(match, snapshotBase?.index ?? 0) + 1;
     if (!isAlive || needs >= from || needs < group.firstIndex) continue;
     const bytesMax = snapshotBase === null ? wantedBytesMax : copyTailBytesMax;

@@ -1,9 +1,9 @@
 /**
- * Brings what is committed into the state, once, in the order of the log.
+ * Applies committed entries to the state, once each and in log order.
  *
- * Promises: an entry is applied when it is committed *and* durable here; what it changes is a pure function of it, so that
- * recovery repeats it; a replica whose copy is not whole, and what stands behind a damaged entry, wait.
- * Leaves to others: the transaction that says so (`batch-writer.ts`), who hears of it (`cluster/replication/role-notifier.ts`).
+ * Guarantees: an entry is applied only when it is committed and durable here. Its changes depend only on the entry, so recovery
+ * can replay it. Nothing is applied while snapshot rows are arriving, or past a damaged entry.
+ * Leaves to others: recording the applied index (`batch-writer.ts`), notifying the engine (`../role-notifier.ts`).
  */
 import { type LogIndex, logIndex } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
@@ -25,17 +25,17 @@ export interface ApplyingOptions {
   readonly checkpoints: Checkpoints;
   readonly cache: EntryCache;
   readonly hashes: StateHashes;
-  /** A change of members is committed, and in the group's mark. */
+  /** Called when a configuration change is committed and stored in the replica state. */
   readonly membersChanged: (group: HostedGroup, before: Configuration) => void;
-  /** What travels with its entry; followers ask for larger ones. */
+  /** Bodies up to this size travel with their entry. Followers fetch larger ones. */
   readonly bodyInlineBytesMax: number;
-  /** Applied up to this index. */
+  /** Called when the group is applied up to this index. */
   readonly applied: (group: HostedGroup, upTo: LogIndex) => void;
 }
 
 export class EntryApplier {
   readonly #o: ApplyingOptions;
-  /** Bytes that the engine appended and that are not applied; of bodies, those that are not on this disk. */
+  /** Bytes that the engine appended and that are not applied yet. A large body counts only until it is on this disk. */
   pendingBytes = 0;
   #isLessPending = false;
 
@@ -43,7 +43,7 @@ export class EntryApplier {
     this.#o = options;
   }
 
-  /** Applies what can be, if anything. */
+  /** Applies all entries that are ready. */
   apply(group: HostedGroup): void {
     if (group.isCopying) return;
     let upTo = Math.min(group.committed, group.durable);
@@ -60,20 +60,21 @@ export class EntryApplier {
     this.#o.applied(group, logIndex(upTo));
   }
 
-  /** The group's position is another one: the next batch and the next checkpoint say so. */
+  /** Queues the group's new applied position for the next batch and the next checkpoint. */
   moved({ shard, applied }: HostedGroup, rows: number): void {
     this.#o.gathering.applied(shard, applied.index, rows);
     this.#o.checkpoints.changed(shard);
   }
 
-  /** Of an entry that will not be applied here, or that nobody here waits for any more. */
+  /** Stops counting an entry as pending: it is applied, was dropped, or has no local caller waiting. */
   notPending(entry: KeptEntry): void {
     this.#pendingUpTo(entry, 0);
   }
 
   /**
-   * The entry is on this disk. A large mail may be on its way to the others for minutes, over a slow link: it leaves the memory,
-   * since they ask for it, and the engine, which stops while too much is pending, does not wait for that.
+   * Releases the large bodies of an entry that is durable here but not committed. Followers fetch them from disk, which may
+   * take minutes on a slow link. They must not count as pending for that long, because the engine pauses when too much is
+   * pending.
    */
   waitsForOthers(entry: KeptEntry): void {
     const { payload } = entry;
@@ -90,7 +91,7 @@ export class EntryApplier {
     entry.pendingBytes = bytes;
   }
 
-  /** Whether `pendingBytes` fell since it was asked last. */
+  /** Returns true if `pendingBytes` has decreased since the last call. */
   takeLessPending(): boolean {
     const isLess = this.#isLessPending;
     this.#isLessPending = false;
@@ -119,13 +120,13 @@ export class EntryApplier {
   }
 }
 
-/** What an entry changes, again: as `applyPayload`, when it is not known any more what became of its bodies. */
+/** Replays an entry during recovery. Like `applyPayload`, but without the body tracker, whose state is not known then. */
 export function replayPayload({ rows, holds }: Payload, store: LayeredStore): void {
   store.apply(rows);
   for (const { hash, owner, held } of holds) store.apply(referenceOps(hash, owner, held));
 }
 
-/** What an entry changes. Returns the number of rows. */
+/** Applies the rows and body references of an entry. Returns the number of rows. */
 function applyPayload({ rows, holds }: Payload, store: LayeredStore, bodies: BodyTracker): number {
   store.apply(rows);
   let count = rows.length;
@@ -139,13 +140,13 @@ function applyPayload({ rows, holds }: Payload, store: LayeredStore, bodies: Bod
 
 export function appliedWith(before: AppliedPosition, entry: KeptEntry, { installing }: ReplicaMark): AppliedPosition {
   const { index, term, kind, sum } = entry;
-  // A change of members starts the hash anew: a new one has not seen what lies before.
+  // A configuration change restarts the hash, because a new member has not seen the earlier entries.
   const hash = nextHash(kind === 'configuration' ? 0 : before.hash, sum ^ term);
-  // One that came while a copy was under way, and bears no time itself, got that of a state which was not whole.
+  // An entry without its own time that arrived during a snapshot took its time from an incomplete state, hence the maximum.
   return atEnd({ index, term, timeMs: Math.max(before.timeMs, entry.timeMs), hash }, installing);
 }
 
-/** Copied rows are as new as the place where the copy ended: from there on the leader's hash and time are ours. */
+/** At the end position of a snapshot, the replica adopts the leader's state hash and entry time. */
 export function atEnd(applied: AppliedPosition, installing: ReplicaMark['installing']): AppliedPosition {
   const end = installing?.end;
   if (end == null || end.index !== applied.index) return applied;

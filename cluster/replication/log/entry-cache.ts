@@ -1,9 +1,8 @@
 /**
- * What entries hold, in memory or read back: a leader keeps what it has still to send, and serves that without the disk.
+ * Caches entry payloads, so that a leader can send them without reading the disk, and reads evicted ones back from the log.
  *
- * Promises: payloads of entries that are applied, or wait for the end of a copy, take `bytesMax` at most; what is read back passes
- * its checksum.
- * Leaves to others: other entries that are not applied yet (their payloads stay in memory unless a restart dropped them).
+ * Guarantees: payloads of entries that are applied, or that wait for a snapshot to end, use at most `bytesMax`. A payload that
+ * is read back has passed its checksum. Payloads of other unapplied entries are never evicted.
  */
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
@@ -15,8 +14,8 @@ import { lonePayload } from './legacy-batch.ts';
 import { type Payload, readPayload } from './payload.ts';
 
 /**
- * A body is needed for some ten milliseconds. Of those that outlive a scavenge or two V8 frees the bytes when it marks the whole
- * heap, and it does so because of them: four times as often as without.
+ * Frees the buffer of a body immediately. A buffer that survives a minor collection is otherwise freed only by a major one, and
+ * such buffers make major collections about four times as frequent.
  */
 function endBytes({ bytes, isOwn = false }: BodyAttachment): void {
   const { buffer, byteLength } = bytes;
@@ -29,19 +28,21 @@ interface ReadBatch {
   readonly bytes: number;
 }
 
-/** Of batches that were read back. */
+/** The size of the cache of batches that were read back. */
 const readBytesMax = 8 * 1024 * 1024;
 
 export class EntryCache {
   readonly #tree: Store;
   readonly #bytesMax: number;
-  /** Entries with a payload that may leave the memory, oldest first. */
+  /** Entries whose payload may be evicted, oldest first. */
   #kept: KeptEntry[] = [];
   #first = 0;
   #bytes = 0;
-  /** Said again by a batch that is not durable yet, so that nobody can read them back; and whether their payload goes then. */
+  /**
+   * Entries being copied to a batch that is not durable yet, so they cannot be read back. True: evict the payload afterwards.
+   */
   readonly #saidAgain = new Map<KeptEntry, boolean>();
-  /** Batches read last: a slow follower reads on from there, and other shards have entries in the same. */
+  /** Recently read batches. A slow follower needs the following entries, and other shards have entries in the same batches. */
   readonly #read = new LruCache<number, ReadBatch>(readBytesMax, {
     // A batch larger than the cache is kept alone; otherwise it would be read again for each of its entries.
     weigh: ({ bytes }) => Math.min(bytes, readBytesMax),
@@ -52,7 +53,7 @@ export class EntryCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** The state has it; only followers may want it now. */
+  /** Called when an entry is applied. From now on only followers need its payload. */
   applied(group: HostedGroup, entry: KeptEntry): void {
     const { payload } = entry;
     if (payload === null) return;
@@ -62,11 +63,11 @@ export class EntryCache {
     else this.#letGo(entry);
   }
 
-  /** It is durable, and can be read back. */
+  /** Called when an entry is durable and can be read back. */
   written(group: HostedGroup, entry: KeptEntry): void {
     if (this.#saidAgain.get(entry) === true) entry.payload = null;
     this.#saidAgain.delete(entry);
-    // A copy takes minutes, and what waits for its end would fill the memory.
+    // A snapshot can take minutes, and the entries that wait for it would fill the memory.
     if (entry.payload === null || !group.isCopying) return;
     entry.payload.bodies = [];
     this.#keep(entry);
@@ -90,14 +91,14 @@ export class EntryCache {
     else entry.payload = null;
   }
 
-  /** The next batch says it again, and has to have what it holds. */
+  /** Loads and pins the payload of an entry that compaction copies to the next batch. */
   sayAgain(group: HostedGroup, entry: KeptEntry): void {
     const isOnDiskAlone = entry.payload === null;
     entry.payload ??= this.readBack(group, entry);
     this.#saidAgain.set(entry, isOnDiskAlone);
   }
 
-  /** null: its bytes are rotten, or it is in no batch. */
+  /** Returns null if the payload is corrupt or the entry is in no batch. */
   readBack(group: Pick<HostedGroup, 'shard'>, entry: KeptEntry): Payload | null {
     if (entry.batch === 0 || entry.kind !== 'data') return null;
     const { head, data } = this.#batch(entry.batch);
@@ -129,14 +130,14 @@ export class EntryCache {
     const head: ReadHead = row === undefined ? { kind: 'rotten' } : readHead(row);
     const data = head.kind === 'heads' ? readData(this.#tree, batch) : undefined;
     const read = { head, data, bytes: (row?.byteLength ?? 0) + bytesOf(data) };
-    // One that is on its way to the disk cannot be read, and soon can.
+    // Do not cache the failure: a batch that is still being written will soon be readable.
     if (head.kind === 'rotten') return read;
     this.#read.set(batch, read);
     return read;
   }
 }
 
-/** As a rule it is on its way to all by now; the few that are lost there, or that a later leader needs, are read back. */
+/** Usually false: the entry has been sent to all followers. If a retry or a later leader needs it, it is read back. */
 function isToBeSent({ raft }: HostedGroup, { index }: KeptEntry): boolean {
   return raft.role === 'leader' && raft.others.some(({ next, isAlive }) => next <= index || !isAlive);
 }

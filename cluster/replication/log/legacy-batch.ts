@@ -1,7 +1,7 @@
 /**
- * Batches as a lone node wrote them before its shards were groups: row version 1, and all of a group commit in one row.
+ * The batch format of early single-node versions: row version 1, with a whole group commit in one row.
  *
- * Nobody writes them any more. They are read when a data directory of then is opened, and go as all batches go.
+ * It is only read, when an old data directory is opened. Compaction deletes these batches like any others.
  */
 import { logIndex, type ShardId, shardId, term } from '../../../runtime/base/ids.ts';
 import type { BodyHold } from '../../../runtime/actor/log.ts';
@@ -12,7 +12,7 @@ import { opsOf, type StoredOps } from './stored-ops.ts';
 
 export const loneVersion = 1;
 
-/** `hashes`: the bodies that it names. */
+/** `hashes` lists the bodies that the entry references. */
 export type LoneEntry = readonly [
   shard: number,
   term: number,
@@ -25,11 +25,11 @@ export type LoneEntry = readonly [
 
 export interface LoneBatch {
   readonly entries: readonly LoneEntry[];
-  /** What follows from them: references and candidates of bodies. */
+  /** Body references and garbage candidates that result from the entries. */
   readonly bodyRows: StoredOps;
 }
 
-/** Everything that a batch changes, in order: it was committed with its row. */
+/** Returns all changes of a batch in order. In this format a written batch is also committed. */
 export function loneOps({ entries, bodyRows }: LoneBatch): StoreOp[] {
   return [...entries.flatMap(([, , , , rows]) => opsOf(rows)), ...opsOf(bodyRows)];
 }
@@ -38,14 +38,14 @@ export function lonePayload([, , , timeMs, rows, holds, hashes]: LoneEntry): Pay
   return new Payload({ timeMs, rows: opsOf(rows), holds, bodies: [] }, hashes);
 }
 
-/** The entry as one of a group; what it holds is on the disk. */
+/** Converts the entry to the current in-memory form. Its payload stays on disk. */
 export function keptOfLone(entry: LoneEntry, batch: number): readonly [ShardId, KeptEntry] {
   const [shard, at, index, timeMs, , , hashes] = entry;
   const { rowBytes, sum } = lonePayload(entry);
   const kept: KeptEntry = {
     term: term(at),
     index: logIndex(index),
-    // There was one term, and nothing before the first entry.
+    // This format has only one term, and the first entry has no predecessor.
     previousTerm: term(index > 1 ? at : 0),
     kind: 'data',
     bytes: rowBytes,

@@ -1,9 +1,9 @@
 /**
- * What a data entry holds: a write-set as the engine made it, and as the bytes that are stored and sent.
+ * The payload of a data entry: the engine's write set, and the packed bytes that are stored and sent.
  *
- * Promises: packed at most once, however many followers and rows it goes to; what came from outside is checked before
- * anybody applies it.
- * Leaves to others: bodies (`cluster/replication/bodies/body-stager.ts`), where entries are kept (`cluster/replication/hosted-group.ts`).
+ * Guarantees: a payload is packed at most once, however many followers receive it. One from disk or from a peer is validated
+ * before it is applied.
+ * Leaves to others: bodies (`../bodies/body-stager.ts`), retaining entries (`../hosted-group.ts`).
  */
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { BodyHold, WriteSet } from '../../../runtime/actor/log.ts';
@@ -17,11 +17,11 @@ import { opsOf, type StoredOps, storedOps } from './stored-ops.ts';
 
 const noBodies: readonly BodyAttachment[] = [];
 const noHashes: readonly string[] = [];
-/** Owner of a body: shard, kind, actor key, tag; one more than these comes from a broken peer. */
+/** The owner key of a body is shard, kind, actor key and tag. A key longer than this limit is malformed. */
 const ownerPartsMax = 8;
 /**
- * Keyspaces whose rows entries may write, all below `[keyspace, shard]`; the others belong to the host itself. A copy of a shard
- * brings the rows of exactly these, in this order.
+ * The keyspaces that entries may write, each below `[keyspace, shard]`. All others belong to the host. A snapshot of a shard
+ * contains exactly these, in this order.
  */
 export const entryKeyspaces = [
   keyspace.state,
@@ -42,13 +42,13 @@ export class Payload {
   readonly timeMs: number;
   readonly rows: readonly StoreOp[];
   readonly holds: readonly BodyHold[];
-  /** All bodies that must be here before the entry is taken. */
+  /** All bodies that must be on this node before it accepts the entry. */
   readonly hashes: readonly string[];
-  /** Those of them that it brings, until they are durable. */
+  /** The bodies that the entry carries itself, held until they are durable. */
   bodies: readonly BodyAttachment[];
-  /** Bytes of rows as they count against limits. */
+  /** Row bytes, as counted against limits. */
   readonly rowBytes: number;
-  /** Whether what it holds is here: not at a witness. */
+  /** False on a witness, which keeps no rows or bodies. */
   readonly isWhole: boolean;
   #packed: Uint8Array | undefined;
   #sum = 0;
@@ -71,7 +71,7 @@ export class Payload {
     this.#sum = sum;
   }
 
-  /** To be stored where nobody else has a copy: as part of its batch, whose row has a checksum. */
+  /** The unpacked form, stored when the group has no other member. The checksum of the batch row covers it. */
   get parts(): PayloadParts {
     return [storedOps(this.rows), this.holds];
   }
@@ -94,7 +94,7 @@ export class Payload {
     return this.#sum;
   }
 
-  /** Bytes of bodies that travel with it. */
+  /** Returns the bytes of the bodies that travel with the entry. */
   inlineBytes(bodyBytesMax: number): number {
     let bytes = 0;
     for (const body of this.bodies) if (body.bytes.byteLength <= bodyBytesMax) bytes += body.bytes.byteLength;
@@ -108,7 +108,7 @@ export class Payload {
   }
 }
 
-/** Of a turn that ran here. */
+/** Creates the payload for a turn that ran on this node. */
 export function payloadOf(writeSet: WriteSet): Payload {
   return new Payload(writeSet, namedBodies(writeSet));
 }
@@ -121,14 +121,14 @@ function bytesOfRows(rows: readonly StoreOp[]): number {
 
 const nothing = new Uint8Array(0);
 
-/** All that a witness keeps of one. */
+/** Creates the empty payload that a witness keeps. */
 export function headOnly(timeMs: number, sum: number): Payload {
   return new Payload({ timeMs, rows: [], holds: [], bodies: noBodies }, noHashes, nothing, sum, false);
 }
 
 /**
- * From the disk or a peer.
- * @throws {CorruptRowError} when the bytes are not what was written
+ * Validates and unpacks a payload from disk or from a peer.
+ * @throws {CorruptRowError} if the checksum or the structure is wrong
  */
 export function readPayload(
   packed: Uint8Array | PayloadParts,
@@ -159,9 +159,8 @@ function payloadOfParts(
 }
 
 /**
- * Programs of before took rows whose keys no store can hold, such as the subscription of a folder name of 2,000 bytes: committed,
- * and then no node could bring them into its tree. To take such an entry for rotten would stop a lone node for ever, and a
- * follower, too; so it counts, and those rows are left out, by everybody.
+ * Drops rows whose keys are too long for the store. Early versions committed such rows, for example for a folder name of 2,000
+ * bytes. Treating the entry as corrupt would stop the shard permanently, so every replica applies it without those rows.
  */
 function storable(ops: readonly StoreOp[]): readonly StoreOp[] {
   return ops.every(({ key }) => key.length <= keyBytesMax) ? ops : ops.filter(({ key }) => key.length <= keyBytesMax);

@@ -1,8 +1,8 @@
 /**
- * What the next transaction will write, gathered over a loop turn or while the one before is on its way.
+ * Collects the contents of the next transaction, during one event-loop turn or while the previous one is being written.
  *
- * Promises: entries go in the order in which they came; what is truncated before it is written is never written.
- * Leaves to others: making rows of it (`batch-writer.ts`).
+ * Guarantees: entries are written in the order of arrival. An entry that is truncated while pending is never written.
+ * Leaves to others: encoding and writing the rows (`batch-writer.ts`).
  */
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import type { LogIndex, ShardId } from '../../../runtime/base/ids.ts';
@@ -16,7 +16,7 @@ export interface GatheredEntry {
   readonly group: HostedGroup;
   readonly entry: KeptEntry;
   readonly isCarried: boolean;
-  /** Of the transaction's bound: payload and the bodies that it brings. */
+  /** Payload and body bytes, counted against the transaction size limit. */
   readonly bytes: number;
   readonly order: number;
 }
@@ -26,18 +26,18 @@ export interface Taken {
   readonly truncations: readonly (readonly [ShardId, number])[];
   readonly marked: readonly HostedGroup[];
   readonly applied: readonly (readonly [ShardId, number])[];
-  /** States that were given up for a copy that begins behind the place. */
+  /** Shards whose state was discarded for a snapshot, with the index and term of its base. */
   readonly givenUp: readonly (readonly [ShardId, number, number])[];
-  /** Rows of the host, for the layers. */
+  /** The host's own rows, for the layers. */
   readonly rows: readonly StoreOp[];
-  /** Bytes of bodies that are staged: straight into the tree. */
+  /** Staged body bytes, which go directly to the store. */
   readonly direct: readonly StoreOp[];
-  /** Brought by entries that are gone again; somebody may count on them. */
+  /** Bodies of entries that were dropped before being written. Other entries may rely on them. */
   readonly bodies: readonly BodyAttachment[];
-  /** Called once it is durable. */
+  /** Callbacks to run once the transaction is durable. */
   readonly whenDurable: readonly (() => void)[];
   readonly bytes: number;
-  /** All that was gathered up to here is in it. */
+  /** The transaction contains everything queued up to this sequence number. */
   readonly order: number;
 }
 
@@ -55,12 +55,12 @@ export class PendingBatch {
   #then: (() => void)[] = [];
   #order = 0;
 
-  /** What is gathered from now on comes behind it. */
+  /** The sequence number of the last queued item. */
   get order(): number {
     return this.#order;
   }
 
-  /** Whether a transaction has to be made soon. What was applied can wait for the next one. */
+  /** True if a transaction is needed soon. Applied indexes alone can wait for the next one. */
   get hasWork(): boolean {
     return (
       this.#entries.length > 0 ||
@@ -73,12 +73,12 @@ export class PendingBatch {
     );
   }
 
-  /** Something was applied that no batch says yet. */
+  /** True if entries were applied that no batch records yet. */
   get hasApplied(): boolean {
     return this.#applied.size > 0;
   }
 
-  /** Rows applied since they were asked for: what a checkpoint has to keep up with. */
+  /** Returns and resets the number of applied rows, which sets the pace of the checkpoint. */
   takeAppliedRows(): number {
     const rows = this.#appliedRows;
     this.#appliedRows = 0;
@@ -91,12 +91,14 @@ export class PendingBatch {
     this.#entries.push({ group, entry, isCarried, bytes, order: ++this.#order });
   }
 
-  /** Said again, since its batch goes with the transaction that is being made: it is in that one whatever the bounds. */
+  /**
+   * Copies an entry from a batch that the next transaction deletes. It goes into that transaction regardless of the size limit.
+   */
   carry(group: HostedGroup, entry: KeptEntry): void {
     this.#carried.push({ group, entry, isCarried: true, bytes: entry.bytes, order: 0 });
   }
 
-  /** Entries of the group from `from` on are gone. */
+  /** Removes the group's entries from index `from` on. */
   truncate(group: HostedGroup, from: LogIndex): void {
     this.#order++;
     const before = this.#truncations.get(group.shard);
@@ -104,14 +106,14 @@ export class PendingBatch {
     this.#drop(group, ({ index }) => index >= from);
   }
 
-  /** Entries up to `base` are no part of the log any more: a copy begins behind them. */
+  /** Removes the entries up to `base`, which a snapshot replaces. */
   giveUp(group: HostedGroup, base: Position): void {
     this.#order++;
     this.#givenUp.set(group.shard, base);
     this.#drop(group, ({ index }) => index <= base.index);
   }
 
-  /** The group's mark changed; what it is when the transaction is made is written. */
+  /** Queues the group's replica state. Its value is read when the transaction is built. */
   marked(group: HostedGroup): void {
     this.#order++;
     this.#marked.add(group);
@@ -137,7 +139,7 @@ export class PendingBatch {
     this.#order++;
   }
 
-  /** Calls `done` when all that is gathered so far is durable. */
+  /** Calls `done` when everything queued so far is durable. */
   whenDurable(done: () => void): void {
     this.#order++;
     this.#then.push(done);
@@ -181,7 +183,7 @@ export class PendingBatch {
     return taken;
   }
 
-  /** Their bodies stay: an entry of another group may count on one that was to come with them. */
+  /** Keeps the bodies of the dropped entries, because an entry of another group may rely on them. */
   #drop(group: HostedGroup, isGone: (entry: KeptEntry) => boolean): void {
     this.#entries = this.#entries.filter(({ group: of, entry }) => {
       if (of !== group || !isGone(entry)) return true;
@@ -191,7 +193,7 @@ export class PendingBatch {
   }
 }
 
-/** Bytes of bodies go into the tree once; what is staged is there, too, and not in the layers. */
+/** True for body bytes and staged rows, which go directly to the store and bypass the layers. */
 export function isDirect({ key, value }: StoreOp): boolean {
   return (isBodyBytes(key) && value !== null) || key.startsWith(`${keyspace.staged}\0`);
 }

@@ -1,7 +1,7 @@
 /**
- * What is durable now is told to the core, and what was known to be committed before is applied.
+ * Reports newly durable entries to the Raft core, and applies those that are already known to be committed.
  *
- * Leaves to others: the transaction (`batch-writer.ts`), and what follows from a commit (`entry-applier.ts`).
+ * Leaves to others: the transaction (`batch-writer.ts`), applying entries (`entry-applier.ts`).
  */
 import { logIndex } from '../../../runtime/base/ids.ts';
 import type { EntryApplier } from './entry-applier.ts';
@@ -19,7 +19,7 @@ export function settlePersisted(
   }: { readonly stepping: RaftDriver; readonly applying: EntryApplier; readonly cache: EntryCache },
 ): void {
   for (const group of noted(entries, cache)) {
-    // As it is before the steps, which may change it.
+    // Read it before the steps, which may change it.
     const { durable } = group;
     tellRepaired(group, stepping);
     const term = group.raft.termAt(durable);
@@ -29,19 +29,19 @@ export function settlePersisted(
   for (const { group, entry } of entries) if (entry.index > group.applied.index) applying.waitsForOthers(entry);
 }
 
-/** @returns the groups, once each */
+/** Advances the durable index of each group. @returns the affected groups, each once */
 function noted(entries: readonly GatheredEntry[], cache: EntryCache): Iterable<HostedGroup> {
   const groups = new Set<HostedGroup>();
   for (const { group, entry } of entries) {
     groups.add(group);
     cache.written(group, entry);
-    // It was truncated while it was on its way to the disk.
+    // The entry may have been truncated while it was being written.
     if (group.entry(entry.index) === entry && entry.index > group.durable) group.durable = entry.index;
   }
   return groups;
 }
 
-/** How far the leader has brought damaged entries again. */
+/** Tells the core how far the leader has resent the damaged entries. */
 function tellRepaired(group: HostedGroup, stepping: RaftDriver): void {
   const { damagedFrom } = group.raft;
   if (damagedFrom === null) return;

@@ -1,21 +1,20 @@
 /**
- * Whether replicas that applied the same entries have applied the same bytes (plan §15): the leader compares hashes now
- * and then, at an index that a follower has reached.
+ * Detects diverged replicas. The leader periodically compares a rolling hash of applied entries at the same index.
  *
- *     leader: my hash at index ──> follower: has it been there? its own hash ──> leader: what do most say?
+ *     leader: hash at index ──> follower: its own hash at that index ──> leader: find the majority
  *
- *     most against a follower   it is reinstalled
- *     most against the leader   it steps aside and is reinstalled
- *     one against one           nobody knows who is right: the shard stops
+ *     a follower differs from the majority    it is reinstalled from a snapshot
+ *     the leader differs from the majority    it steps down and is reinstalled
+ *     no majority                             the shard stops
  *
- * Leaves to others: doing it (`cluster/replication/recovery/quarantine.ts`).
+ * Leaves to others: acting on the verdict (`../recovery/quarantine.ts`).
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from '../wire/message-sender.ts';
 import { encodeHost } from '../wire/wire.ts';
 
-/** Applied entries of a group between two comparisons. */
+/** Applied entries between two comparisons. */
 export const comparedEvery = 1_024;
 
 export type Verdict =
@@ -32,7 +31,7 @@ interface Round {
 export class StateHashes {
   readonly #outgoing: MessageSender;
   readonly #judge: (group: HostedGroup, verdict: Verdict) => void;
-  /** Follower: hash at the last index that is a multiple of `comparedEvery`. */
+  /** The hash at the last applied index that is a multiple of `comparedEvery`. */
   readonly #marks = new Map<HostedGroup, { readonly index: number; readonly hash: number }>();
   readonly #asked = new Map<HostedGroup, { readonly from: NodeId; readonly index: number }>();
   readonly #rounds = new Map<HostedGroup, Round>();
@@ -42,7 +41,7 @@ export class StateHashes {
     this.#judge = judge;
   }
 
-  /** Each applied entry of a group with other members. */
+  /** Called for each applied entry. */
   applied(group: HostedGroup): void {
     const { index, hash } = group.applied;
     if (index % comparedEvery !== 0 || group.isAlone) return;
@@ -59,7 +58,7 @@ export class StateHashes {
     if (asked?.index === index) this.#say(group, asked.from, index, hash);
   }
 
-  /** Follower: the question. Leader: an answer. */
+  /** Handles a `hash` message: a request on a follower, an answer on the leader. */
   received(group: HostedGroup, from: NodeId, index: number, hash: number): void {
     const round = this.#rounds.get(group);
     if (group.raft.role === 'leader') {
@@ -68,7 +67,7 @@ export class StateHashes {
       this.#decide(group, round);
       return;
     }
-    // What a witness has is no state.
+    // A witness or an incomplete replica has no state to compare.
     if (group.mark.installing !== null || group.isWitness) return;
     const mark = this.#marks.get(group);
     if (mark?.index === index) this.#say(group, from, index, mark.hash);
@@ -85,7 +84,7 @@ export class StateHashes {
     const majority = [...counts].find(([, count]) => count > (others.length + 1) / 2)?.[0];
     if (majority === hash) {
       const nodes = [...answers].filter(([, of]) => of !== hash).map(([node]) => node);
-      // Who answers later is judged then.
+      // Keep the round open for followers that answer later.
       for (const node of nodes) answers.delete(node);
       if (nodes.length > 0) this.#judge(group, { kind: 'reinstall', nodes, index });
       return;

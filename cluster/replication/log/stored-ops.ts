@@ -1,8 +1,8 @@
-/** Puts and deletes as a batch holds them. */
+/** Puts and deletes in the format of a batch row. */
 import type { RowKey } from '../../../runtime/store/keys.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 
-/** Key, value, key, value …: pairs would cost a tenth more to pack. */
+/** Alternating keys and values. Nested pairs would take about 10 % longer to pack. */
 export type StoredOps = readonly (string | Uint8Array | null)[];
 
 export function storedOps(ops: readonly StoreOp[]): StoredOps {

@@ -1,12 +1,12 @@
 /**
- * Appends of a leader on their way into the core: unpacked, checked, and held until the bodies that they name are here.
+ * Unpacks and checks a leader's appends, and holds them back until the bodies that they reference are on this node.
  *
  *     append -> all bodies here ──────────────────────────────> step
- *        └───-> one is lacking: what stands before it -> step;  the msg waits, the body is asked for
- *                                                     body here -> the msg, and all that came behind it -> step
+ *        └───-> a body is missing: entries before it -> step;  the message is parked and the body fetched
+ *                                  body arrives -> the message, and all parked after it -> step
  *
- * Promises: no entry reaches the core whose bytes are not what their checksums say, or whose bodies are not here, so none is
- * acked; what waits is bounded, since the leader sends again what is not acked.
+ * Guarantees: an entry with a bad checksum or a missing body never reaches the Raft core, so it is never acknowledged. The
+ * number of parked messages is bounded; the leader resends what is dropped.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { logIndex, type NodeId } from '../../../runtime/base/ids.ts';
@@ -21,7 +21,7 @@ import type { WireEntry } from './wire.ts';
 
 type Append = Extract<RaftMessage, { kind: 'append' }>;
 
-/** Msgs that wait for one group. */
+/** The most messages that are parked for one group. */
 const parkedMax = 64;
 
 interface Passed {
@@ -29,10 +29,10 @@ interface Passed {
   readonly message: Append;
 }
 
-/** What waits for one group, all of one term: no entry twice, and none missing. */
+/** The parked messages of one group: all from one term, without duplicate entries or gaps. */
 interface Parked {
   readonly messages: Passed[];
-  /** Of the first of them, bodies that have not come yet. */
+  /** The bodies that the first message still lacks. */
   lacking: Set<string>;
 }
 
@@ -41,7 +41,7 @@ export interface AppendIntakeOptions {
   readonly staging: BodyStager;
   readonly step: (group: HostedGroup, from: NodeId, message: Append) => void;
   readonly want: (group: HostedGroup, from: NodeId, hashes: readonly string[]) => void;
-  /** A peer sent what cannot be; nothing of it was taken. */
+  /** A peer sent a malformed append. It was discarded. */
   readonly refused: (from: NodeId, error: unknown) => void;
 }
 
@@ -59,7 +59,7 @@ export class AppendIntake {
 
   take(group: HostedGroup, from: NodeId, head: Append, wire: readonly WireEntry[]): void {
     let parked = this.#parked.get(group);
-    // A copy began meanwhile, and the log goes on behind it: nobody needs what lies before.
+    // A snapshot has started and the log continues after its base, so the parked entries are obsolete.
     if (parked !== undefined && isPast(parked, head) && hasPrevious(group, head.previous)) {
       this.#parked.delete(group);
       parked = undefined;
@@ -68,30 +68,30 @@ export class AppendIntake {
     if (isBehind) return this.#park(group, parked!, from, head, wire);
     const message = this.#decoded(group, from, head, wire, parked !== undefined || hasPrevious(group, head.previous));
     if (message === null) return;
-    // Of a new leader: what the old one sent is of no use. Of an old one: the core says so.
+    // A newer term makes the parked messages obsolete. The core rejects a message of an older term.
     if (parked !== undefined && message.term > parked.messages[0]!.message.term) this.#parked.delete(group);
     this.#pass(group, { from, message });
   }
 
-  /** A body that may have been lacking is here, or will not come. */
+  /** Called when a requested body has arrived, or when fetching it has failed. */
   arrived(hash: string, isHere: boolean): void {
     for (const [group, parked] of this.#parked) {
-      // Thousands come for one msg: looked at anew for each of them, they would keep the loop for seconds.
+      // One message can lack thousands of bodies. Rechecking all of them for each arrival would block the event loop.
       if (!parked.lacking.delete(hash)) continue;
-      // Nobody has it: the leader sends again, and by then somebody may.
+      // No node has the body. Drop the messages: the leader will resend them, and the fetch may succeed then.
       if (!isHere) this.#parked.delete(group);
       else if (parked.lacking.size === 0) this.#check(group, parked);
     }
   }
 
-  /** Behind what waits already. The leader sends that again and again until it is acked. */
+  /** Parks only the new entries of a message, because the leader resends the others until they are acknowledged. */
   #park(group: HostedGroup, parked: Parked, from: NodeId, head: Append, wire: readonly WireEntry[]): void {
     const { messages, lacking } = parked;
     const last = messages.at(-1)!;
     const end = endOf(last.message);
     const known = end.index - head.previous.index;
     if (known >= wire.length) {
-      // What is committed meanwhile is said once.
+      // No new entries: only take over the newer commit index.
       const committed = logIndex(Math.max(last.message.committed, head.committed));
       messages[messages.length - 1] = { from: last.from, message: { ...last.message, committed } };
       this.#o.want(group, from, [...lacking]);
@@ -101,7 +101,7 @@ export class AppendIntake {
     }
   }
 
-  /** null: it cannot be. */
+  /** Returns null if the entries are malformed. */
   #decoded(
     group: HostedGroup,
     from: NodeId,
@@ -120,13 +120,13 @@ export class AppendIntake {
     }
   }
 
-  /** All that the first waited for has come. */
+  /** Called when all bodies that the first parked message lacked have arrived. */
   #check(group: HostedGroup, parked: Parked): void {
     const { messages } = parked;
     const first = messages[0]!;
     const { hashes } = this.#lacking(first.message);
     if (hashes.size > 0) {
-      // Those that were here when it was parked: nothing protected them.
+      // Bodies that were present when it was parked may have been garbage-collected since.
       parked.lacking = hashes;
       this.#o.want(group, first.from, [...hashes]);
       return;
@@ -149,13 +149,13 @@ export class AppendIntake {
       return;
     }
     if (before > 0) this.#o.step(group, from, { ...message, entries: message.entries.slice(0, before) });
-    // One of an old leader that came late pushes nothing out.
+    // A late message of an old leader must not replace what is parked.
     if (this.#parked.has(group)) return;
     this.#parked.set(group, { messages: [{ from, message }], lacking: hashes });
     this.#o.want(group, from, [...hashes]);
   }
 
-  /** @returns bodies that are not here, and how many entries stand before the first that names one */
+  /** @returns the missing bodies, and the number of entries before the first one that references any of them */
   #lacking({ entries }: Append): { readonly hashes: Set<string>; readonly before: number } {
     const hashes = new Set<string>();
     let before = 0;
@@ -180,29 +180,29 @@ export class AppendIntake {
   }
 }
 
-/** As nearly all do. */
+/** True if the entry carries all bodies that it references, which is the common case. */
 const bringsItsBodies = ({ payload }: Append['entries'][number]): boolean =>
   !(payload instanceof Payload) || payload.hashes.every((hash) => payload.bodies.some((body) => body.hash === hash));
 
-/** Whether it goes on somewhere behind all that waits. */
+/** True if the append starts beyond the end of the parked messages. */
 const isPast = ({ messages }: Parked, { term, previous }: Append): boolean =>
   messages[0]!.message.term === term && endOf(messages.at(-1)!.message).index < previous.index;
 
-/** Where the last of its entries stands. */
+/** Returns the position of the last entry of the append. */
 function endOf({ previous, entries }: Append): Position {
   const { index, term } = entries.at(-1) ?? previous;
   return { index, term };
 }
 
 /**
- * Otherwise the core refuses the msg whatever its entries hold, and they may hold nothing: whoever lacks those before them
- * may not know yet that it is the witness.
+ * If false, the core rejects the message regardless of its entries, so they are not decoded. They may have no payloads: a
+ * follower that lacks the earlier entries may not know yet that it is the witness.
  */
 function hasPrevious({ raft }: HostedGroup, previous: Append['previous']): boolean {
   return previous.index <= raft.committedIndex || raft.log.holds(previous);
 }
 
-/** Whether this node is the witness by all that it was sent: what is parked is not in its log yet. */
+/** True if this node is the witness once the parked entries, which are not in its log yet, are taken into account. */
 function isWitnessBehind(group: HostedGroup, parked: readonly Passed[] | undefined): boolean {
   if (parked === undefined) return group.isWitness;
   const entry = parked

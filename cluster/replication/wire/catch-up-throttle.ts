@@ -1,24 +1,23 @@
 /**
- * Holds entries back that a member missed for long, while much is on its way to it already.
+ * Limits the catch-up traffic to one node: old entries are held back while a few megabytes are already in flight.
  *
- *     hundreds of shards have something for who comes back ──> some megabytes leave ──> the rest when those are gone
+ * When a node returns, hundreds of shards have entries for it. Reading and packing them all in one turn would block the leader
+ * for seconds and overflow the link's send buffer. Entries that are still in memory are not held back: they are few, and
+ * commits may be waiting for them.
  *
- * Why: read from the disk and packed in one turn, all of them kept a leader from its work for seconds, and were more than a link
- * lets wait before it takes its peer for dead. Entries that are in memory still are few, and mail may wait for them: they leave at once.
- *
- * Promises: what was held back is asked for again, however often.
+ * Guarantees: a group that was held back is always resumed.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { MessageSender } from './message-sender.ts';
 
-/** On its way to one node. */
+/** Bytes in flight to one node, above which catch-up waits. */
 const underWayBytesMax = 4 * 1024 * 1024;
 const lookedEveryMs = 20;
 /**
- * One group goes all the same in so long: a link that other things keep full must not hold it back for ever. Not with so much on its way
- * that the link would soon be taken for dead.
+ * One group is resumed in each such interval anyway, so that other traffic cannot starve catch-up. The exception is a link with
+ * more than `fullBytes` in flight, which is close to being closed as stalled.
  */
 const heldMsMax = 250;
 const fullBytes = 4 * underWayBytesMax;
@@ -26,9 +25,9 @@ const fullBytes = 4 * underWayBytesMax;
 export interface CatchingUpOptions {
   readonly outgoing: MessageSender;
   readonly clock: Clock;
-  /** Runs what is due as one event of the host. */
+  /** Runs `act` as one event of the host. */
   readonly event: (act: () => void) => void;
-  /** The core sends to the member what it has not acked. */
+  /** Makes the core resend what the member has not acknowledged. */
   readonly sendAgain: (group: HostedGroup, to: NodeId) => void;
 }
 
@@ -37,14 +36,14 @@ export class CatchUpThrottle {
   readonly #waiting = new Map<NodeId, Set<HostedGroup>>();
   readonly #sentMs = new Map<NodeId, number>();
   #isAsked = false;
-  /** May go, however much is on its way. */
+  /** The group being resumed, which may send regardless of the limit. */
   #released: HostedGroup | null = null;
 
   constructor(options: CatchingUpOptions) {
     this.#o = options;
   }
 
-  /** True: they are not sent now, and `sendAgain` follows. */
+  /** Returns true if the entries must not be sent now. `sendAgain` is then called later. */
   mustWait(group: HostedGroup, to: NodeId): boolean {
     if (this.#released === group || !this.#isFull(to)) return false;
     const groups = this.#waiting.get(to) ?? new Set();

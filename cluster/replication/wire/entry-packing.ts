@@ -1,10 +1,10 @@
 /**
- * Entries on their way between hosts: what goes into an append, and what comes out of one.
+ * Packs entries into an append message and unpacks them.
  *
- * A body that an entry *brings* travels with it when it is small. One that it only names lies at the follower already, as
- * a rule (a mail that moves from one mailbox to another); who lacks it asks (`cluster/replication/bodies/body-fetcher.ts`). So a small body
- * crosses each link once, also where the follower had it from another entry: about 10 KiB for a mail that was sent to two
- * shards, against a round trip for each mail that came to one.
+ * A small body that an entry introduces travels with it. A body that the entry only references (a message moved between
+ * folders) is usually on the follower already; otherwise the follower fetches it (`../bodies/body-fetcher.ts`). Small bodies
+ * are sent even if the follower has them from another shard's entry. That wastes about 10 KiB for a message delivered to two
+ * shards, and saves a round trip for every message.
  */
 import { type LogIndex, logIndex, term } from '../../../runtime/base/ids.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
@@ -21,10 +21,10 @@ export interface PackedEntries {
   readonly bytes: number;
 }
 
-/** Bytes of bodies in one append; more are asked for. */
+/** The most body bytes in one append. The follower fetches the rest. */
 const appendBodyBytesMax = 2 * 1024 * 1024;
 
-/** null: an entry cannot be read back, or is not the one that the core means any more. */
+/** Returns null if an entry cannot be read back, or has been replaced since the core built the message. */
 export function encodeEntries(
   group: HostedGroup,
   heads: readonly Entry[],
@@ -32,8 +32,8 @@ export function encodeEntries(
     readonly cache: EntryCache;
     readonly bodyInlineBytesMax: number;
     /**
-     * Whether the follower is the witness at that place of the log. Before the entry that made it one, it is a learner like
-     * others and may have lost that entry: it is sent all that those before it hold.
+     * True if the follower is the witness at that index. Before the entry that makes it the witness, it is an ordinary learner
+     * and may have lost that entry, so it receives all earlier payloads.
      */
     readonly isWitnessAt: (index: LogIndex) => boolean;
   },
@@ -69,10 +69,10 @@ export function encodeEntries(
 }
 
 /**
- * @param group of who reads it; it may become the witness by an entry among them
- * @param wasWitness by what it has in its log
+ * @param group the receiving replica, which one of the entries may make the witness
+ * @param wasWitness whether it is the witness before these entries
  * @throws {OperationError} `frameRefused`
- * @throws {CorruptRowError} when the bytes of an entry are not what its checksum says
+ * @throws {CorruptRowError} if an entry fails its checksum
  */
 export function decodeEntries(
   previous: Position,

@@ -1,4 +1,4 @@
-/** What comes from peers: frames taken apart, each msg to the part that knows it; what cannot be is refused, never fatal. */
+/** Decodes replication frames and dispatches each message. A malformed frame is rejected and never stops the node. */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Frame, Lane, TransportEvents } from '../../mesh/transport.ts';
@@ -20,7 +20,7 @@ export interface IncomingOptions {
   readonly groups: readonly HostedGroup[];
   readonly messagesMax: number;
   readonly stepping: RaftDriver;
-  /** Whether this node hears a living leader of the shard's group. */
+  /** True if a live peer claims to lead the shard. */
   readonly hearsLeader: (shard: ShardId) => boolean;
   readonly intake: AppendIntake;
   readonly fetching: BodyFetcher;
@@ -30,7 +30,7 @@ export interface IncomingOptions {
   readonly hashes: StateHashes;
   readonly quarantine: (group: HostedGroup) => void;
   readonly purging: ReplicaPurger;
-  /** Runs what came in as one event of the host. */
+  /** Runs `act` as one event of the host. */
   readonly event: (act: () => void) => void;
   readonly refused: (from: NodeId, error: unknown) => void;
 }
@@ -69,7 +69,7 @@ export class MessageReceiver implements TransportEvents {
   }
 
   unlinked(_peer: NodeId): void {
-    // Who is alive is for liveness to say; what was lost is asked again when the link is back.
+    // Nothing to do: liveness decides whether the peer is alive, and lost messages are resent when the link returns.
   }
 
   #take(from: NodeId, of: Message): void {
@@ -78,7 +78,7 @@ export class MessageReceiver implements TransportEvents {
     if (of.kind === 'host') return this.#takeHost(group, from, of.message);
     const { message } = of;
     if (message.kind === 'append') return intake.take(group, from, message, of.entries);
-    // It does not know where its log ended, so it cannot say whose is as long.
+    // A replica that lost the end of its log cannot compare logs, so it must not vote.
     const isPoll = message.kind === 'vote' || message.kind === 'preVote';
     if (isPoll && group.mark.installing?.isMute === true) return;
     const isHeard = isOfCampaign(message) && hearsLeader(group.shard);
@@ -106,7 +106,7 @@ export class MessageReceiver implements TransportEvents {
       case 'hash':
         return hashes.received(group, from, message.index, message.hash);
       case 'quarantine':
-        // Who leads in this replica's term has compared all of them.
+        // Only the current leader has compared the hashes of all replicas.
         if (from === group.raft.leader) quarantine(group);
         return;
       case 'memberAsked':

@@ -1,10 +1,10 @@
 /**
- * Msgs on their way out: those of one turn to one peer go in one frame a lane, and what promises something durable waits.
+ * Batches outgoing messages into one frame per peer, stream and turn. Messages that promise durability wait for the fsync.
  *
- * Promises: msgs of one group to one peer leave in the order in which they came, unless their lanes differ.
+ * Guarantees: messages of one group to one peer on one stream are sent in order.
  *
- * The word of what is committed *trails*: it rides with the next frame to its peer, and gets one of its own after `trailMs`. A frame
- * costs both ends far more than a msg in it does.
+ * A commit notice *trails*: it waits up to `trailMs` for another frame to its peer, because a frame costs both ends far more
+ * than one more message in it.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -18,7 +18,7 @@ interface Queue {
   readonly lane: Lane;
   messages: WireMessage[];
   bytes: number;
-  /** Not all of its msgs trail. */
+  /** True if the queue holds a message that does not trail. */
   isDue: boolean;
 }
 
@@ -37,15 +37,15 @@ export interface FrameBounds {
   readonly frameMessagesMax: number;
 }
 
-/** Of a msg beside the payloads in it. */
+/** The estimated size of a message without its payloads. */
 const messageBytes = 64;
-/** A follower's state may be older by three times as much: a notice waits, then its answer, then the next notice. */
+/** A follower's state can lag by three times this: a notice waits, then its answer, then the next notice. */
 export const trailMs = 25;
 
 export class MessageSender {
   readonly #transport: Transport;
   readonly #bounds: FrameBounds;
-  /** In the order in which they were first used, and by where they lead. */
+  /** The queues in order of first use. `#queueOf` indexes them by stream and peer. */
   readonly #queues: Queue[] = [];
   readonly #queueOf: Record<Lane, Map<NodeId, Queue>> = { control: new Map(), log: new Map(), bulk: new Map() };
   readonly #clock: Clock;
@@ -58,12 +58,12 @@ export class MessageSender {
     this.#bounds = bounds;
   }
 
-  /** Gathered for it in this turn, or not taken by it yet. */
+  /** Returns the bytes queued in this turn plus those that the peer has not read yet. */
   bytesUnderWay(to: NodeId, lane: Lane): number {
     return (this.#queueOf[lane].get(to)?.bytes ?? 0) + this.#transport.bytesInFlight(to, lane);
   }
 
-  /** @param bytes of the payloads in it */
+  /** @param bytes the size of the payloads in the message */
   send(to: NodeId, lane: Lane, message: WireMessage, bytes: number, trails = false): void {
     let queue = this.#queueOf[lane].get(to);
     if (queue === undefined) {
@@ -79,7 +79,7 @@ export class MessageSender {
     if (!trails) queue.isDue = true;
   }
 
-  /** Leaves when all that was gathered up to `order` is durable. */
+  /** Sends the message once everything queued in the pending batch up to `order` is durable. */
   sendAfter(
     order: number,
     group: HostedGroup | null,
@@ -93,7 +93,7 @@ export class MessageSender {
     this.#waiting.push({ group, to, lane, message, bytes, order, trails });
   }
 
-  /** All that was gathered up to `order` is durable. */
+  /** Releases the messages that waited for everything up to `order` to be durable. */
   durable(order: number): void {
     let count = 0;
     for (const { group, to, lane, message, bytes, trails, order: at } of this.#waiting) {
@@ -108,7 +108,7 @@ export class MessageSender {
     this.#waiting = count === this.#waiting.length ? [] : this.#waiting.slice(count);
   }
 
-  /** The turn is over. */
+  /** Ends the turn: sends the queues that are due. */
   flush(): void {
     for (const queue of this.#queues) {
       if (queue.isDue) this.#flushQueue(queue);
@@ -118,7 +118,7 @@ export class MessageSender {
     }
   }
 
-  /** Also what trails. */
+  /** Sends all queues, including those with only trailing messages. */
   flushAll(): void {
     this.#cancelTrail?.();
     this.#cancelTrail = undefined;

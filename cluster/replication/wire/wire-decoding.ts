@@ -1,9 +1,8 @@
 /**
- * Frames of peers, taken apart.
+ * Decodes the replication frames of peers.
  *
- * Promises: what `decodeFrame` gives is of the right shape in every field and within bounds, whoever sent it; a frame that
- * is not is refused as a whole, by name.
- * Leaves to others: checksums of entries and hashes of bodies (`entry-packing.ts`).
+ * Guarantees: `decodeFrame` checks the type and bounds of every field, and rejects the entire frame if one is invalid.
+ * Leaves to others: entry checksums and body hashes (`entry-packing.ts`).
  */
 import { logIndex, nodeId, term } from '../../../runtime/base/ids.ts';
 import type { Configuration, RaftMessage } from '../../raft/protocol.ts';
@@ -162,7 +161,7 @@ function decodeConfiguration(value: unknown): Configuration {
   };
 }
 
-/** The fields of one msg, read one after another. */
+/** Reads the fields of one message in order. */
 class MessageFields {
   readonly #of: readonly unknown[];
   #at = 0;

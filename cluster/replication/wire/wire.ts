@@ -1,7 +1,7 @@
 /**
- * Frames between hosts: `[version, msgs]`, many msgs of one turn, each an array `[kind, shard, …]`.
+ * The replication frame: `[version, messages]`, with all messages of one turn, each an array `[kind, shard, …]`.
  *
- * Leaves to others: taking them apart again (`wire-decoding.ts`), what msgs mean, the bytes of a frame (the transport).
+ * Leaves to others: decoding (`wire-decoding.ts`), the meaning of messages, serialization (the transport).
  */
 import type { Configuration, Position, RaftMessage } from '../../raft/protocol.ts';
 import type { StateEnd } from '../log/batch.ts';
@@ -22,44 +22,44 @@ export type WireEntry = readonly [
 
 export type WireMessage = readonly unknown[];
 
-/** What hosts say to each other beside Raft. */
+/** Messages between hosts that are not part of Raft itself. */
 export type HostMessage =
-  /** These are wanted, each from an offset on. */
+  /** Requests bodies, each from an offset. */
   | { readonly kind: 'bodiesWanted'; readonly wanted: readonly (readonly [hash: string, offset: number])[] }
   | { readonly kind: 'bodies'; readonly pieces: readonly BodyPiece[] }
-  /** The next rows of a copy, behind a key. */
+  /** Requests the next part of a snapshot, after a cursor. */
   | { readonly kind: 'copyWanted'; readonly base: number; readonly after: string | null }
   | { readonly kind: 'copy'; readonly base: number; readonly after: string | null; readonly part: CopyPart }
-  /** The copy is whole. */
+  /** Reports that the snapshot is installed. */
   | { readonly kind: 'copied'; readonly base: number }
-  /** At this index my state's hash is this. */
+  /** The sender's state hash at this index. */
   | { readonly kind: 'hash'; readonly index: number; readonly hash: number }
-  /** At this index your state is not that of the majority: take a copy. */
+  /** The receiver's state differs from the majority's at this index and must be reinstalled. */
   | { readonly kind: 'quarantine'; readonly index: number }
-  /** Am I a member still? Answered only when not. */
+  /** Asks whether the sender is still a member. Answered only if it is not. */
   | { readonly kind: 'memberAsked' }
-  /** By all that is committed up to this place you are no member. */
+  /** The receiver is not a member in the configuration committed at this position. */
   | { readonly kind: 'removed'; readonly at: Position; readonly configuration: Configuration };
 
-/** In place of a size: the sender has no such body. */
+/** Sent as the size when the sender does not have the body. */
 export const notHere = -1;
-/** Then, in place of an offset: it should have it, and cannot read it. Programs of before see no difference. */
+/** Sent as the offset, with `notHere`, when the sender's copy is corrupt. Older versions treat it as missing. */
 export const damagedHere = 1;
 
 export interface BodyPiece {
   readonly hash: string;
-  /** Of the whole body, or `notHere`. */
+  /** The size of the complete body, or `notHere`. */
   readonly size: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
 }
 
 export interface CopyPart {
-  /** Key, value, key, value. */
+  /** Alternating keys and values. */
   readonly rows: readonly (string | Uint8Array)[];
-  /** Where the next part begins. */
+  /** The cursor of the next part. */
   readonly next: string;
-  /** No rows follow: the sender's state at this moment. */
+  /** Set on the last part: the sender's position when it read that part. */
   readonly end: StateEnd | null;
 }
 
