@@ -175,11 +175,11 @@ void test('an answer that does not fit is not taken, and no file of it is kept',
   const table: readonly [object, RegExp][] = [
     [{ caCertificate: other.certificate, certificate: foreign }, /another CA/],
     [{ certificate: foreign }, /another CA/],
-    [{ caCertificate: 'nonsense' }, /certificate that is none/],
-    [{ shardCount: 0 }, /its shardCount/],
-    [{ nodes: Array.from({ length: 65 }, () => ({ id: 'n9', address: '' })) }, /its nodes/],
-    [{ nodes: [{ id: 'N 9', address: '' }] }, /one of its nodes/],
-    [{ clusterId: '' }, /its clusterId/],
+    [{ caCertificate: 'nonsense' }, /certificate cannot be parsed/],
+    [{ shardCount: 0 }, /shardCount is invalid/],
+    [{ nodes: Array.from({ length: 65 }, () => ({ id: 'n9', address: '' })) }, /: nodes is invalid/],
+    [{ nodes: [{ id: 'N 9', address: '' }] }, /an item of nodes/],
+    [{ clusterId: '' }, /clusterId is invalid/],
   ];
   const altered = (reply: JoinReply, number: number): JoinReply => ({
     ...reply,

@@ -27,7 +27,7 @@ async function beside(t: TestContext): Promise<{
 async function onlyThatLinkEnds({ b, c, link }: Awaited<ReturnType<typeof beside>>, pattern: RegExp): Promise<void> {
   await until(() => b.told.includes('unlinked n1'), 'its link is broken');
   for (const socket of Object.values(link)) await socket.closed();
-  const line = b.logged.find(({ level, text }) => level === 'warn' && text.includes('the link with n1'));
+  const line = b.logged.find(({ level, text }) => level === 'warn' && text.includes('lost the link to n1'));
   assert.match(line?.text ?? '', pattern);
   assert.deepEqual(b.misbehaved, [n1], 'for the status');
   c.transport.send(n2, 'log', 'still here');
@@ -47,11 +47,11 @@ function headOf(bytes: bigint, isMasked: boolean): Buffer {
 void describe('a peer that sends what cannot be', () => {
   for (const [name, bytes, pattern] of [
     ['lists 100,000 deep', new Uint8Array(100_000).fill(0x91), /deep/],
-    ['a list of four billion values', Uint8Array.from([0xdd, 0xff, 0xff, 0xff, 0xff]), /a list of 4294967295/],
-    ['garbage', Uint8Array.from([0xc1, 0xc1, 0xc1]), /kind 0xc1/],
-    ['half a message', pack(['abcd']).subarray(0, 4), /too early/],
-    ['a message that is no list', pack('hello'), /no list/],
-    ['nothing at all', new Uint8Array(0), /too early/],
+    ['a list of four billion values', Uint8Array.from([0xdd, 0xff, 0xff, 0xff, 0xff]), /declares 4294967295/],
+    ['garbage', Uint8Array.from([0xc1, 0xc1, 0xc1]), /type 0xc1/],
+    ['half a message', pack(['abcd']).subarray(0, 4), /truncated/],
+    ['a message that is no list', pack('hello'), /not an array/],
+    ['nothing at all', new Uint8Array(0), /truncated/],
   ] as const) {
     void test(`${name}: its link is broken, with a line in the log`, async (t) => {
       const scene = await beside(t);

@@ -86,7 +86,7 @@ void describe('a process that is stopped', () => {
     pair.child.kill('SIGSTOP');
     await until(() => pair.count('unlinked n2') === 1, 'it is given up');
     assert.match(pair.own.logged.find(({ text }) => text.includes('lost the link'))?.text ?? '', /is stalled/);
-    await until(() => (pair.own.transport.links()[0]?.lastFailure ?? '').includes('no answer'), 'it does not answer');
+    await until(() => (pair.own.transport.links()[0]?.lastFailure ?? '').includes('no response'), 'it does not answer');
     assert.equal(pair.count('linkRefused n2'), 0);
     pair.child.kill('SIGCONT');
     await until(() => pair.count('linked n2') >= 2, 'it is back');

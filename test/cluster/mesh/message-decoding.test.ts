@@ -61,10 +61,10 @@ void describe('messages', () => {
 
   void test('values that would define code or a class of their own are refused', () => {
     // A record definition of msgpackr; a date; an ext of any size.
-    refusedWith(bytesOf(0x91, 0xd4, 0x72, 0x40), /kind 0xd4/);
-    refusedWith(bytesOf(0x91, 0xd6, 0xff, 0, 0, 0, 0), /kind 0xd6/);
-    refusedWith(bytesOf(0x91, 0xc7, 0x01, 0x65, 0x90), /kind 0xc7/);
-    refusedWith(bytesOf(0x91, 0xc1), /kind 0xc1/);
+    refusedWith(bytesOf(0x91, 0xd4, 0x72, 0x40), /type 0xd4/);
+    refusedWith(bytesOf(0x91, 0xd6, 0xff, 0, 0, 0, 0), /type 0xd6/);
+    refusedWith(bytesOf(0x91, 0xc7, 0x01, 0x65, 0x90), /type 0xc7/);
+    refusedWith(bytesOf(0x91, 0xc1), /type 0xc1/);
     assert.deepEqual(decode(pack([undefined, 1])), [undefined, 1]);
   });
 
@@ -72,7 +72,7 @@ void describe('messages', () => {
     refusedWith(pack({ a: 1 }), /not an array/);
     refusedWith(pack(7), /not an array/);
     refusedWith(new Uint8Array(0), /truncated/);
-    refusedWith(Buffer.concat([pack([1]), pack(2)]), /follows/);
+    refusedWith(Buffer.concat([pack([1]), pack(2)]), /trailing bytes/);
     refusedWith(pack(Array.from({ length: 1_001 }, () => 1)), /1001 frames exceed the limit of 1000/);
     refusedWith(new Uint8Array(1_000_001), /bytes exceed the limit/);
   });

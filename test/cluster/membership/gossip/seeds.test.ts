@@ -37,10 +37,10 @@ void test('what leads nowhere is an error that names the seed, or the word in th
   const file = join(directoryOf(t), 'seeds');
   writeFileSync(file, `file:${file}`);
   for (const [entry, message] of [
-    ['_ringpost._tcp.example.net', /"_ringpost._tcp.example.net" of mesh.seeds: .*ENOTFOUND/],
-    ['gone.invalid:1', /"gone.invalid:1" of mesh.seeds/],
+    ['_ringpost._tcp.example.net', /"_ringpost._tcp.example.net" in mesh.seeds: .*ENOTFOUND/],
+    ['gone.invalid:1', /"gone.invalid:1" in mesh.seeds/],
     [`file:${file}.not`, /ENOENT/],
-    [`file:${file}`, /it is no place of a node/],
+    [`file:${file}`, /not a valid node address/],
   ] as const) {
     await assert.rejects(lookUp(entry), { code: 'seedNotFound', message }, entry);
   }

@@ -144,8 +144,8 @@ void test('above 24 members random ones are pinged, all of them in turn, and the
 void test('what cannot be is refused by name, and nothing of it is taken', () => {
   const claims = { version: 1, digest: 1 };
   const broken: readonly (readonly [unknown, RegExp])[] = [
-    [null, /not a record/],
-    [[1, 2], /not a record/],
+    [null, /not an object/],
+    [[1, 2], /not an object/],
     [{ kind: 'pang' }, /neither a ping/],
     [{ kind: 'ping' }, /isFit/],
   ];
@@ -160,14 +160,14 @@ void test('what cannot be is refused by name, and nothing of it is taken', () =>
     [{ claims: null }, /claims is not/],
     [{ claims: { version: 1 } }, /digest/],
     [{ news: 3 }, /news/],
-    [{ news: { since: 0, claimed: {}, dropped: [] } }, /claimed is not a list/],
+    [{ news: { since: 0, claimed: {}, dropped: [] } }, /claimed is not an array/],
     [{ news: { since: 0, claimed: [[1, 2, 3]], dropped: [] } }, /a claim is not/],
-    [{ news: { since: 0, claimed: [[-1, 2]], dropped: [] } }, /a group is not/],
-    [{ news: { since: 0, claimed: [[20_000, 2]], dropped: [] } }, /a group is not/],
+    [{ news: { since: 0, claimed: [[-1, 2]], dropped: [] } }, /group number is out of range/],
+    [{ news: { since: 0, claimed: [[20_000, 2]], dropped: [] } }, /group number is out of range/],
     [{ news: { since: 0, claimed: [[1, 0]], dropped: [] } }, /term/],
-    [{ news: { since: 0, claimed: [], dropped: ['x'] } }, /a group is not/],
+    [{ news: { since: 0, claimed: [], dropped: ['x'] } }, /group number is out of range/],
     [{ news: { since: 0, claimed: Array.from({ length: 20_000 }, () => [1, 1]), dropped: [] } }, /20000 items/],
-    [{ claims, news: { since: 0, claimed: [[1, 1]], dropped: [] } }, /do not add up/],
+    [{ claims, news: { since: 0, claimed: [[1, 1]], dropped: [] } }, /do not match their digest/],
   ];
   const steps = new Steps(2);
   const reasons = (): string[] =>
