@@ -118,7 +118,7 @@ export class Cluster implements CoreCluster {
   readonly #departure: Departure;
   readonly #o: ClusterOptions;
   readonly #leaders: LeaderHints;
-  readonly #heard: KnownPeers;
+  readonly #knownPeers: KnownPeers;
   readonly #channels: ChannelMultiplexer;
   #desired: DesiredPlacement | null = null;
   readonly #stops: (() => void)[] = [];
@@ -133,7 +133,7 @@ export class Cluster implements CoreCluster {
       events.led?.(shard);
     });
     this.liveness = this.#newLiveness();
-    this.#heard = new KnownPeers({
+    this.#knownPeers = new KnownPeers({
       self: options.parts.self,
       known: options.known,
       map: () => this.membership.map,
@@ -142,19 +142,19 @@ export class Cluster implements CoreCluster {
     this.#channels.of(channel.liveness).listen({
       received: (from, lane, frame) => this.liveness.received(from, lane, frame),
       linked: (peer) => {
-        this.#heard.linked(peer);
+        this.#knownPeers.linked(peer);
         this.liveness.linked(peer);
       },
       unlinked: (peer) => {
         this.liveness.unlinked(peer);
-        this.#heard.unlinked(peer);
+        this.#knownPeers.unlinked(peer);
       },
       linkRefused: (peer) => this.liveness.linkRefused(peer),
     });
     this.host = this.#newHost();
     this.calls = this.#newCalls();
     this.router = this.#newRouter();
-    this.route = this.#newNoticeMail();
+    this.route = this.#newNoticeTransport();
     const { clock } = options.parts;
     const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
     this.hints = new ChangeHints({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
@@ -256,7 +256,7 @@ export class Cluster implements CoreCluster {
   #mapChanged(map: ClusterMap): void {
     const { events, parts } = this.#o;
     this.#desired = desiredOf(asPlaced(map), this.#desired);
-    this.#heard.mapChanged();
+    this.#knownPeers.mapChanged();
     // Liveness watches only members, and Raft treats a node as alive until told otherwise, also after a restart of this node.
     // So removed nodes are reported as dead here.
     for (const { id, state } of map.nodes) if (state === 'removed' && id !== parts.self) this.host.alive(id, false);
@@ -315,8 +315,7 @@ export class Cluster implements CoreCluster {
         },
       },
       refusedFrame: (from, error) => events.refused(from, 'a replication frame', error),
-      different: (shard, of) =>
-        events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
+      different: (shard, of) => events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
       rotten: (shard, row, isRepaired) => events.damage(`row ${row} failed its checksum`, shard, isRepaired),
       isWanted: (shard) => this.#desired === null || isWanted(this.#desired, shard, self),
       // Without a map (in tests) all nodes run the same version.
@@ -404,7 +403,7 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #newNoticeMail(): NoticeTransport {
+  #newNoticeTransport(): NoticeTransport {
     const { parts, events } = this.#o;
     const { self, clock, store, shardCount } = parts;
     return new NoticeTransport({

@@ -21,7 +21,7 @@ import { newCaBeside } from './certificate-thread.ts';
 import { type Identity, writeAuthorities } from './identity-files.ts';
 import { renewIfDue } from './renewal.ts';
 
-export interface KeeperOptions {
+export interface AuthorityKeeperOptions {
   readonly node: NodeId;
   readonly dataDirectory: string;
   /** As that node. */
@@ -42,12 +42,12 @@ const firstLookMs = 60_000;
 const againMs = 1_000;
 
 export class AuthorityKeeper {
-  readonly #o: KeeperOptions;
+  readonly #o: AuthorityKeeperOptions;
   #looking: Promise<void> = Promise.resolve();
   #map: ClusterMap | null = null;
   #cancel: (() => void) | null = null;
 
-  constructor(options: KeeperOptions) {
+  constructor(options: AuthorityKeeperOptions) {
     this.#o = options;
   }
 

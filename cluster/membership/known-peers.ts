@@ -9,7 +9,7 @@
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { ClusterMap } from './metadata/protocol.ts';
 
-export interface HeardNodesOptions {
+export interface KnownPeersOptions {
   readonly self: NodeId;
   /** As long as there is no map. */
   readonly known: readonly NodeId[];
@@ -19,10 +19,10 @@ export interface HeardNodesOptions {
 }
 
 export class KnownPeers {
-  readonly #o: HeardNodesOptions;
+  readonly #o: KnownPeersOptions;
   readonly #linked = new Set<NodeId>();
 
-  constructor(options: HeardNodesOptions) {
+  constructor(options: KnownPeersOptions) {
     this.#o = options;
   }
 

@@ -30,7 +30,7 @@ export type DialOutcome =
   | { readonly kind: 'refused'; readonly refusal: LinkRefusal; readonly by: 'us' | 'them' }
   | { readonly kind: 'failed'; readonly reason: string };
 
-export interface AttemptOptions {
+export interface DialAttemptOptions {
   readonly peer: NodeId;
   readonly address: string;
   readonly context: SecureContext;
@@ -43,14 +43,14 @@ export interface AttemptOptions {
 }
 
 export class DialAttempt {
-  readonly #options: AttemptOptions;
+  readonly #options: DialAttemptOptions;
   readonly #sockets = new Map<Lane, LaneSocket>();
   readonly #hellos = new Map<Lane, Hello>();
   readonly #cancelDeadline: () => void;
   #isOver = false;
 
   /** @param isKnock only to say where this node is; its outcome is never `linked` */
-  constructor(options: AttemptOptions, isKnock = false) {
+  constructor(options: DialAttemptOptions, isKnock = false) {
     this.#options = options;
     const { connectMsMax } = options.settings;
     this.#cancelDeadline = options.clock.after(connectMsMax, () => {

@@ -17,7 +17,7 @@ import { byLane, type Greeted, laneNames } from './link.ts';
 import type { MeshSettings } from './settings.ts';
 import type { Lane } from './transport.ts';
 
-export interface AcceptingOptions {
+export interface LinkAcceptorOptions {
   readonly self: NodeId;
   readonly settings: MeshSettings;
   readonly clock: Clock;
@@ -50,12 +50,12 @@ interface Gathering {
 const silentMax = 2 * laneNames.length;
 
 export class LinkAcceptor {
-  readonly #options: AcceptingOptions;
+  readonly #options: LinkAcceptorOptions;
   /** By the name in the certificate, oldest first. */
   readonly #silent = new Map<string, Set<LaneSocket>>();
   readonly #gatherings = new Map<NodeId, Gathering>();
 
-  constructor(options: AcceptingOptions) {
+  constructor(options: LinkAcceptorOptions) {
     this.#options = options;
   }
 

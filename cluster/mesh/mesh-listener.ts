@@ -20,7 +20,7 @@ import { type MeshIdentity, nameIn, serverTls } from './tls.ts';
 /** Given what was posted, parsed; its body is sent as JSON. */
 export type Join = (request: unknown) => Promise<{ readonly status: number; readonly body: unknown }>;
 
-export interface DoorOptions {
+export interface MeshListenerOptions {
   readonly listen: readonly Place[];
   readonly settings: MeshSettings;
   identity(): MeshIdentity;
@@ -34,13 +34,13 @@ export interface DoorOptions {
 }
 
 export class MeshListener {
-  readonly #options: DoorOptions;
+  readonly #options: MeshListenerOptions;
   readonly #acceptor: LaneAcceptor;
   readonly #servers: Server[] = [];
   /** Connections that have shown no certificate, oldest first, by the other end's address and port. */
   readonly #strangers = new Map<string, Socket>();
 
-  constructor(options: DoorOptions) {
+  constructor(options: MeshListenerOptions) {
     this.#options = options;
     this.#acceptor = new LaneAcceptor(options.settings.messageBytesMax);
   }

@@ -71,7 +71,7 @@ export class WebSocketTransport implements Transport {
   readonly #options: WebSocketTransportOptions;
   readonly #settings: MeshSettings;
   readonly #self: NodeId;
-  readonly #door: MeshListener;
+  readonly #meshListener: MeshListener;
   readonly #accepting: LinkAcceptor;
   readonly #told: MeshEventReporter;
   readonly #peers = new Map<NodeId, Peer>();
@@ -102,7 +102,7 @@ export class WebSocketTransport implements Transport {
       knocked: (hello) => this.#knocked(hello),
       refused: (node, address, refusal, by) => this.#refused(node, address, refusal, by),
     });
-    this.#door = new MeshListener({
+    this.#meshListener = new MeshListener({
       listen: options.listen,
       settings: this.#settings,
       identity: options.identity,
@@ -120,7 +120,7 @@ export class WebSocketTransport implements Transport {
 
   /** @returns where it listens, in the order asked for @throws {OperationError} `meshListenFailed`; dialling goes on */
   open(): Promise<readonly Place[]> {
-    return this.#door.open();
+    return this.#meshListener.open();
   }
 
   /** What was sent leaves, if the peers take it soon. */
@@ -129,7 +129,7 @@ export class WebSocketTransport implements Transport {
     this.#isClosed = true;
     this.#told.stop();
     this.#cancelLook();
-    this.#door.close();
+    this.#meshListener.close();
     this.#accepting.close();
     const links = [...this.#peers.values()].flatMap(({ link }) => (link === null ? [] : [link]));
     for (const { dialler } of this.#peers.values()) dialler.stop();
@@ -146,7 +146,7 @@ export class WebSocketTransport implements Transport {
   /** A new certificate: for new links. */
   identityChanged(): void {
     this.#context = null;
-    if (!this.#isClosed) this.#door.identityChanged();
+    if (!this.#isClosed) this.#meshListener.identityChanged();
   }
 
   /** Whom to keep links with, all of them. One that was in the list before and is not any more is cut. */

@@ -12,7 +12,7 @@ import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts'
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 
-export interface RoomWatchOptions {
+export interface FreeSpaceWatchOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly commands: Pick<MetadataClient, 'ask'>;
@@ -24,12 +24,12 @@ export interface RoomWatchOptions {
 const enoughAfterMs = 15_000;
 
 export class FreeSpaceWatch {
-  readonly #o: RoomWatchOptions;
+  readonly #o: FreeSpaceWatchOptions;
   readonly #looks: PeriodicCheck;
   #lowUntilMs = Number.NEGATIVE_INFINITY;
   #isSaying = false;
 
-  constructor(options: RoomWatchOptions) {
+  constructor(options: FreeSpaceWatchOptions) {
     this.#o = options;
     this.#looks = new PeriodicCheck(options.clock, () => void this.#look());
   }

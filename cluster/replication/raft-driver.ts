@@ -51,7 +51,7 @@ export interface GroupWatch {
   copied?(): void;
 }
 
-export interface SteppingOptions {
+export interface RaftDriverOptions {
   readonly watch: GroupWatch | undefined;
   readonly mayTrail: ((shard: ShardId) => boolean) | undefined;
   readonly clock: Clock;
@@ -81,13 +81,13 @@ const controlKinds = new Set<RaftMessage['kind']>([
 ]);
 
 export class RaftDriver {
-  readonly #o: SteppingOptions;
+  readonly #o: RaftDriverOptions;
   /** Applied entries that a follower needs but that are corrupt in the local log. */
   readonly #unreadable = new Map<HostedGroup, LogIndex>();
   /** The most recently packed append, reused for all followers that need the same message. */
   #packed: { readonly message: RaftMessage; readonly isWitness: boolean; readonly of: PackedEntries } | undefined;
 
-  constructor(options: SteppingOptions) {
+  constructor(options: RaftDriverOptions) {
     this.#o = options;
   }
 

@@ -20,7 +20,7 @@ import { kind } from './wire.ts';
 /** @param key null: any of them may have changed */
 export type HintListener = (key: string | null) => void;
 
-export interface HintSpreadOptions {
+export interface ChangeHintsOptions {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly linkedPeers: () => readonly NodeId[];
@@ -33,13 +33,13 @@ const keyCharactersMax = 320;
 const kindCharactersMax = 64;
 
 export class ChangeHints {
-  readonly #o: HintSpreadOptions;
+  readonly #o: ChangeHintsOptions;
   readonly #listeners = new Map<string, Set<HintListener>>();
   /** Of this turn; null: too many to name. */
   readonly #changed = new Map<string, Set<string> | null>();
   #isFlushAsked = false;
 
-  constructor(options: HintSpreadOptions) {
+  constructor(options: ChangeHintsOptions) {
     this.#o = options;
     const { calls, kinds } = options;
     for (const of of kinds) this.#listeners.set(of, new Set());

@@ -14,7 +14,7 @@ import { RemoteBodies } from './remote-bodies.ts';
 import type { ShardRouter } from './shard-router.ts';
 import { RowUpdates, rowMarksTopic } from './row-updates.ts';
 
-export interface WholeParts {
+export interface EdgeTargetParts {
   readonly parts: Pick<LogParts, 'self' | 'clock' | 'shardCount' | 'store'>;
   readonly calls: PeerCalls;
   readonly leaders: LeaderHints;
@@ -27,7 +27,7 @@ export interface WholeParts {
 
 export function wholeTarget(
   local: CoreTarget,
-  { parts, calls, leaders, host, liveness, router, peerTopics }: WholeParts,
+  { parts, calls, leaders, host, liveness, router, peerTopics }: EdgeTargetParts,
 ): { readonly target: CoreTarget; readonly gathering: ScatterGather } {
   const { self, clock, shardCount, store } = parts;
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);

@@ -1,7 +1,7 @@
 /** Finds the last known leader of a shard and a route to it. The result is a hint: the receiver checks its own leadership. */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 
-export interface ReachOptions {
+export interface LeaderLocatorOptions {
   readonly leaderOf: (shard: ShardId) => NodeId | null;
   readonly isAlive: (node: NodeId) => boolean;
   readonly isLinked: (node: NodeId) => boolean;
@@ -9,9 +9,9 @@ export interface ReachOptions {
 }
 
 export class LeaderLocator {
-  readonly #o: ReachOptions;
+  readonly #o: LeaderLocatorOptions;
 
-  constructor(options: ReachOptions) {
+  constructor(options: LeaderLocatorOptions) {
     this.#o = options;
   }
 

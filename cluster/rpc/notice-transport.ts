@@ -27,7 +27,7 @@ import { frameRefused } from './codes.ts';
 import { FrameFields } from './frame-fields.ts';
 import { type Ending, InFlightCalls } from './in-flight-calls.ts';
 import { requireFitting, type ValueBounds } from './plain-size.ts';
-import { LeaderLocator, type ReachOptions } from './leader-locator.ts';
+import { LeaderLocator, type LeaderLocatorOptions } from './leader-locator.ts';
 import { decodePiece, pieceKind, piecesDroppedKind } from './wire-bodies.ts';
 import {
   decodeNotice,
@@ -41,7 +41,7 @@ import {
   type SentNotice,
 } from './wire-notices.ts';
 
-export interface NoticeMailOptions extends Omit<ReachOptions, 'isLinked'> {
+export interface NoticeTransportOptions extends Omit<LeaderLocatorOptions, 'isLinked'> {
   readonly self: NodeId;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -66,7 +66,7 @@ const underWayMax = 10_000;
 const answerMsMax = 10_000;
 
 export class NoticeTransport implements NoticeRoute {
-  readonly #o: NoticeMailOptions;
+  readonly #o: NoticeTransportOptions;
   readonly #reach: LeaderLocator;
   readonly #inFlight: InFlightCalls<Noticed>;
   readonly #sending: BodySender;
@@ -74,7 +74,7 @@ export class NoticeTransport implements NoticeRoute {
   /** The number of unanswered notices from each peer. The object is replaced with each link, and so identifies the link. */
   readonly #links = new Map<NodeId, { receiving: number }>();
 
-  constructor(options: NoticeMailOptions) {
+  constructor(options: NoticeTransportOptions) {
     const { transport, clock, leaderOf, isAlive, linkedPeers } = options;
     this.#o = options;
     this.#reach = new LeaderLocator({ leaderOf, isAlive, linkedPeers, isLinked: (node) => transport.isLinked(node) });

@@ -14,7 +14,7 @@ import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { isKeyText, joinKey, type RowKey, statePrefix } from '../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../runtime/store/layered-store.ts';
 
-export interface RowNewsOptions {
+export interface RowUpdatesOptions {
   readonly clock: Clock;
   readonly store: Pick<ReadableStore, 'get'>;
   readonly shardOf: (kind: string, key: string) => ShardId;
@@ -54,12 +54,12 @@ interface FollowedShard {
 }
 
 export class RowUpdates {
-  readonly #o: RowNewsOptions;
+  readonly #o: RowUpdatesOptions;
   readonly #shards = new Map<ShardId, FollowedShard>();
   #cancel: (() => void) | null = null;
   #lastAskedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RowNewsOptions) {
+  constructor(options: RowUpdatesOptions) {
     this.#o = options;
   }
 

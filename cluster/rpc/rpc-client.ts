@@ -27,7 +27,7 @@ import type { LeaderLocator } from './leader-locator.ts';
 import { isCostly, type Request, sendRequest } from './request-sending.ts';
 import type { Doubt, PeerAnswer } from './wire.ts';
 
-export interface AskingOptions {
+export interface RpcClientOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly random: Random;
@@ -39,7 +39,7 @@ export interface AskingOptions {
   readonly here: (of: Request, leftMs: number, settle: Settle) => void;
 }
 
-export interface AskingStats {
+export interface RpcClientStats {
   /** Calls that are not settled yet. */
   readonly calls: number;
   /** The subset that waits for a leader. */
@@ -99,7 +99,7 @@ const lastWordMs = 30;
 const beforeLookup = new Set(['busy', 'storageFull', 'deadlinePassed', 'stopping', 'commandSettled', 'doesNotFit']);
 
 export class RpcClient {
-  readonly #o: AskingOptions;
+  readonly #o: RpcClientOptions;
   readonly #pending: PendingCalls;
   readonly #byShard = new Map<ShardId, Set<Call>>();
   #forwarded = 0;
@@ -107,12 +107,12 @@ export class RpcClient {
   #redirected = 0;
   #isStopped = false;
 
-  constructor(options: AskingOptions) {
+  constructor(options: RpcClientOptions) {
     this.#o = options;
     this.#pending = new PendingCalls(options.clock, options.callsMax);
   }
 
-  get stats(): AskingStats {
+  get stats(): RpcClientStats {
     let waiting = 0;
     for (const calls of this.#byShard.values()) for (const { state } of calls) if (state === 'waiting') waiting++;
     const [forwarded, relayed, redirected] = [this.#forwarded, this.#relayed, this.#redirected];

@@ -17,7 +17,7 @@ import type { LeaderLocator } from './leader-locator.ts';
 import { isCostly, type Request, sendRequest } from './request-sending.ts';
 import { decodeAsk, decodeQuery, kind } from './wire.ts';
 
-export interface ServingOptions {
+export interface RpcServerOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly calls: PeerCalls;
@@ -33,11 +33,11 @@ type Reply = ReceivedCall['reply'];
 const ledElsewhere: Outcome = { ok: false, error: notLeader().data };
 
 export class RpcServer {
-  readonly #o: ServingOptions;
+  readonly #o: RpcServerOptions;
   #served = 0;
   #handedOn = 0;
 
-  constructor(options: ServingOptions) {
+  constructor(options: RpcServerOptions) {
     this.#o = options;
     options.calls.serve(kind.ask, (call) => this.#ask(call));
     options.calls.serve(kind.query, (call) => this.#query(call));

@@ -22,7 +22,7 @@ import { kind } from './wire.ts';
 
 export type Inspect = (topic: string, argument: unknown) => Promise<unknown>;
 
-export interface GatheringOptions {
+export interface ScatterGatherOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly calls: PeerCalls;
@@ -54,9 +54,9 @@ const argumentBytesMax = 64 * 1024;
 const atLeader: ReadonlySet<string> = new Set(['retryDeadLetter', 'dropDeadLetter']);
 
 export class ScatterGather {
-  readonly #o: GatheringOptions;
+  readonly #o: ScatterGatherOptions;
 
-  constructor(options: GatheringOptions) {
+  constructor(options: ScatterGatherOptions) {
     this.#o = options;
     options.calls.serve(kind.inspect, (call) => this.#serve(call));
   }

@@ -15,13 +15,13 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
 import type { Random } from '../../runtime/base/random.ts';
-import { RpcClient, type AskingStats } from './rpc-client.ts';
+import { RpcClient, type RpcClientStats } from './rpc-client.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { LeaderLocator } from './leader-locator.ts';
 import type { Request } from './request-sending.ts';
 import { RpcServer } from './rpc-server.ts';
 
-export interface RouterOptions {
+export interface ShardRouterOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly random: Random;
@@ -42,17 +42,17 @@ export interface RouterOptions {
   readonly limits: Pick<Limits, 'callsInFlightMax' | 'askTimeoutMs'>;
 }
 
-export interface RouterStats extends AskingStats {
+export interface RouterStats extends RpcClientStats {
   readonly served: number;
   readonly handedOn: number;
 }
 
 export class ShardRouter {
-  readonly #o: RouterOptions;
-  readonly #asking: RpcClient;
-  readonly #serving: RpcServer;
+  readonly #o: ShardRouterOptions;
+  readonly #client: RpcClient;
+  readonly #server: RpcServer;
 
-  constructor(options: RouterOptions) {
+  constructor(options: ShardRouterOptions) {
     this.#o = options;
     const { self, clock, random, calls, shardOf, leaderOf, isAlive, linkedPeers, limits } = options;
     const reach = new LeaderLocator({ leaderOf, isAlive, linkedPeers, isLinked: (node) => calls.isLinked(node) });
@@ -60,41 +60,41 @@ export class ShardRouter {
       isLocal ? options.holds(shard) : options.serves(shard);
     const here = (of: Request, leftMs: number, settle: Settle): void => this.#here(of, leftMs, settle);
     const both = { self, clock, calls, reach, serves, here };
-    this.#asking = new RpcClient({ ...both, random, callsMax: limits.callsInFlightMax });
-    this.#serving = new RpcServer({ ...both, shardOf, queryMsMax: limits.askTimeoutMs });
-    calls.onLinked(() => this.#asking.linked());
+    this.#client = new RpcClient({ ...both, random, callsMax: limits.callsInFlightMax });
+    this.#server = new RpcServer({ ...both, shardOf, queryMsMax: limits.askTimeoutMs });
+    calls.onLinked(() => this.#client.linked());
   }
 
   get stats(): RouterStats {
-    return { ...this.#asking.stats, ...this.#serving.stats };
+    return { ...this.#client.stats, ...this.#server.stats };
   }
 
   /** @param settle called exactly once, by the request's deadline, and with success only after the effect is committed */
   ask(request: CommandRequest, settle: Settle): void {
     const shard = this.#o.shardOf(request.kind, request.key);
-    this.#asking.start({ is: 'ask', request }, shard, request.timeoutMs, settle);
+    this.#client.start({ is: 'ask', request }, shard, request.timeoutMs, settle);
   }
 
   query(request: QueryRequest, settle: Settle): void {
     const shard = this.#o.shardOf(request.kind, request.key);
-    this.#asking.start({ is: 'query', request }, shard, this.#o.limits.askTimeoutMs, settle);
+    this.#client.start({ is: 'query', request }, shard, this.#o.limits.askTimeoutMs, settle);
   }
 
   /** Must be called whenever the result of `leaderOf(shard)` or `serves(shard)` may have changed. */
   leaderChanged(shard: ShardId): void {
-    this.#asking.leaderChanged(shard);
+    this.#client.leaderChanged(shard);
   }
 
   /** Must be called when the failure detector suspects a peer or sees it alive again. */
   aliveChanged(peer: NodeId, isAlive: boolean): void {
-    if (isAlive) return this.#asking.linked();
-    this.#asking.suspected(peer);
+    if (isAlive) return this.#client.linked();
+    this.#client.suspected(peer);
     this.#o.calls.suspected(peer);
   }
 
   /** Fails all pending calls. Commands that were already sent may still take effect. */
   stop(): void {
-    this.#asking.stop();
+    this.#client.stop();
   }
 
   #here(of: Request, leftMs: number, settle: Settle): void {

@@ -53,7 +53,7 @@ interface Peer {
   cancel: (() => void) | undefined;
 }
 
-export interface BodyFetchingOptions {
+export interface BodyFetcherOptions {
   readonly staging: BodyStager;
   readonly gathering: PendingBatch;
   readonly outgoing: MessageSender;
@@ -67,12 +67,12 @@ export interface BodyFetchingOptions {
 }
 
 export class BodyFetcher {
-  readonly #o: BodyFetchingOptions;
+  readonly #o: BodyFetcherOptions;
   readonly #peers = new Map<NodeId, Peer>();
   /** Bodies that wait for somebody who is away, since nobody else can read them. */
   readonly #damagedSinceMs = new Map<string, number>();
 
-  constructor(options: BodyFetchingOptions) {
+  constructor(options: BodyFetcherOptions) {
     this.#o = options;
   }
 

@@ -33,7 +33,7 @@ const headsMax = 128;
 
 type Wanted = readonly (readonly [hash: string, offset: number])[];
 
-export interface BodyGivingOptions {
+export interface BodyProviderOptions {
   readonly store: ReadableStore;
   readonly outgoing: MessageSender;
   /** Their entries may bring what is not in the tree yet. */
@@ -45,9 +45,9 @@ export interface BodyGivingOptions {
 }
 
 export class BodyProvider {
-  readonly #o: BodyGivingOptions;
+  readonly #o: BodyProviderOptions;
 
-  constructor(options: BodyGivingOptions) {
+  constructor(options: BodyProviderOptions) {
     this.#o = options;
   }
 

@@ -37,7 +37,7 @@ interface Staged {
   atMs: number;
 }
 
-export interface BodyStagingOptions {
+export interface BodyStagerOptions {
   readonly tree: ReadableStore;
   readonly bodies: BodyTracker;
   readonly gathering: PendingBatch;
@@ -47,11 +47,11 @@ export interface BodyStagingOptions {
 }
 
 export class BodyStager {
-  readonly #o: BodyStagingOptions;
+  readonly #o: BodyStagerOptions;
   readonly #staged = new Map<string, Staged>();
   #cancel: (() => void) | undefined;
 
-  constructor(options: BodyStagingOptions) {
+  constructor(options: BodyStagerOptions) {
     this.#o = options;
   }
 

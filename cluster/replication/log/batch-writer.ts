@@ -31,7 +31,7 @@ import { storedOps } from './stored-ops.ts';
 /** The number of possibly unreferenced bodies that one transaction checks. */
 const sweepMax = 64;
 
-export interface WriterOptions {
+export interface BatchWriterOptions {
   readonly tree: Store;
   readonly store: LayeredStore;
   readonly bodies: BodyTracker;
@@ -62,7 +62,7 @@ interface Transaction {
 }
 
 export class BatchWriter {
-  readonly #o: WriterOptions;
+  readonly #o: BatchWriterOptions;
   #nextBatch: number;
   isWriting = false;
   #begunMs = 0;
@@ -70,7 +70,7 @@ export class BatchWriter {
   #waitsSinceMs: number | null = null;
   readonly #buffer = new PackBuffer();
 
-  constructor(options: WriterOptions) {
+  constructor(options: BatchWriterOptions) {
     this.#o = options;
     this.#nextBatch = options.nextBatch;
   }
@@ -98,7 +98,7 @@ export class BatchWriter {
     }
     this.#waitsSinceMs = null;
     if (gathering.hasWork) {
-      checkpoints.isBusy();
+      checkpoints.noteBusy();
       this.#writeBatch();
     } else if (checkpoints.isDue) {
       // The checkpoint must not be ahead of what the log records as applied.

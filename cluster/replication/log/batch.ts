@@ -15,7 +15,7 @@ import { below, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import type { Configuration, EntryHead, Position } from '../../raft/protocol.ts';
-import { type LoneBatch, loneVersion } from './legacy-batch.ts';
+import { type LegacyBatch, legacyVersion } from './legacy-batch.ts';
 import type { PayloadParts } from './payload.ts';
 import type { StoredOps } from './stored-ops.ts';
 
@@ -104,8 +104,8 @@ export type Outline = readonly (readonly [shard: number, last: number | null])[]
 /** The result of reading a head row. */
 export type ReadHead =
   | { readonly kind: 'heads'; readonly head: BatchHead }
-  | ({ readonly kind: 'lone' } & LoneBatch)
-  | { readonly kind: 'rotten' };
+  | ({ readonly kind: 'legacy' } & LegacyBatch)
+  | { readonly kind: 'corrupt' };
 
 export const batchKey = (batch: number): RowKey => rowKey([keyspace.log, batch]);
 const dataKey = (batch: number): RowKey => rowKey([keyspace.log, batch, 1]);
@@ -136,8 +136,8 @@ export const lostData = (batch: number): StoreOp => ({ key: dataKey(batch), valu
 export function readHead(row: Uint8Array): ReadHead {
   try {
     const { version, value } = decodeRow(row);
-    if (version === lostVersion) return { kind: 'rotten' };
-    if (version === loneVersion) return { kind: 'lone', ...(value as LoneBatch) };
+    if (version === lostVersion) return { kind: 'corrupt' };
+    if (version === legacyVersion) return { kind: 'legacy', ...(value as LegacyBatch) };
     const [entries, truncations, marks, applied, givenUp] = value as [
       BatchHead['entries'],
       BatchHead['truncations'],
@@ -147,7 +147,7 @@ export function readHead(row: Uint8Array): ReadHead {
     ];
     return { kind: 'heads', head: { entries, truncations, marks, applied, givenUp } };
   } catch (error) {
-    if (error instanceof CorruptRowError) return { kind: 'rotten' };
+    if (error instanceof CorruptRowError) return { kind: 'corrupt' };
     throw error;
   }
 }
@@ -184,7 +184,7 @@ export function* keptHeads(store: ReadableStore): Iterable<readonly [batch: numb
     const parts = keyParts(row.key);
     const batch = parts[1] as number;
     // A data row without its head row counts as corrupt.
-    yield [batch, parts.length > 2 ? { kind: 'rotten' } : readHead(row.value)];
+    yield [batch, parts.length > 2 ? { kind: 'corrupt' } : readHead(row.value)];
     start = batchKey(batch + 1);
   }
 }

@@ -191,7 +191,7 @@ export class Checkpoints {
   }
 
   /** Records that a batch is about to be written, so the node is not idle. */
-  isBusy(): void {
+  noteBusy(): void {
     this.#isIdle = false;
   }
 

@@ -18,7 +18,7 @@ import { type AppliedPosition, type HostedGroup, type KeptEntry, nextHash } from
 import type { Payload } from './payload.ts';
 import type { StateHashes } from './state-hashes.ts';
 
-export interface ApplyingOptions {
+export interface EntryApplierOptions {
   readonly store: LayeredStore;
   readonly bodies: BodyTracker;
   readonly gathering: PendingBatch;
@@ -34,12 +34,12 @@ export interface ApplyingOptions {
 }
 
 export class EntryApplier {
-  readonly #o: ApplyingOptions;
+  readonly #o: EntryApplierOptions;
   /** Bytes that the engine appended and that are not applied yet. A large body counts only until it is on this disk. */
   pendingBytes = 0;
   #isLessPending = false;
 
-  constructor(options: ApplyingOptions) {
+  constructor(options: EntryApplierOptions) {
     this.#o = options;
   }
 

@@ -10,7 +10,7 @@ import { CorruptRowError } from '../../../runtime/codec/row.ts';
 import type { Store } from '../../../runtime/store/store.ts';
 import { type BatchData, batchKey, readData, type ReadHead, readHead } from './batch.ts';
 import type { HostedGroup, KeptEntry } from '../hosted-group.ts';
-import { lonePayload } from './legacy-batch.ts';
+import { legacyPayload } from './legacy-batch.ts';
 import { type Payload, readPayload } from './payload.ts';
 
 /**
@@ -102,11 +102,11 @@ export class EntryCache {
   readBack(group: Pick<HostedGroup, 'shard'>, entry: KeptEntry): Payload | null {
     if (entry.batch === 0 || entry.kind !== 'data') return null;
     const { head, data } = this.#batch(entry.batch);
-    if (head.kind === 'rotten') return null;
-    if (head.kind === 'lone') {
+    if (head.kind === 'corrupt') return null;
+    if (head.kind === 'legacy') {
       const stored = head.entries.find(([shard, , index]) => shard === group.shard && index === entry.index);
       if (stored === undefined) return null;
-      const payload = lonePayload(stored);
+      const payload = legacyPayload(stored);
       entry.sum = payload.sum;
       return payload;
     }
@@ -127,11 +127,11 @@ export class EntryCache {
     const known = this.#read.get(batch);
     if (known !== undefined) return known;
     const row = this.#tree.get(batchKey(batch));
-    const head: ReadHead = row === undefined ? { kind: 'rotten' } : readHead(row);
+    const head: ReadHead = row === undefined ? { kind: 'corrupt' } : readHead(row);
     const data = head.kind === 'heads' ? readData(this.#tree, batch) : undefined;
     const read = { head, data, bytes: (row?.byteLength ?? 0) + bytesOf(data) };
     // Do not cache the failure: a batch that is still being written will soon be readable.
-    if (head.kind === 'rotten') return read;
+    if (head.kind === 'corrupt') return read;
     this.#read.set(batch, read);
     return read;
   }

@@ -10,10 +10,10 @@ import type { KeptEntry } from '../hosted-group.ts';
 import { Payload } from './payload.ts';
 import { opsOf, type StoredOps } from './stored-ops.ts';
 
-export const loneVersion = 1;
+export const legacyVersion = 1;
 
 /** `hashes` lists the bodies that the entry references. */
-export type LoneEntry = readonly [
+export type LegacyEntry = readonly [
   shard: number,
   term: number,
   index: number,
@@ -23,25 +23,25 @@ export type LoneEntry = readonly [
   hashes: readonly string[],
 ];
 
-export interface LoneBatch {
-  readonly entries: readonly LoneEntry[];
+export interface LegacyBatch {
+  readonly entries: readonly LegacyEntry[];
   /** Body references and garbage candidates that result from the entries. */
   readonly bodyRows: StoredOps;
 }
 
 /** Returns all changes of a batch in order. In this format a written batch is also committed. */
-export function loneOps({ entries, bodyRows }: LoneBatch): StoreOp[] {
+export function legacyOps({ entries, bodyRows }: LegacyBatch): StoreOp[] {
   return [...entries.flatMap(([, , , , rows]) => opsOf(rows)), ...opsOf(bodyRows)];
 }
 
-export function lonePayload([, , , timeMs, rows, holds, hashes]: LoneEntry): Payload {
+export function legacyPayload([, , , timeMs, rows, holds, hashes]: LegacyEntry): Payload {
   return new Payload({ timeMs, rows: opsOf(rows), holds, bodies: [] }, hashes);
 }
 
 /** Converts the entry to the current in-memory form. Its payload stays on disk. */
-export function keptOfLone(entry: LoneEntry, batch: number): readonly [ShardId, KeptEntry] {
+export function keptOfLegacy(entry: LegacyEntry, batch: number): readonly [ShardId, KeptEntry] {
   const [shard, at, index, timeMs, , , hashes] = entry;
-  const { rowBytes, sum } = lonePayload(entry);
+  const { rowBytes, sum } = legacyPayload(entry);
   const kept: KeptEntry = {
     term: term(at),
     index: logIndex(index),

@@ -30,7 +30,7 @@ import {
 } from '../log/batch.ts';
 import type { EntryCache } from '../log/entry-cache.ts';
 import type { AppliedPosition, KeptEntry } from '../hosted-group.ts';
-import { keptOfLone, type LoneBatch, loneOps } from '../log/legacy-batch.ts';
+import { keptOfLegacy, type LegacyBatch, legacyOps } from '../log/legacy-batch.ts';
 import { type Payload, type PayloadParts, readPayload } from '../log/payload.ts';
 import { type GivenUp, RecoveredDamage } from './recovered-damage.ts';
 import { RecoveredLog } from './recovered-log.ts';
@@ -76,8 +76,8 @@ export function recover(o: RecoveryOptions): Recovered {
     const last = batches.at(-1);
     invariant(last === undefined || batch === last.batch + 1, 'no batch of the log is missing');
     const entries = noteHeads(replicas, batch, head);
-    batches.push({ batch, head: batch > appliedBatch ? head : { kind: 'rotten' }, entries });
-    if (head.kind === 'rotten') damage.lostHeads(batch, readData(o.tree, batch)?.outline ?? null);
+    batches.push({ batch, head: batch > appliedBatch ? head : { kind: 'corrupt' }, entries });
+    if (head.kind === 'corrupt') damage.lostHeads(batch, readData(o.tree, batch)?.outline ?? null);
     else if (head.kind === 'heads') damage.laterHeads(head.head);
   }
   const replaying: Replaying = { ...o, replicas, damage, givenUpIn: givenUpIn(batches) };
@@ -108,10 +108,10 @@ function noteHeads(
   batch: number,
   head: ReadHead,
 ): (readonly [ShardId, KeptEntry])[] {
-  if (head.kind === 'rotten') return [];
-  if (head.kind === 'lone') {
+  if (head.kind === 'corrupt') return [];
+  if (head.kind === 'legacy') {
     return head.entries.map((stored) => {
-      const [shard, entry] = keptOfLone(stored, batch);
+      const [shard, entry] = keptOfLegacy(stored, batch);
       return [shard, replicas[shard]!.log.note(entry, false)] as const;
     });
   }
@@ -155,14 +155,14 @@ function givenUpIn(batches: readonly { readonly batch: number; readonly head: Re
 type NotedEntry = readonly [ShardId, KeptEntry];
 
 function replay(o: Replaying, batch: number, head: ReadHead, entries: readonly NotedEntry[]): void {
-  if (head.kind === 'rotten') replayRowsAlone(o, batch);
-  else if (head.kind === 'lone') replayLone(o, head, entries);
+  if (head.kind === 'corrupt') replayRowsAlone(o, batch);
+  else if (head.kind === 'legacy') replayLegacy(o, head, entries);
   else replayHeads(o, batch, head.head, entries);
 }
 
 /** It was committed with its batch, and its bodies' rows are in there. */
-function replayLone(o: Replaying, head: LoneBatch, entries: readonly NotedEntry[]): void {
-  own(o, loneOps(head));
+function replayLegacy(o: Replaying, head: LegacyBatch, entries: readonly NotedEntry[]): void {
+  own(o, legacyOps(head));
   for (const [shard, entry] of entries) {
     const replica = o.replicas[shard]!;
     // It had no vote to remember, and one term.

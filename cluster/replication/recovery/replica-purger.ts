@@ -22,7 +22,7 @@ import type { MessageSender } from '../wire/message-sender.ts';
 import type { ShardBodies } from '../bodies/shard-bodies.ts';
 import { encodeHost } from '../wire/wire.ts';
 
-export interface PurgingOptions {
+export interface ReplicaPurgerOptions {
   readonly store: LayeredStore;
   readonly shardBodies: ShardBodies;
   readonly bodies: BodyTracker;
@@ -44,11 +44,11 @@ interface Pass {
 }
 
 export class ReplicaPurger {
-  readonly #o: PurgingOptions;
+  readonly #o: ReplicaPurgerOptions;
   #waiting = new Set<HostedGroup>();
   #pass: Pass | null = null;
 
-  constructor(options: PurgingOptions) {
+  constructor(options: ReplicaPurgerOptions) {
     this.#o = options;
   }
 

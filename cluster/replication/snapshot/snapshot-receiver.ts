@@ -48,7 +48,7 @@ interface Job {
 
 const unbegun = { isBusy: false, part: null, clearedTo: null, askedMs: 0, cancel: undefined };
 
-export interface CopyReceivingOptions {
+export interface SnapshotReceiverOptions {
   readonly store: LayeredStore;
   readonly shardBodies: ShardBodies;
   readonly bodies: BodyTracker;
@@ -65,10 +65,10 @@ export interface CopyReceivingOptions {
 }
 
 export class SnapshotReceiver {
-  readonly #o: CopyReceivingOptions;
+  readonly #o: SnapshotReceiverOptions;
   readonly #jobs = new Map<HostedGroup, Job>();
 
-  constructor(options: CopyReceivingOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#o = options;
   }
 

@@ -35,7 +35,7 @@ interface Copy {
   atMs: number;
 }
 
-export interface CopySendingOptions {
+export interface SnapshotSenderOptions {
   readonly store: ReadableStore;
   readonly shardBodies: ShardBodies;
   readonly outgoing: MessageSender;
@@ -45,12 +45,12 @@ export interface CopySendingOptions {
 }
 
 export class SnapshotSender {
-  readonly #o: CopySendingOptions;
+  readonly #o: SnapshotSenderOptions;
   readonly #active = new Map<string, Copy>();
   readonly #waiting = new Map<string, Asked>();
   #isFilling = false;
 
-  constructor(options: CopySendingOptions) {
+  constructor(options: SnapshotSenderOptions) {
     this.#o = options;
   }
 
@@ -115,7 +115,7 @@ export class SnapshotSender {
     }
     const { outgoing, clock, rotten } = this.#o;
     const { rows, next, isLast } = readPart(this.#o, shard, after);
-    const bad = rows.filter(({ value }) => isRotten(value));
+    const bad = rows.filter(({ value }) => isCorrupt(value));
     // Before it serves it gives nothing up: it is asked again, if it can come to serve without this copy.
     const isEarly = bad.length > 0 && !raft.serves && isWholeElsewhere(group) && hasMajorityWithout(group, to);
     if (isEarly || bad.some(({ key }) => rotten(group, key))) {
@@ -127,7 +127,7 @@ export class SnapshotSender {
     let bytes = 0;
     const flat: (string | Uint8Array)[] = [];
     for (const { key, value } of rows) {
-      if (bad.length > 0 && isRecord(key) && isRotten(value)) continue;
+      if (bad.length > 0 && isRecord(key) && isCorrupt(value)) continue;
       flat.push(key, value);
       bytes += key.length + value.byteLength;
     }
@@ -143,7 +143,7 @@ export class SnapshotSender {
 const isRecord = (key: RowKey): boolean =>
   key.startsWith(`${keyspace.event}\0`) || key.startsWith(`${keyspace.dedup}\0`);
 
-function isRotten(row: Uint8Array): boolean {
+function isCorrupt(row: Uint8Array): boolean {
   try {
     openRow(row);
     return false;

@@ -22,7 +22,7 @@ const lookedEveryMs = 20;
 const heldMsMax = 250;
 const fullBytes = 4 * underWayBytesMax;
 
-export interface CatchingUpOptions {
+export interface CatchUpThrottleOptions {
   readonly outgoing: MessageSender;
   readonly clock: Clock;
   /** Runs `act` as one event of the host. */
@@ -32,14 +32,14 @@ export interface CatchingUpOptions {
 }
 
 export class CatchUpThrottle {
-  readonly #o: CatchingUpOptions;
+  readonly #o: CatchUpThrottleOptions;
   readonly #waiting = new Map<NodeId, Set<HostedGroup>>();
   readonly #sentMs = new Map<NodeId, number>();
   #isAsked = false;
   /** The group being resumed, which may send regardless of the limit. */
   #released: HostedGroup | null = null;
 
-  constructor(options: CatchingUpOptions) {
+  constructor(options: CatchUpThrottleOptions) {
     this.#o = options;
   }
 

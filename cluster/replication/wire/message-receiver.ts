@@ -16,7 +16,7 @@ import type { RaftDriver } from '../raft-driver.ts';
 import { type HostMessage, type Incoming as Message } from './wire.ts';
 import { decodeFrame } from './wire-decoding.ts';
 
-export interface IncomingOptions {
+export interface MessageReceiverOptions {
   readonly groups: readonly HostedGroup[];
   readonly messagesMax: number;
   readonly stepping: RaftDriver;
@@ -36,9 +36,9 @@ export interface IncomingOptions {
 }
 
 export class MessageReceiver implements TransportEvents {
-  readonly #o: IncomingOptions;
+  readonly #o: MessageReceiverOptions;
 
-  constructor(options: IncomingOptions) {
+  constructor(options: MessageReceiverOptions) {
     this.#o = options;
   }
 

@@ -123,7 +123,7 @@ export interface Door {
   options(node: string, token: string): JoinOptions;
 }
 
-export interface DoorOptions {
+export interface MeshListenerOptions {
   /** Stands between the door and the joiner. */
   readonly altered?: (reply: JoinReply, number: number) => JoinReply | 'hang up';
   /** Shown in place of the founder's. */
@@ -131,7 +131,11 @@ export interface DoorOptions {
 }
 
 /** Founds the cluster and opens its door. */
-export async function openDoor(context: TestContext, of: IdentityWorld, options: DoorOptions = {}): Promise<Door> {
+export async function openDoor(
+  context: TestContext,
+  of: IdentityWorld,
+  options: MeshListenerOptions = {},
+): Promise<Door> {
   const { clock, commands } = of;
   const { identity } = await foundCluster(foundingOf(of));
   const news: JoinNews[] = [];

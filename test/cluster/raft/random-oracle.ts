@@ -25,12 +25,12 @@ export class RandomOracle {
     this.#terms.set(host.id, { term: host.group.term, committed: host.group.committedIndex });
   }
 
-  stepped(hosts: readonly SimpleHost[], host: SimpleHost, effects: Effects, isRotten: boolean): void {
+  stepped(hosts: readonly SimpleHost[], host: SimpleHost, effects: Effects, isCorrupt: boolean): void {
     this.#neverBack(host);
     this.#logMatching(hosts, host, effects);
     if (effects.role?.role === 'leader') this.#electionSafety(host);
     if (host.group.role === 'leader' && effects.messages.length > 0) this.#witnessNeverAhead(hosts, host, effects);
-    if (effects.committed !== null) this.#stateMachineSafety(hosts, host, isRotten);
+    if (effects.committed !== null) this.#stateMachineSafety(hosts, host, isCorrupt);
     for (const { token, index } of effects.reads) {
       assert.ok(index >= this.#reads.get(token)!, `read ${token} at ${index} missed what was committed before it`);
     }
@@ -75,13 +75,13 @@ export class RandomOracle {
     }
   }
 
-  #stateMachineSafety(hosts: readonly SimpleHost[], host: SimpleHost, isRotten: boolean): void {
+  #stateMachineSafety(hosts: readonly SimpleHost[], host: SimpleHost, isCorrupt: boolean): void {
     const { group } = host;
     for (let index = Math.max(group.base.index, 1); index <= group.committedIndex; index++) {
       const term = group.log.termAt(index)!;
       const known = this.committed.get(index);
       if (known !== undefined) assert.equal(term, known.term, `${host.id} commits another entry at ${index}`);
-      else this.#newlyCommitted(hosts, host, index, term, isRotten);
+      else this.#newlyCommitted(hosts, host, index, term, isCorrupt);
     }
     this.committedMax = Math.max(this.committedMax, group.committedIndex);
   }
@@ -114,13 +114,13 @@ export class RandomOracle {
     host: SimpleHost,
     index: number,
     term: number,
-    isRotten: boolean,
+    isCorrupt: boolean,
   ): void {
     this.committed.set(index, { term, inTerm: host.group.term });
     // A leader that has removed itself is none any more once that is committed.
     const isLeader = host.group.role === 'leader' || !host.group.isVoter(host.id);
     assert.ok(isLeader, 'the leader is the first to know what is committed');
-    if (isRotten) return;
+    if (isCorrupt) return;
     const { voters } = host.group.configuration;
     const holders = hosts.filter(({ id, durable }) => {
       if (!voters.includes(id) || durable.isInstalling) return false;

@@ -44,7 +44,7 @@ export class RandomWorld {
   readonly #believesDead = new Set<string>();
   #payload = 0;
   #token = 0;
-  readonly #isRotten: boolean;
+  readonly #isCorrupt: boolean;
   readonly #tells: boolean;
   readonly #happenings: readonly (readonly [weight: number, happen: () => void])[];
 
@@ -55,7 +55,7 @@ export class RandomWorld {
     const count = 1 + this.chance(all.length);
     const voters = all.slice(0, count);
     const witness = count >= 3 && this.chance(3) === 0 ? voters[count - 1]! : null;
-    this.#isRotten = this.chance(4) === 0;
+    this.#isCorrupt = this.chance(4) === 0;
     const first: Configuration = { voters, learners: [], witness };
     for (const node of all) {
       const configuration = voters.includes(node) ? first : { voters: [], learners: [], witness: null };
@@ -108,7 +108,7 @@ export class RandomWorld {
       [fault(2), () => this.#change()],
       [fault(1), () => this.#transfer()],
       [fault(1), () => this.restart(this.#any())],
-      [this.#isRotten ? fault(1) : 0, () => this.#rot(this.#any())],
+      [this.#isCorrupt ? fault(1) : 0, () => this.#rot(this.#any())],
       [fault(0.05), () => this.hosts.forEach((host) => this.restart(host))],
       [fault(1), () => this.#cutOrHeal()],
       // More than fits into one msg, and at a leader that is cut off a tail that goes again.
@@ -151,7 +151,7 @@ export class RandomWorld {
     const effects = host.handle(event, this.nowMs);
     if (this.#tells)
       this.story.push(`     ${JSON.stringify(effects, (_, value: unknown) => (isNothing(value) ? undefined : value))}`);
-    this.oracle.stepped(this.hosts, host, effects, this.#isRotten);
+    this.oracle.stepped(this.hosts, host, effects, this.#isCorrupt);
     if (effects.role?.role === 'leader' && !effects.role.serves) this.counts.elections++;
     if (effects.committed !== null) this.counts.commits++;
     this.counts.reads += effects.reads.length;
@@ -188,7 +188,7 @@ export class RandomWorld {
     host.restart(this.chance(host.pending + 1));
     this.oracle.restarted(host);
     this.#copies.cutShort(host.id);
-    if (this.#isRotten && this.chance(4) === 0) this.#rot(host);
+    if (this.#isCorrupt && this.chance(4) === 0) this.#rot(host);
     for (const other of this.hosts) if (other !== host) this.reset(host, other);
   }
 

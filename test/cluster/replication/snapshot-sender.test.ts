@@ -1,7 +1,7 @@
 /** Who has a place to be given a copy, by what is sent: two at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SnapshotSender, type CopySendingOptions } from '../../../cluster/replication/snapshot/snapshot-sender.ts';
+import { SnapshotSender, type SnapshotSenderOptions } from '../../../cluster/replication/snapshot/snapshot-sender.ts';
 import type { HostedGroup } from '../../../cluster/replication/hosted-group.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { rowKey } from '../../../runtime/store/keys.ts';
@@ -19,7 +19,7 @@ function sending(isKnown = true, rows: readonly StoredRow[] = []) {
     outgoing: { send: (to: string) => void sentTo.push(to) },
     clock: { monotonicMs: () => 0 },
     rotten: () => false,
-  } as unknown as CopySendingOptions;
+  } as unknown as SnapshotSenderOptions;
   const led = (shard: number) =>
     ({ shard, raft: { role: 'leader' }, applied: { index: 9 } }) as unknown as HostedGroup & { raft: { role: string } };
   const known = (): void => {

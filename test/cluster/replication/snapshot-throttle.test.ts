@@ -1,7 +1,7 @@
 /** Bodies of copies wait for their turn; those that mail waits for do not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BodyFetcher, type BodyFetchingOptions } from '../../../cluster/replication/bodies/body-fetcher.ts';
+import { BodyFetcher, type BodyFetcherOptions } from '../../../cluster/replication/bodies/body-fetcher.ts';
 import { SnapshotThrottle } from '../../../cluster/replication/snapshot/snapshot-throttle.ts';
 import { damagedHere, notHere } from '../../../cluster/replication/wire/wire.ts';
 import { nodeId, type NodeId } from '../../../runtime/base/ids.ts';
@@ -32,7 +32,7 @@ function fetching(clock: FakeClock, bytesPerSecond = 0) {
     damaged: () => undefined,
     wake: () => undefined,
   };
-  const of = new BodyFetcher(options as unknown as BodyFetchingOptions);
+  const of = new BodyFetcher(options as unknown as BodyFetcherOptions);
   const comes = (hash: string, size = mebibyte, from = n1): void => {
     of.received(from, [{ hash, size, offset: 0, bytes: new Uint8Array(size) }]);
     for (const done of durable.splice(0)) done();

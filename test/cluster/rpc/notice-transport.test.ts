@@ -33,7 +33,7 @@ class NoticeWorld {
   leader: NodeId | null = null;
   /** Nodes that believe something else. */
   readonly beliefs = new Map<string, NodeId | null>();
-  isRotten = false;
+  isCorrupt = false;
 
   constructor(names: readonly string[]) {
     for (const name of names) this.start(name);
@@ -56,7 +56,7 @@ class NoticeWorld {
       bodies: {
         size: (hash) => this.bodies.get(hash)?.byteLength,
         read: (hash, offset, length) => {
-          if (this.isRotten) throw new CorruptRowError('rotten');
+          if (this.isCorrupt) throw new CorruptRowError('rotten');
           return this.bodies.get(hash)?.subarray(offset, offset + length);
         },
       },
@@ -164,10 +164,10 @@ void test('a body that cannot be read here fails the notice for now, and is repo
     const body = world.body(sizeBytes);
     const rotten = world.deliver('n1', noticeOf([body]));
     world.pass();
-    world.isRotten = true;
+    world.isCorrupt = true;
     world.received.get('n2')!.at(-1)!.done('bodyNotHere');
     world.pass();
-    world.isRotten = false;
+    world.isCorrupt = false;
     assert.deepEqual(rotten, ['failed']);
   }
   assert.equal(world.undeliverable.length, 2);
