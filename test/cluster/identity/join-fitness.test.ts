@@ -29,8 +29,8 @@ void test('a wrong clock and a version that does not fit are refused with the cu
   const request = door.requests.at(-1) as JoinRequest;
   const member = { ...of, planOf, key: () => door.identity.key };
   for (const [meshProtocol, message] of [
-    [[2, 3], /too new to speak with n1/],
-    [[0, 0], /too old to speak with n1/],
+    [[2, 3], /too new to communicate with n1/],
+    [[0, 0], /too old to communicate with n1/],
     ['any', /no request to join/],
   ] as const) {
     await assert.rejects(answerJoin({ ...request, facts: { ...request.facts, meshProtocol } }, member), { message });
@@ -64,7 +64,7 @@ void test('a dry run says the plan, and leaves no trace at either end', async (t
   const [token, before] = [await door.token(), await of.map()];
   const words = ['join', door.address, '--token', token, '--data', of.place('n2'), '--node', 'n2', '--dry-run'];
   const { status, out, err } = await say(words, of);
-  assert.match(err, /^n2 can join: 8 copies to make \(about 1\d\d.*, 9\.2 s\), 4 shards to get another leader\.$/m);
+  assert.match(err, /^n2 can join: 8 replicas to create \(about 1\d\d.*, 9\.2 s\), 4 leaders to move\.$/m);
   assert.deepEqual([status, out], [0, 'Nothing was changed.\n']);
   for (const empty of ['--witness', '--set=node.keepsMail=false']) {
     assert.equal((await say([...words, empty], of)).err, 'n2 can join.\n');
@@ -79,7 +79,7 @@ void test('copies that may not fit on the disk are warned of', async (t) => {
   const plan = { copies: 8, bytes: 2 ** 60, tookMs: 1, leaders: 0, warnings: [] };
   const door = await openDoor(t, of, { altered: () => ({ status: 200, body: { plan } }) });
   const words = ['join', door.address, '--token', await door.token(), '--data', of.place('n2'), '--node', 'n2'];
-  assert.match((await say([...words, '--dry-run'], of)).err, /^! this disk has room for .*free space/);
+  assert.match((await say([...words, '--dry-run'], of)).err, /^! This disk has only .*Free some space/);
 });
 
 void test('a dry run after a join that was cut off asks with the key of that one', async (t) => {
