@@ -1,8 +1,8 @@
 /**
  * The command line's end of the admin API: HTTP over the unix socket in a data directory.
  *
- * Promises: a refusal of the node arrives here as the same `OperationError`; a node that is not there, or that goes
- * away meanwhile, is a refusal with its cure.
+ * An error of the node is thrown here as the same `OperationError`. A node that is not running, or that closes the connection,
+ * gives an error with a fix.
  * Leaves to others: what can be asked (the rows), repeating a call that may be repeated.
  */
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
@@ -79,7 +79,7 @@ export class AdminClient {
         timeout: silenceMsMax,
       });
       ask.once('response', resolve);
-      ask.once('timeout', () => ask.destroy(new Error('the node is silent')));
+      ask.once('timeout', () => ask.destroy(new Error('the node did not respond in time')));
       ask.once('error', (error: NodeJS.ErrnoException) => void this.#failure(error).then(reject, reject));
       ask.end(body);
     });

@@ -1,60 +1,67 @@
-/** Every code that the command line itself refuses with, and the exit status that a code leads to. */
-import { type ErrorData, type OperationError, refused, tryLater } from '../base/errors.ts';
+/** Errors of the command line itself, and the exit status for each error code. */
+import { type ErrorData, type Explanation, type OperationError, refused, tryLater } from '../base/errors.ts';
 
-/** What scripts may rely on: 0 done, 1 refused, 2 wrong usage. */
+/** Scripts rely on these values. */
 export const exitStatus = { done: 0, refused: 1, wrongUsage: 2 } as const;
 
-/** `badArguments` is the admin API's word for the same thing: the command was put wrongly, nothing was tried. */
+/** With these codes the command was malformed, and nothing was attempted. `badArguments` comes from the admin API. */
 const usageCodes: ReadonlySet<string> = new Set(['wrongUsage', 'badArguments', 'badAddress']);
 
 export function exitStatusOf(error: ErrorData): number {
   return usageCodes.has(error.code) ? exitStatus.wrongUsage : exitStatus.refused;
 }
 
-export const wrongUsage = (text: string): OperationError => refused('wrongUsage', text);
+export const wrongUsage = (message: string | Explanation): OperationError => refused('wrongUsage', message);
 
 export const badArguments = (command: string, what: string): OperationError =>
   refused('badArguments', `${command}: ${what}`);
 
-/** A start on a directory that holds no node would make a new cluster, whose server knows no domain. */
+/** `start` is suggested only for an existing node: in any other directory it would create a new, empty cluster. */
 export const notRunning = (dataDirectory: string, holdsNode: boolean): OperationError =>
   refused(
     'notRunning',
     holdsNode
-      ? `no node runs on the data directory ${dataDirectory}. Cure: ringpost start --data ${dataDirectory}, ` +
-          'or name the right directory with --data DIR'
-      : `there is no node in ${dataDirectory}. Cure: name its directory with --data DIR, or set RINGPOST_DATA to it`,
+      ? {
+          problem: `The node in ${dataDirectory} is not running.`,
+          fix: `run "ringpost start --data ${dataDirectory}", or name another data directory with --data DIR.`,
+        }
+      : {
+          problem: `There is no node in ${dataDirectory}.`,
+          fix: 'name the data directory with --data DIR, or set RINGPOST_DATA.',
+        },
   );
 
 export const notPermitted = (socketPath: string): OperationError =>
-  refused(
-    'notPermitted',
-    `${socketPath} belongs to another user. Cure: run this as the user that started the node, e.g. with sudo -u`,
-  );
+  refused('notPermitted', {
+    problem: `${socketPath} belongs to another user.`,
+    fix: 'run the command as the user that started the node, for example with "sudo -u".',
+  });
 
 export const nodeWentAway = (cause: unknown): OperationError =>
   tryLater(
     'nodeWentAway',
-    'the node ended the connection before it answered; what was asked may have happened. ' +
-      'Cure: look at ringpost status, then repeat the command, which is safe',
+    {
+      problem: 'The node closed the connection before it answered. The command may have taken effect.',
+      fix: 'check "ringpost status", then repeat the command. Repeating it is safe.',
+    },
     cause,
   );
 
 export const foreignAnswer = (command: string): OperationError =>
-  refused(
-    'foreignAnswer',
-    `what listens on the admin socket does not know "${command}". Cure: run the ringpost command of the same ` +
-      'version as the node',
-  );
+  refused('foreignAnswer', {
+    problem: `The process on the admin socket does not support "${command}".`,
+    fix: 'use the ringpost command of the same version as the node.',
+  });
 
 export const socketPathTooLong = (path: string): OperationError =>
-  refused(
-    'socketPathTooLong',
-    `${path} is longer than the ${socketPathBytesMax} bytes that a unix socket's path may have. ` +
-      'Cure: choose a data directory with a shorter path, or start Ringpost from inside it',
-  );
+  refused('socketPathTooLong', {
+    problem: `${path} exceeds the limit of ${socketPathBytesMax} bytes for the path of a Unix socket.`,
+    fix: 'choose a data directory with a shorter path, or run Ringpost from inside it.',
+  });
 
 /** `sun_path` is 108 bytes with its final NUL (unix(7)). */
 export const socketPathBytesMax = 107;
 
-export const badFile = (path: string, why: string): OperationError => refused('badFile', `${path}: ${why}`);
+/** @param why a clause without a final full stop */
+export const badFile = (path: string, why: string, fix?: string): OperationError =>
+  refused('badFile', fix === undefined ? `${path}: ${why}` : { problem: `${path}: ${why}.`, fix });

@@ -16,7 +16,7 @@ const explanations: Readonly<Record<string, readonly [string, string]>> = {
   EDQUOT: ['the disk quota is used up', 'raise the quota, or choose another disk'],
   ENOENT: ['the file or directory does not exist', otherPath],
   ENOTDIR: ['a part of the path is a file, not a directory', otherPath],
-  EEXIST: ['a file of that name is in the way', otherPath],
+  EEXIST: ['a file of that name already exists', otherPath],
   EISDIR: ['it is a directory, not a file', otherPath],
   ELOOP: ['its symbolic links form a loop', otherPath],
   ENAMETOOLONG: ['the name is too long', otherPath],

@@ -15,7 +15,7 @@ export class Input {
   /** An argument that must be given. The parser has seen to that. */
   argument(name: string): string {
     const word = this.#args.get(name);
-    if (typeof word !== 'string') throw wrongUsage(`<${name}> is missing`);
+    if (typeof word !== 'string') throw wrongUsage(`The argument <${name}> is missing.`);
     return word;
   }
 
@@ -54,7 +54,7 @@ export class Input {
 export function wholeNumber(name: string, text: string, min: number): number {
   const value = /^\d+$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(value) || value < min)
-    throw wrongUsage(`${name} is a whole number of at least ${min}, not "${text}"`);
+    throw wrongUsage(`${name} must be an integer of at least ${min}, not "${text}".`);
   return value;
 }
 

@@ -50,8 +50,7 @@ export async function readSecret(io: CliIo, bytesMax = 4_096): Promise<string> {
   for await (const chunk of io.stdin) {
     chunks.push(chunk);
     size += chunk.byteLength;
-    if (size > bytesMax)
-      throw badFile('standard input', `it has more than ${bytesMax} bytes. Fix: give only the secret`);
+    if (size > bytesMax) throw badFile('standard input', `it has more than ${bytesMax} bytes`, 'pass only the secret.');
   }
   return decodeText(Buffer.concat(chunks), 'standard input').replace(/^[\r\n]+|[\r\n]+$/g, '');
 }

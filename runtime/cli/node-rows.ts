@@ -1,6 +1,6 @@
 /**
- * The rows that need no running node: starting one, and looking at its configuration. What they do is the composition
- * root's; this is how they are called.
+ * The commands that need no running node: `start`, `quickstart`, `config check` and `config describe`. The composition root
+ * supplies the implementation of the first two.
  */
 import { describeConfig, describeConfigJson } from '../config/describe.ts';
 import { type ConfigSources, formatConfigValues, loadConfig } from '../config/load.ts';
@@ -22,16 +22,16 @@ export interface NodeCommands {
 }
 
 export const configOptions: readonly OptionSpec[] = [
-  { flags: '--config <file>', summary: 'configuration file (TOML); without it DIR/ringpost.toml, where that is there' },
+  { flags: '--config <file>', summary: 'configuration file in TOML (default: DIR/ringpost.toml, if it exists)' },
   {
     flags: '--set <key=value>',
-    summary: 'a value that goes before the file, or the first value of a setting of the cluster; may be repeated',
+    summary: 'override a configuration key, or give a cluster-wide setting its initial value; repeatable',
     isRepeatable: true,
   },
 ];
 export const dataOption: OptionSpec = {
   flags: '--data <dir>',
-  summary: 'directory of everything that the node keeps; made when it is not there (RINGPOST_DATA)',
+  summary: 'data directory of the node; created if missing (RINGPOST_DATA)',
 };
 
 /**
@@ -49,7 +49,7 @@ export function sourcesOf(input: Input, environment: ConfigSources['env'] & obje
 }
 
 export const nodeNouns: ReadonlyMap<string, string> = new Map([
-  ['config', "the node's configuration file: check, describe"],
+  ['config', 'Check and describe the configuration of a node'],
 ]);
 
 export function nodeRows(commands: NodeCommands): readonly CliRow[] {
@@ -57,11 +57,11 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
     {
       name: 'quickstart',
       permission: 'node.run',
-      summary: 'Start a node with a domain and an account, and say how to try it',
+      summary: 'Start a node with a domain and an account, and show how to try it',
       details:
-        'For a first look, and for good as well: it can be repeated, and what is there stays. Keys of the node that are given ' +
-        'with --set when the node is made are kept in DIR/ringpost.toml.',
-      args: [{ name: '[you@domain]', summary: 'the first account (you@localhost.localdomain)' }],
+        'Suitable for a trial and for permanent use. Running it again keeps all existing data. Configuration keys given ' +
+        'with --set are saved in DIR/ringpost.toml.',
+      args: [{ name: '[you@domain]', summary: 'address of the first account (default: you@localhost.localdomain)' }],
       options: [dataOption, ...configOptions],
       examples: [
         'ringpost quickstart',
@@ -77,8 +77,8 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       permission: 'node.run',
       summary: 'Start a node in the foreground',
       details:
-        'SIGTERM or Ctrl-C lets sessions come to an end and stops it; a second one stops it at once. A directory that holds no ' +
-        'node becomes a new cluster of one; to make a node of a cluster that is there: ringpost join.',
+        'SIGTERM or Ctrl-C stops the node after its sessions finish. A second signal stops it immediately. In a directory ' +
+        'without a node, this creates a new single-node cluster. To add a node to an existing cluster, run "ringpost join" first.',
       options: [dataOption, ...configOptions],
       examples: [
         'ringpost start --data /var/lib/ringpost',
@@ -90,7 +90,7 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
     {
       name: 'config check',
       permission: 'config.read',
-      summary: 'Say whether a configuration is right, and what would hold',
+      summary: 'Validate the configuration and show the values that are set',
       options: [dataOption, ...configOptions, { flags: '--json', summary: 'print JSON for scripts' }],
       examples: ['ringpost config check --config /etc/ringpost.toml'],
       needs: 'nothing',
@@ -105,14 +105,15 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
         const from = [...sources].map(([key, source]) => `  ${key} from ${source}: ${values.get(key)}`).join('\n');
         await cli.print(
           { config, sources: Object.fromEntries(sources), warnings },
-          () => `The configuration is right. ${from === '' ? 'All of it is default.' : `Not default:\n${from}`}`,
+          () =>
+            `The configuration is valid. ${from === '' ? 'All keys have their defaults.' : `Keys that are set:\n${from}`}`,
         );
       },
     },
     {
       name: 'config describe',
       permission: 'config.read',
-      summary: 'Print all that a configuration file may say',
+      summary: 'List all configuration keys with their defaults',
       options: [{ flags: '--json', summary: 'print JSON for scripts' }],
       examples: ['ringpost config describe', 'ringpost config describe --json'],
       needs: 'nothing',

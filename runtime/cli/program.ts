@@ -41,18 +41,18 @@ export interface Program {
 /** Options of every row that asks a node. */
 const nodeOptions: readonly OptionSpec[] = [
   { flags: '--data <dir>', summary: 'data directory of the node (RINGPOST_DATA)' },
-  { flags: '--config <file>', summary: "the node's configuration file, which names its data directory" },
+  { flags: '--config <file>', summary: 'configuration file that names the data directory' },
   { flags: '--json', summary: 'print JSON for scripts' },
 ];
 
-const helpHint = '(--help after any command explains it)';
+const helpHint = '(add --help to any command for its usage)';
 
 export function buildProgram(spec: ProgramSpec): Program {
   const root = new Command('ringpost');
   root
-    .description('A self-hosted e-mail server that never loses or doubles a mail that it accepted.')
+    .description('A self-hosted, clustered mail server that never loses a message it has accepted.')
     .version(spec.version, '--version', 'print the version')
-    .helpOption('-h, --help', 'explain a command')
+    .helpOption('-h, --help', 'show help for a command')
     .exitOverride()
     .showSuggestionAfterError(true)
     .showHelpAfterError(helpHint)

@@ -1,9 +1,9 @@
 /**
- * One run of the `ringpost` command: words in, exit status out.
+ * Runs one `ringpost` command line and returns its exit status: 0 done, 1 refused, 2 wrong usage.
  *
- * Promises: 0 done, 1 refused, 2 wrong usage; a refusal is one line on standard error that names its cure (with
- * `--json` the same as JSON). Nothing else is written to standard output than the result.
- * Leaves to others: what the subcommands do (their rows), ending the process (`main.ts`).
+ *     words > program.ts (parse) > the command's `run` > admin-client.ts > DIR/admin.sock > an `AdminRow` in the node
+ *
+ * An error goes to standard error with its fix and code, as JSON with `--json`. Standard output carries only the result.
  */
 import type { Clock } from '../base/clock.ts';
 import { loadConfig } from '../config/load.ts';

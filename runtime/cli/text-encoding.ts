@@ -3,7 +3,10 @@ import { isUtf8 } from 'node:buffer';
 import { detectEncoding } from '../base/text-file.ts';
 import { badFile } from './codes.ts';
 
-export const saveAsUtf8 = 'Fix: save it as UTF-8';
+const encodingFix = 'save it as UTF-8.';
+
+/** The same advice, to follow the reason why a file was skipped. */
+export const saveAsUtf8 = 'Save it as UTF-8';
 
 /**
  * Removes a BOM and converts UTF-16 to UTF-8. Other bytes are returned unchanged.
@@ -13,11 +16,11 @@ export const saveAsUtf8 = 'Fix: save it as UTF-8';
 export function toUtf8(bytes: Buffer, source: string): Buffer {
   const { name, bomBytes } = detectEncoding(bytes);
   if (name === 'utf-8') return bytes.subarray(bomBytes);
-  if (name === 'utf-32') throw badFile(source, `it is encoded as UTF-32. ${saveAsUtf8}`);
+  if (name === 'utf-32') throw badFile(source, 'it is encoded as UTF-32', encodingFix);
   try {
     return Buffer.from(new TextDecoder(name, { fatal: true }).decode(bytes));
   } catch {
-    throw badFile(source, `it begins as UTF-16 but is not valid UTF-16. ${saveAsUtf8}`);
+    throw badFile(source, 'it begins as UTF-16 but is not valid UTF-16', encodingFix);
   }
 }
 
@@ -27,5 +30,5 @@ export function decodeText(bytes: Buffer, source: string): string {
   if (isUtf8(utf8)) return utf8.toString('utf8');
   const lines = utf8.toString('latin1').split(/\r\n?|\n/);
   const number = lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1'))) + 1;
-  throw badFile(source, `line ${number} is not valid UTF-8; it may be Latin-1 or Windows-1252. ${saveAsUtf8}`);
+  throw badFile(source, `line ${number} is not valid UTF-8; it may be Latin-1 or Windows-1252`, encodingFix);
 }

@@ -68,7 +68,11 @@ export interface TypedQuantity {
 export function readQuantity(quantity: Quantity, typed: TypedQuantity, note: (text: string) => void): number {
   const { name, text, examples } = typed;
   const value = quantity.parse(text);
-  if (value === null) throw wrongUsage(`${name} cannot be ${JSON.stringify(text)}. Write a value such as ${examples}.`);
+  if (value === null)
+    throw wrongUsage({
+      problem: `${name} cannot be ${JSON.stringify(text)}.`,
+      fix: `use a value such as ${examples}.`,
+    });
   const warning = unitWarning(quantity, text);
   if (warning !== null) note(`warning: ${name}: ${warning}`);
   return value;

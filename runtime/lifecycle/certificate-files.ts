@@ -41,14 +41,14 @@ export function checkCertificate(pem: CertificatePem): CertificateFacts {
   try {
     certificate = new X509Certificate(pem.certificate);
   } catch (cause) {
-    throw badCertificate('the certificate is no PEM certificate', cause);
+    throw badCertificate('The certificate is not a valid PEM certificate', cause);
   }
   try {
     fits = certificate.checkPrivateKey(createPrivateKey(pem.key));
   } catch (cause) {
-    throw badCertificate('the key is no PEM private key without a passphrase', cause);
+    throw badCertificate('The key is not a PEM private key without a passphrase', cause);
   }
-  if (!fits) throw badCertificate('the key is not that of the certificate');
+  if (!fits) throw badCertificate('The private key does not match the certificate');
   return { expiresMs: certificate.validToDate.getTime(), subject: certificate.subject };
 }
 

@@ -1,9 +1,9 @@
 /**
- * The node's TLS certificate: the configured one, or one of its own making, and always the newest good one.
+ * The TLS certificate of a node: the configured one or a self-signed one, reloaded when its files change.
  *
- * Promises: `current` is a key and a certificate that belong together; a new pair on disk is in use within seconds and
- * `changed` is called; a bad new pair changes nothing and is logged once.
- * Leaves to others: handing it to the edges.
+ * `current` is always a matching key and certificate. A new pair on disk is in use within seconds, and `changed` is called. An invalid
+ * new pair is logged once and ignored. An invalid configured pair prevents the start: clients would notice a fallback to a
+ * self-signed certificate long before the operator does.
  */
 import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
@@ -20,7 +20,7 @@ import {
   watchCertificate,
   writeCertificate,
 } from './certificate-files.ts';
-import { badCertificate } from './codes.ts';
+import { certificateUnreadable } from './codes.ts';
 
 export interface CertificateOptions {
   /** The node's data directory, which exists; used when nothing is configured. */
@@ -38,10 +38,9 @@ export interface CertificateOptions {
 const pollMs = 30_000;
 /** Two files are never replaced at once: the second gets this long to follow the first. */
 const settleMs = 1_000;
-const cure = 'name two PEM files that this user may read by tls.certificate and tls.key, or neither for one of our own';
 const expiryWarnMs = 14 * 24 * 3_600_000;
 
-/** @throws {OperationError} `badCertificate` when the configured pair cannot be used: better no start than a silent other one */
+/** @throws {OperationError} `badCertificate` when the configured pair cannot be used */
 export async function openCertificate(options: CertificateOptions): Promise<NodeCertificate> {
   const paths = options.configured ?? ownCertificatePaths(options.dataPath);
   let pem: CertificatePem | undefined;
@@ -49,14 +48,14 @@ export async function openCertificate(options: CertificateOptions): Promise<Node
     pem = options.configured === undefined ? await readCertificateIfThere(paths) : await readCertificate(paths);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw badCertificate(`cannot read ${paths.certificate} and ${paths.key}: ${why}. Cure: ${cure}`);
+    throw certificateUnreadable(`${paths.certificate} and ${paths.key}`, why);
   }
   if (pem === undefined) {
     // Some two hundred modules, of which only the first start has any use.
     const { makeSelfSigned } = await import('./self-signed.ts');
     pem = await makeSelfSigned(options.hostname, options.clock.nowMs(), options.random);
     await writeCertificate(paths, pem);
-    options.log.info({ path: paths.certificate }, 'made a certificate of our own');
+    options.log.info({ path: paths.certificate }, 'created a self-signed certificate');
   }
   return new NodeCertificate(options, paths, pem, checkCertificate(pem));
 }
@@ -118,7 +117,7 @@ export class NodeCertificate {
     this.#current = pem;
     this.#badText = '';
     const { subject, expiresMs } = this.#facts;
-    this.#o.log.info({ subject, expires: new Date(expiresMs).toISOString() }, 'a new certificate is in use');
+    this.#o.log.info({ subject, expires: new Date(expiresMs).toISOString() }, 'loaded a new certificate');
     this.#warnOfExpiry();
     this.#o.changed(pem);
   }
@@ -127,10 +126,7 @@ export class NodeCertificate {
     if (text === this.#badText) return;
     this.#badText = text;
     const { certificate, key } = this.#paths;
-    this.#o.log.error(
-      { certificate, key, reason: text },
-      'the new certificate cannot be used; the one before stays in use',
-    );
+    this.#o.log.error({ certificate, key, reason: text }, 'the new certificate is unusable; keeping the previous one');
   }
 
   #warnOfExpiry(): void {

@@ -1,10 +1,20 @@
-/** Every code of starting and stopping a node. */
+/** Errors of starting and stopping a node. */
 import { type OperationError, refused, tryLater } from '../base/errors.ts';
 
 export const stageTooSlow = (name: string, limitMs: number): OperationError =>
-  tryLater('stageTooSlow', `"${name}" did not come up within ${limitMs} ms; the log says what it did last`);
+  tryLater('stageTooSlow', {
+    problem: `The stage "${name}" did not finish within ${limitMs} ms.`,
+    fix: 'see the log for its last step.',
+  });
 
-export const stoppedMeanwhile = (): OperationError => tryLater('stopping', 'this node was stopped while it started');
+export const stoppedMeanwhile = (): OperationError =>
+  tryLater('stopping', 'The node was stopped while it was starting.');
 
 export const badCertificate = (what: string, cause?: unknown): OperationError =>
-  refused('badCertificate', cause instanceof Error ? `${what}: ${cause.message}` : what);
+  refused('badCertificate', cause instanceof Error ? `${what}: ${cause.message}` : `${what}.`);
+
+export const certificateUnreadable = (paths: string, why: string): OperationError =>
+  refused('badCertificate', {
+    problem: `Cannot read ${paths}: ${why}.`,
+    fix: 'set tls.certificate and tls.key to PEM files that this user can read, or set neither to use a self-signed certificate.',
+  });

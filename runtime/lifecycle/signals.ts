@@ -16,7 +16,7 @@ export function signalled(log: Pick<Logger, 'info' | 'warn' | 'flush'>, clock: C
         log.info({ signal }, 'stopping');
         resolve();
       } else if (nowMs - firstMs > impatientMs) {
-        log.warn({ signal }, 'stopping at once');
+        log.warn({ signal }, 'stopping immediately');
         log.flush();
         process.exit(1);
       }

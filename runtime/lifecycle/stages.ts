@@ -45,7 +45,7 @@ export class Stages {
   constructor(options: StagesOptions) {
     const { stages } = options;
     for (let i = 1; i < stages.length; i++) {
-      invariant(stages[i]!.number > stages[i - 1]!.number, 'the numbers of stages grow');
+      invariant(stages[i]!.number > stages[i - 1]!.number, 'stage numbers increase');
     }
     this.#o = options;
   }
@@ -77,14 +77,14 @@ export class Stages {
       try {
         await this.#within(startMsMax, name, async () => await stage.start?.());
       } catch (error) {
-        // A refusal has its text and its cure, and whoever started us says it; anything else is a bug.
+        // The caller prints an operating error with its fix. Anything else is a bug.
         if (error instanceof OperationError) log.info({ stage: number, name }, `stage ${name} did not start`);
         else log.error({ stage: number, name, err: error }, `stage ${name} failed to start`);
         if (clock.monotonicMs() - sinceMs >= startMsMax) this.#toStop.push(stage);
         throw error;
       }
       this.#toStop.push(stage);
-      log.info({ stage: number, name, tookMs: Math.round(clock.monotonicMs() - sinceMs) }, `stage ${name} is up`);
+      log.info({ stage: number, name, tookMs: Math.round(clock.monotonicMs() - sinceMs) }, `stage ${name} started`);
     }
   }
 
@@ -97,9 +97,9 @@ export class Stages {
       const sinceMs = clock.monotonicMs();
       try {
         await this.#within(stopMsMax, name, async () => await stage.stop?.());
-        log.info({ stage: number, name, tookMs: Math.round(clock.monotonicMs() - sinceMs) }, `stage ${name} is down`);
+        log.info({ stage: number, name, tookMs: Math.round(clock.monotonicMs() - sinceMs) }, `stage ${name} stopped`);
       } catch (error) {
-        log.error({ stage: number, name, err: error }, `stage ${name} failed to stop; going on`);
+        log.error({ stage: number, name, err: error }, `stage ${name} failed to stop; continuing`);
       }
     }
     this.#toStop = [];

@@ -1,13 +1,12 @@
 /**
- * What the core offers to its edges (`CoreTarget`), filled from the engine and the store.
- *
- * Topics of `subscribe` and `inspect` are tables: whoever knows more (mail settings, status) adds rows to them.
+ * The core's side of `CoreTarget`: it passes the commands and queries of the edges to the engine, and reads bodies from the store.
+ * It serves only this node. Topics and inspections are tables that the composition root extends.
  */
 import { actorKeys } from '../actor/actor-keys.ts';
 import { findSubjects, eventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import type { Settle } from '../actor/request.ts';
-import { OperationError, refused } from '../base/errors.ts';
+import { type OperationError, refused } from '../base/errors.ts';
 import type { Clock } from '../base/clock.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import { isKeyText } from '../store/keys.ts';
@@ -43,15 +42,15 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
     shardCount: core.directory.header.shardCount,
     ask: (request, settle) => core.engine.ask(request, counted(settle)),
     query: (request, settle) => core.engine.query(request, counted(settle)),
-    readBody: async (hash, range) => await readWhole(core, hash, range, options.clock),
+    readBody: async (hash, range) => await readInPieces(core, hash, range, options.clock),
     subscribe(topic, listener) {
       const found = topics.get(topic);
-      if (found === undefined) throw refused('unknownTopic', `there is no topic "${topic}" to subscribe to`);
+      if (found === undefined) throw refused('unknownTopic', `Cannot subscribe to the unknown topic "${topic}".`);
       return found(listener);
     },
     async inspect(topic, argument) {
       const found = inspections.get(topic);
-      if (found === undefined) throw refused('unknownTopic', `there is no topic "${topic}" to inspect`);
+      if (found === undefined) throw refused('unknownTopic', `Cannot inspect the unknown topic "${topic}".`);
       return await found(argument);
     },
     count(metric, labels, by) {
@@ -67,7 +66,7 @@ const warmedBytesMin = 128 * 1024;
  * In pieces of at most a megabyte, with room for others between them.
  * @throws {OperationError} `bodyMissing`, `bodyDamaged`
  */
-async function readWhole(
+async function readInPieces(
   core: Core,
   hash: string,
   range: { readonly offset: number; readonly length: number } | undefined,
@@ -75,14 +74,15 @@ async function readWhole(
 ): Promise<Uint8Array> {
   try {
     const info = bodyInfo(core.store, hash);
-    if (info === undefined) throw refused('bodyMissing', `there is no body ${hash}`);
+    if (info === undefined) throw refused('bodyMissing', `Message body ${hash} does not exist.`);
     const start = Math.min(range?.offset ?? 0, info.sizeBytes);
     const end = Math.min(info.sizeBytes, start + (range?.length ?? info.sizeBytes));
     const pieceAt = async (offset: number, length: number): Promise<Uint8Array> => {
       const keys = length < warmedBytesMin ? [] : bodyKeysOf(info, offset, length);
       if (keys.length > 0) await new Promise<void>((done) => core.store.warm(keys, done));
       const piece = readBody(core.store, hash, { offset, length }, info);
-      if (piece === undefined) throw refused('bodyMissing', `body ${hash} was deleted while it was read`);
+      if (piece === undefined)
+        throw refused('bodyMissing', `Message body ${hash} was deleted while it was being read.`);
       return piece;
     };
     // As it came from the store, which gives out bytes of the reader's own.
@@ -102,12 +102,12 @@ async function readWhole(
   }
 }
 
-const bodyDamaged = (hash: string, cause: unknown) =>
-  new OperationError(
+const bodyDamaged = (hash: string, cause: unknown): OperationError =>
+  refused(
+    'bodyDamaged',
     {
-      code: 'bodyDamaged',
-      transient: false,
-      text: `the stored bytes of body ${hash} fail their checksum and are not given out; other mail is not affected. Cure: look after the disk, restore this mail from a backup`,
+      problem: `Message body ${hash} failed its checksum and cannot be read. Other messages are not affected.`,
+      fix: 'check the disk, and restore this message from a backup.',
     },
     cause,
   );
@@ -191,4 +191,4 @@ function shardsIn(argument: unknown): { readonly shards?: ReadonlySet<number> } 
   return { shards: new Set(shards as number[]) };
 }
 
-const badArgument = (name: string) => refused('badArgument', `"${name}" is missing or malformed`);
+const badArgument = (name: string) => refused('badArgument', `The argument "${name}" is missing or malformed.`);

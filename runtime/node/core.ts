@@ -1,8 +1,8 @@
 /**
- * The core of a node put together: data directory, store, bodies, log, engine. Knows no mail and no threads.
+ * Opens the core of a node: the data directory, store, body tracker, log and actor engine.
  *
- * Promises: opened in an order in which each part finds what it needs, closed in reverse with nothing pending; a
- * failure on the way leaves nothing locked.
+ * Each part is opened after the parts that it needs. Closing waits until every accepted command is durable, then goes in reverse
+ * order. A failure while opening leaves nothing locked. Mail, threads and replication are left to the caller.
  */
 import type { ActorKind } from '../actor/actor.ts';
 import { Engine, type EngineReports } from '../actor/engine.ts';
@@ -24,10 +24,10 @@ import type { Store } from '../store/store.ts';
 import { dataForeign } from '../store/store-errors.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
 
-/** Fixed for ever when a cluster is created (plan §2). */
+/** Fixed when a cluster is created, because the shard of an actor is derived from its key and this count. */
 export const shardCountOfNewCluster = 256;
 
-/** What a node hands to whoever makes its log. */
+/** The parts from which `openLog` builds the log. */
 export interface CoreParts extends LogParts {
   readonly directory: DataDirectory;
 }
@@ -41,11 +41,11 @@ export interface CoreCluster {
   mayReuseSlots?(): boolean;
   /** The engine is there, and does not run yet. */
   connect?(engine: Engine): void;
-  /** What reaches all actors, wherever they live. */
+  /** Returns a target that also reaches actors on other nodes. */
   wholeTarget?(local: CoreTarget): CoreTarget;
   /** The node is about to stop: settles when others lead what it led, or after a moment. */
   handOver?(): Promise<void>;
-  /** Hears and says nothing any more; what is on its way to the disk gets there. */
+  /** Stops all communication. Writes in progress still reach the disk. */
   stop(): void | Promise<void>;
 }
 
@@ -55,7 +55,7 @@ export interface CoreOptions {
   /** Makes a new cluster of one when the directory is empty; else an empty one is refused. */
   readonly mayCreate: boolean;
   readonly kinds: ReadonlyMap<string, ActorKind>;
-  /** Who keeps the log is not the runtime's business. */
+  /** Opens the replicated log, which the runtime knows only through `NodeLog`. */
   readonly openLog: (parts: CoreParts) => Promise<CoreCluster>;
   readonly mapBytesMax?: number;
   readonly freeBytesMin?: number;
@@ -75,7 +75,7 @@ export interface Core {
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
   readonly guard: SpaceGuard;
-  /** Takes nothing more, lets what was taken become durable, closes the store and unlocks the directory. */
+  /** Rejects new commands, waits until the accepted ones are durable, closes the store and unlocks the directory. */
   close(): Promise<void>;
 }
 
@@ -159,8 +159,8 @@ export async function openCore(options: CoreOptions): Promise<Core> {
 const identityKey = rowKey([keyspace.meta, 'identity']);
 
 /**
- * The store names whose it is: a data file of another node, put here by mistake, must not pass for ours. The first
- * write also proves that the store can be written, before anything is promised on it.
+ * Checks that the store belongs to this node, so that a data file copied from another node is rejected. The first write also
+ * proves that the store is writable before any message is accepted.
  * @throws {OperationError} `dataForeign`
  */
 async function confirmStore(directory: DataDirectory, store: Store): Promise<void> {
@@ -172,7 +172,7 @@ async function confirmStore(directory: DataDirectory, store: Store): Promise<voi
     if (found.clusterId === clusterId && found.node === node) return directory.confirmStore();
     throw dataForeign(directory.storePath, `it belongs to node ${found.node} of cluster ${found.clusterId}`);
   }
-  if (hasStore) throw dataForeign(directory.storePath, 'it does not say whose it is');
+  if (hasStore) throw dataForeign(directory.storePath, 'it does not record which node owns it');
   await store.write([{ key: identityKey, value: encodeRow(1, { clusterId, node, shardCount, formatVersion }) }]);
   directory.confirmStore();
 }

@@ -77,8 +77,8 @@ function problems({ core, edges }: NodeFacts): Problem[] {
   const found: Problem[] = [];
   if (core.guard.isLow()) {
     found.push({
-      what: `no mail and no copies are taken: ${core.guard.describe()}`,
-      cure: 'free space on the disk of the data directory, or lower store.freeBytesMin',
+      what: `the node rejects new mail and replicas: ${core.guard.describe()}`,
+      cure: 'free up space on the disk of the data directory, or lower store.freeBytesMin',
     });
   }
   for (const name of edges.down) {

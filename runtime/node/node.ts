@@ -1,6 +1,6 @@
 /**
- * A running node: core, edges, health, metrics, certificate; started in stages, stopped in reverse. Knows no mail: what
- * the edges are and which topics they follow is handed in by `main.ts`.
+ * A running node: its core, edge workers, health, metrics and certificate. They start in stages and stop in reverse order.
+ * The composition root passes in everything that concerns mail or the cluster.
  */
 import type { ActorKind } from '../actor/actor.ts';
 import type { EngineReports } from '../actor/engine.ts';
@@ -150,7 +150,7 @@ export class Node {
 
   /** What the edges show. There from its stage on. */
   get certificate(): CertificatePem {
-    invariant(this.#certificate, 'the certificate is there before the edges start');
+    invariant(this.#certificate, 'the certificate is loaded before the edges start');
     return this.#certificate.current;
   }
 
@@ -196,7 +196,7 @@ export class Node {
       topics: new Map([['storageLow', space.topic], ['closed', this.#closedTopic], ...topics(core)]),
       inspections: this.#inspections(core),
       counts: this.#counts,
-      unknownMetric: (name) => log.warn({ name }, 'a worker counts what is in no table'),
+      unknownMetric: (name) => log.warn({ name }, 'a worker reported an undeclared metric'),
     });
     this.#target = core.cluster.wholeTarget?.(local) ?? local;
     // Last: its timer keeps the process alive, and a stage that failed is not stopped.
@@ -247,7 +247,7 @@ export class Node {
       log,
       changed: (pem) => {
         this.#o.edges.reloadCertificate(pem).catch((error: unknown) => {
-          log.error({ err: error }, 'the edges did not take the new certificate');
+          log.error({ err: error }, 'the workers failed to load the new certificate');
         });
       },
     });
@@ -272,10 +272,14 @@ export class Node {
 
   async #setUp(): Promise<void> {
     const { setUp } = this.#o;
-    invariant(this.#target, 'the core is up when something is set up');
+    invariant(this.#target, 'the core starts before the setup stage');
     if (setUp !== undefined) {
-      const chance = { clock: systemClock, random: systemRandom };
-      const core = new LocalCore({ target: this.#target, ...chance, timeoutMs: setUpMs.call });
+      const core = new LocalCore({
+        target: this.#target,
+        clock: systemClock,
+        random: systemRandom,
+        timeoutMs: setUpMs.call,
+      });
       this.#setUpCore = core;
       await setUp(core).catch((error: unknown) => {
         core.close();
@@ -291,8 +295,7 @@ function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineRepor
   return {
     bug(what, error) {
       counts.counter('ringpost_bugs_total', 'actor').add();
-      const words =
-        error instanceof CorruptRowError ? 'stored data fails its checksum' : 'an error that nobody foresaw';
+      const words = error instanceof CorruptRowError ? 'stored data failed its checksum' : 'unexpected error';
       log.error({ err: error }, `${what}: ${words}`);
     },
     turn: (tookMs) => turnSeconds.observe(tookMs / 1_000),
@@ -302,7 +305,10 @@ function reportsTo(log: Logger, counts: NodeCounts<RuntimeMetrics>): EngineRepor
     },
     noticeFailed(kind, what, error, isDead) {
       if (isDead) counts.counter('ringpost_dead_letters_total', kind).add();
-      log.error({ err: error, isDead }, isDead ? `${what}: became a dead letter` : `${what}: failed, is tried again`);
+      log.error(
+        { err: error, isDead },
+        isDead ? `${what}: failed permanently and became a dead letter` : `${what}: failed and will be retried`,
+      );
     },
   };
 }

@@ -27,7 +27,7 @@ export class CounterFamily {
   of(label: string): Counter {
     const known = this.#counters.get(label);
     if (known !== undefined) return known;
-    // A stranger may choose the label (an error's code, say): he must not grow our memory or the scrape.
+    // A remote peer may choose the label, such as a reply code, so the number of values is limited.
     if (this.#counters.size >= this.#valuesMax && label !== 'other') return this.of('other');
     const counter = new Counter();
     this.#counters.set(label, counter);

@@ -42,7 +42,7 @@ export class Health {
   }
 
   #set(condition: Condition): void {
-    invariant(this.#conditions.has(condition.name), `health knows the condition ${condition.name}`);
+    invariant(this.#conditions.has(condition.name), `the readiness condition ${condition.name} is declared`);
     const wasReady = this.report().isReady;
     this.#conditions.set(condition.name, condition);
     const report = this.report();

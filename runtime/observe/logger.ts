@@ -1,9 +1,9 @@
 /**
- * Log lines: JSON on stderr, one object a line. The only importer of pino.
+ * Writes log lines to standard error, one JSON object per line. This is the only importer of pino.
  *
- * Workers write to the same descriptor themselves, so that the core does not pay for their lines. The core does not wait
- * for whoever reads its log: it writes asynchronously, and drops lines rather than memory when the reader hangs. No log is worth the
- * node: where lines cannot be written (`line-output.ts`), it goes on without them.
+ * Workers write to the descriptor themselves, which costs the core nothing. Lines of up to 4 KiB (PIPE_BUF) never interleave.
+ * The core writes asynchronously and drops lines beyond a backlog of 4 MiB, so a stalled reader cannot block it. When lines cannot
+ * be written at all (`line-output.ts`), the node continues without them.
  */
 import { pino, stdTimeFunctions } from 'pino';
 import { LineOutput } from './line-output.ts';

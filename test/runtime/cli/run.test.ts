@@ -31,7 +31,7 @@ void test('--version and --help are no errors, and go to standard output', async
 
 void test('config: a right one is confirmed, a wrong key is refused with the nearest one', async () => {
   const right = await say(['config', 'check', '--set', 'smtp.listen=127.0.0.1:2525']);
-  assert.match(right.text, /The configuration is right\. Not default:\n {2}smtp\.listen from --set/);
+  assert.match(right.text, /The configuration is valid\. Keys that are set:\n {2}smtp\.listen from --set/);
   const wrong = await say(['config', 'check', '--set', 'smtp.lisen=:25']);
   assert.equal(wrong.status, 1);
   assert.match(wrong.err, /smtp\.listen/);

@@ -90,7 +90,7 @@ void test('a configured pair is used; one that cannot be is a refusal to start',
   certificate.close();
   const refused = { code: 'badCertificate', transient: false };
   await put(directory, { ...pem, key: (await make('b.example.org')).key });
-  await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /not that of/ });
+  await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /does not match/ });
   await put(directory, { ...pem, certificate: 'rubbish' });
   await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /no PEM certificate/ });
   await rm(configured.key);
@@ -107,7 +107,7 @@ void test('a new pair on disk comes into use; a bad one leaves the old in use an
   await certificate.look();
   await certificate.look();
   assert.deepEqual(certificate.current, old);
-  assert.deepEqual(lines, ['the new certificate cannot be used; the one before stays in use']);
+  assert.deepEqual(lines, ['the new certificate is unusable; keeping the previous one']);
   await writeFile(configured.key, next.key);
   await certificate.look();
   await certificate.look();
