@@ -34,8 +34,8 @@ export const clusterRows: readonly CliRow[] = [
     permission,
     summary: 'Show the health of the cluster, its problems and their fixes',
     details:
-      'Shows the view of the node you run it on. With --json: `isHealthy`, `faultTolerance`, `nodes`, ' +
-      '`shards {total, served, atGoal, fullyReplicated, byReplicas, byState}` and `problems {code, nodes, shards, text, cure}`.',
+      'Shows the view of the node you run it on. --json adds fields for scripts: isHealthy, faultTolerance, shard counts by state ' +
+'and by number of replicas, and a code with the affected nodes and shards for each problem.',
     examples: ['ringpost cluster status', 'ringpost cluster status --json --data /var/lib/ringpost'],
     needs: 'node',
     async run(cli) {
