@@ -1,5 +1,5 @@
 /**
- * The mesh's listeners: mutual TLS, and the one thing that a stranger may do (plan §8).
+ * The mesh's listeners: mutual TLS, and the one thing that a stranger may do.
  *
  * Promises: whoever shows no certificate of this cluster's authority reaches `POST /v1/join` and nothing else, within bounds
  * of size, time and number; nodes get in however many strangers hold a connection open.

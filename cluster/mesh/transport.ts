@@ -11,7 +11,7 @@
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 
-/** Three sockets per pair, so that a large body never delays a vote (plan §13). */
+/** Three sockets per pair, so that a large body never delays a vote. */
 export type Lane = 'control' | 'log' | 'bulk';
 
 /** Plain data (arrays, objects, strings, numbers, booleans, null, Uint8Array); it must not change after `send`. */

@@ -1,5 +1,5 @@
 /**
- * The port to the other nodes over WebSockets and mutual TLS: three sockets a pair (plan §13).
+ * The port to the other nodes over WebSockets and mutual TLS: three sockets a pair.
  *
  * Promises: those of `transport.ts`, and: the node with the smaller name dials; a link of a newer life of the peer, or a
  * newer one of the same, takes the place of the old one (`unlinked`, then `linked`); a peer that sends what cannot be,

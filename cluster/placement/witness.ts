@@ -1,6 +1,6 @@
 /**
  * Which node is the witness of all shards, and when a shard takes one: two full nodes and a witness survive the loss of any
- * one of three (plan §8).
+ * one of three.
  *
  * Promises: a witness votes only beside two that hold the mail, so it never stands in for a copy; with three full nodes it
  * votes nowhere. The metadata has no mail: there a witness holds a copy and votes like any other.

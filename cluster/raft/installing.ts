@@ -1,5 +1,5 @@
 /**
- * The follower's side of a snapshot [R §5.3; plan §6]: give up the state, take the log from `base` on while the state is
+ * The follower's side of a snapshot [R §5.3]: give up the state, take the log from `base` on while the state is
  * copied, and count as whole only when the copy is.
  *
  * Promises: all that was acked while the member was whole and may be committed lies at or before the base, so that it may

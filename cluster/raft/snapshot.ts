@@ -6,7 +6,7 @@
  *                     again after retryMs <── could not be <─┴─> installed: an ack without `isInstalling` ends it
  *
  * `base` is the last place that is committed and durable here. The host begins to read the state only when all of it is
- * applied; what the copy holds beyond does no harm, since entries are absolute puts and deletes (plan §6).
+ * applied; what the copy holds beyond does no harm, since entries are absolute puts and deletes.
  *
  * Leaves to others: the bytes (host), the follower's side (`installing.ts`).
  */

@@ -3,7 +3,7 @@
  *
  * Promises: pure but for `group`, which is changed in place (copying it would cost more than the step); the same group,
  * events and times give the same effects.
- * Leaves to others: one file a rule; see README.md.
+ * Leaves to others: the rules themselves, one to a file.
  */
 import type { LogIndex, NodeId, Term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

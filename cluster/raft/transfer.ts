@@ -11,7 +11,7 @@ export function onTransfer(group: RaftGroup, out: Draft, to: NodeId): void {
   const target = group.followers.get(to);
   if (group.role !== 'leader') out.refuse('transfer', 'notLeader');
   else if (group.transfer !== null) out.refuse('transfer', 'transferring');
-  // A learner has no vote to win with, and the witness holds no mail (plan §8).
+  // A learner has no vote to win with, and the witness holds no mail.
   else if (target === undefined || !target.isVoter || target.isWitness) out.refuse('transfer', 'noSuchNode');
   else if (!target.isAlive || target.isInstalling) out.refuse('transfer', 'notCaughtUp');
   else {

@@ -1,5 +1,5 @@
 /**
- * The witness: a voter that holds positions and no mail (plan §8).
+ * The witness: a voter that holds positions and no mail.
  *
  * While both full nodes live, an entry is committed when both have it; the witness must not know of it earlier. Else
  * the leader and the witness alone would commit what is on one disk only, and after that leader's death the survivor,

@@ -25,7 +25,7 @@ export interface HostOptions {
   readonly random: Random;
   readonly transport: Transport;
   readonly limits: Pick<Limits, 'groupCommitBytesMax' | 'bodyInlineBytesMax' | 'frameBytesMax' | 'frameMessagesMax'>;
-  /** Liveness's word: this node hears a living leader of the group, so it helps nobody to unseat that (plan §7). */
+  /** Liveness's word: this node hears a living leader of the group, so it helps nobody to unseat that. */
   readonly hearsLeader: (shard: ShardId) => boolean;
   /** Liveness's ear. What replicas are at the start, `status` says. */
   readonly watch?: GroupWatch;

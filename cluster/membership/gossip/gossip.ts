@@ -1,5 +1,5 @@
 /**
- * What nodes have heard of each other: addresses, versions, load. Hints only: nothing here decides anything (plan §8).
+ * What nodes have heard of each other: addresses, versions, load. Hints only: nothing here decides anything.
  *
  *     say(own) ──┐                           ┌──> changed(node): whoever dials looks again
  *     a hello ───┼──> table: newest of each ─┤

@@ -1,5 +1,5 @@
 /**
- * When this node should campaign, and for which groups (plan §7).
+ * When this node should campaign, and for which groups.
  *
  * A group of which this replica may become leader is in want of one when
  * (a) the node of its known leader is suspect, or

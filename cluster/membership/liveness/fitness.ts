@@ -1,6 +1,6 @@
 /**
  * Whether this node should lead at all: its disk and its loop get work done, and its wall clock agrees with the
- * others' (plan §6, §7).
+ * others'.
  *
  * Leaves to others: handing leaders over (`groups/`), judging peers (`peer-state.ts`).
  */

@@ -1,6 +1,6 @@
 /**
  * Time as far as this node itself was running: an event-loop stall, a stopped process or a suspended machine must
- * never make the others look dead (plan §7).
+ * never make the others look dead.
  *
  * Promises: grows with the clock, less what lay in gaps in which this node was not scheduled.
  * Asked of the caller: an event at least every `pingEveryMs`, so that a longer gap means something.

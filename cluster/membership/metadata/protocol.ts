@@ -1,5 +1,5 @@
 /**
- * All that the metadata group can be asked: who is in the cluster, and who may come in (plan §8).
+ * All that the metadata group can be asked: who is in the cluster, and who may come in.
  *
  * It is an actor like any other, with one instance, on a shard of its own behind all others (`metadataShard`). Its copies
  * are on every node: a few vote, the others learn, so that each node reads the map from its own disk.
@@ -16,7 +16,7 @@ import type { Duties } from './duties.ts';
 export type NodeState = 'member' | 'leaving' | 'removed';
 
 /**
- * `full`: holds mail and may lead. `witness`: votes and remembers how far logs are, and holds no mail (plan §8). It is what a
+ * `full`: holds mail and may lead. `witness`: votes and remembers how far logs are, and holds no mail. It is what a
  * node was let in as, for ever.
  */
 export type NodeRole = 'full' | 'witness';

@@ -86,7 +86,7 @@ export class RandomOracle {
     this.committedMax = Math.max(this.committedMax, group.committedIndex);
   }
 
-  /** Plan §8. What it holds of this leader's log, or is sent, each other full voter that lives has on its disk. */
+  /** The witness is never ahead: what it holds of this leader's log, or is sent, each other full voter that lives has on its disk. */
   #witnessNeverAhead(hosts: readonly SimpleHost[], { id, group }: SimpleHost, { messages, append }: Effects): void {
     const { witness, voters } = group.configuration;
     const sent = messages.find(({ to, message }) => to === witness && message.kind === 'append')?.message;

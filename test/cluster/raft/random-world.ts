@@ -207,7 +207,7 @@ export class RandomWorld {
       (other) =>
         other !== host &&
         other.group.role === 'leader' &&
-        // One of an older term cannot lead this host any more (plan §7).
+        // One of an older term cannot lead this host any more.
         other.group.term >= host.group.term &&
         this.#isLinked(host, other) &&
         !this.#holdsDead(host, other),
