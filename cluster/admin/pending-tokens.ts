@@ -1,10 +1,8 @@
 /**
- * Tokens that were made while no node ran on the directory: kept beside it, until the node commits them at its next start.
+ * Join tokens created while the node is stopped. They wait in its data directory until the node commits them at its next start, so
+ * `token create` works before or after `start`.
  *
- * So `init`, `token create`, `join` and `start` work in any order. Only the hash of a secret is kept, as in the cluster itself.
- *
- * Promises: the file is replaced as a whole; a token is in it when its text is shown; no node starts meanwhile.
- * Leaves to others: whether a token is good (`metadata/`).
+ * Only the hash of a secret is stored. The file is replaced atomically, under the directory lock, before the token is printed.
  */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

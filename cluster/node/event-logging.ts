@@ -20,7 +20,7 @@ export function toldEvents(log: Logger, reporting: StatusReporter): ToldEvents {
       log.info({ peer: node, isAlive }, isAlive ? `${node} is up` : `${node} is down`);
       reporting.alive(node, isAlive);
     },
-    shouldLead: (shouldLead, reason, fix?: string) => {
+    shouldLead: (shouldLead, reason, fix) => {
       const message = explained(fix === undefined ? reason : { problem: `${reason}.`, fix });
       log.warn(
         { shouldLead },

@@ -11,7 +11,7 @@ import type { PeerRefusal } from '../mesh/refusal-log.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { generationOver } from '../admin/quorum-recovery/codes.ts';
 
-export interface DisowningOptions {
+export interface EvictionDetectorOptions {
   readonly self: NodeId;
   /** Null: not read yet by this start. */
   readonly map: () => Pick<ClusterMap, 'nodes'> | null;
@@ -23,11 +23,11 @@ export interface DisowningOptions {
 }
 
 export class EvictionDetector {
-  readonly #o: DisowningOptions;
+  readonly #o: EvictionDetectorOptions;
   /** Peers that reject this node permanently. */
   readonly #by = new Set<string>();
 
-  constructor(options: DisowningOptions) {
+  constructor(options: EvictionDetectorOptions) {
     this.#o = options;
   }
 

@@ -13,7 +13,7 @@ import { theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import type { JoinTokenOrder, MadeToken } from '../admin/status/report.ts';
 
-export interface JoiningOptions extends Pick<JoinDoorOptions, 'planOf'> {
+export interface JoinServiceOptions extends Pick<JoinDoorOptions, 'planOf'> {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -30,12 +30,12 @@ export interface JoiningOptions extends Pick<JoinDoorOptions, 'planOf'> {
 const againMs = 1_000;
 
 export class JoinService {
-  readonly #o: JoiningOptions;
+  readonly #o: JoinServiceOptions;
   /** Takes what a joiner posted. */
   readonly door: ReturnType<typeof openJoinDoor>;
   #cancel = (): void => undefined;
 
-  constructor(options: JoiningOptions) {
+  constructor(options: JoinServiceOptions) {
     this.#o = options;
     const { commands, clock, log, identity, planOf, staleToken } = options;
     this.door = openJoinDoor({

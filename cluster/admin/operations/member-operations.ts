@@ -21,7 +21,7 @@ import type { Newcomer, MemberPlan } from '../../membership/member-plan.ts';
 import { judgeOrder, refuseWhileStarting } from './safety-checks.ts';
 import type { MemberAnswer, MemberOrder } from './orders.ts';
 
-export interface OperatingOptions {
+export interface MemberOperationsOptions {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly commands: Pick<MetadataClient, 'ask'>;
@@ -40,9 +40,9 @@ export interface AskedOrder {
 const drained: Explanation = { problem: 'The node is drained.', fix: 'run "ringpost undrain".' };
 
 export class MemberOperations {
-  readonly #o: OperatingOptions;
+  readonly #o: MemberOperationsOptions;
 
-  constructor(options: OperatingOptions) {
+  constructor(options: MemberOperationsOptions) {
     this.#o = options;
   }
 

@@ -17,12 +17,12 @@ import { formatGeneration } from '../../mesh/generation.ts';
 import { FrameFields } from '../../rpc/frame-fields.ts';
 import { type PeerCalls, refusal } from '../../rpc/peer-calls.ts';
 import { kind } from '../../rpc/wire.ts';
-import { isOvertaken, noAnswer } from './codes.ts';
+import { promotionOvertaken, noAnswer } from './codes.ts';
 import { divisionOf } from './division.ts';
 import { type CopiesView, copiesOf, type Holdings, withChannels } from './holdings.ts';
 import { decodeDivision, decodeHoldings, decodeNodes, encodeDivision, encodeHoldings, step } from './wire.ts';
 
-export interface AgreementOptions extends CopiesView {
+export interface PromotionAgreementOptions extends CopiesView {
   readonly host: CopiesView['host'] & Pick<GroupHost, 'halt' | 'drained' | 'waitingRows'>;
   readonly store: ReadableStore;
   readonly shardCount: number;
@@ -40,14 +40,14 @@ export interface AgreementOptions extends CopiesView {
 /** A node that halts writes a checkpoint first. */
 const answerMsMax = 8_000;
 
-export class Agreement {
-  readonly #o: AgreementOptions;
+export class PromotionAgreement {
+  readonly #o: PromotionAgreementOptions;
   /** The attempt for which this node was halted last. */
   #attempt: { readonly generation: number; readonly survivors: readonly NodeId[] } | null = null;
   #prepared: PromotionOrder | null;
   #ordered: PromotionOrder | null = null;
 
-  constructor(options: AgreementOptions) {
+  constructor(options: PromotionAgreementOptions) {
     this.#o = options;
     const { calls, prepared, shardCount } = options;
     this.#prepared = prepared;
@@ -144,7 +144,7 @@ export class Agreement {
   }
 
   #halt(generation: number, survivors: readonly NodeId[]): void {
-    if (this.#ordered !== null) throw isOvertaken(this.#o.self);
+    if (this.#ordered !== null) throw promotionOvertaken(this.#o.self);
     this.#attempt = { generation, survivors };
     this.#o.host.halt();
     this.#o.halted();
@@ -159,6 +159,6 @@ export class Agreement {
   }
 
   #requireAttempt(generation: number): void {
-    if (this.#ordered !== null || this.#attempt?.generation !== generation) throw isOvertaken(this.#o.self);
+    if (this.#ordered !== null || this.#attempt?.generation !== generation) throw promotionOvertaken(this.#o.self);
   }
 }

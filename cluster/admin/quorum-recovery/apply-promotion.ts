@@ -72,9 +72,9 @@ export async function standAlone(o: StandingAlone): Promise<void> {
 }
 
 /** The same for the shards whose recovery source is this node. It drops its replicas of the others. */
-export async function takeShare(o: StandingAlone, self: NodeId, { heirs, floors }: Division): Promise<void> {
-  const shards = heirs.flatMap(({ node }, shard) => (node === self ? [shardId(shard)] : []));
-  await o.host.inherit(heirs);
+export async function takeShare(o: StandingAlone, self: NodeId, { sources, floors }: Division): Promise<void> {
+  const shards = sources.flatMap(({ node }, shard) => (node === self ? [shardId(shard)] : []));
+  await o.host.inherit(sources);
   await repairShards(o, shards, () => raisedChannels(o.store, shards, floors));
 }
 

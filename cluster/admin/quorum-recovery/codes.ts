@@ -11,19 +11,19 @@ export const noMapYet = (): OperationError =>
     fix: 'run "ringpost promote" on a node that has been a member for longer.',
   });
 
-export const isLone = (node: NodeId): OperationError =>
+export const alreadySingleNode = (node: NodeId): OperationError =>
   refused('promotionRefused', {
     problem: `${node} is the only node of its cluster and already has a quorum.`,
     fix: 'run "ringpost status" to look for other problems.',
   });
 
-export const isWitnessHere = (node: NodeId): OperationError =>
+export const witnessCannotPromote = (node: NodeId): OperationError =>
   refused('promotionRefused', {
     problem: `${node} is a witness and stores no mail.`,
     fix: 'run "ringpost promote" on a node that stores mail.',
   });
 
-export const majorityLives = (alive: number, all: number): OperationError =>
+export const quorumIntact = (alive: number, all: number): OperationError =>
   refused('promotionRefused', {
     problem: `${alive} of ${all} nodes are up, which is a majority. The cluster is accepting mail or will be shortly, so it needs no recovery.`,
     fix:
@@ -31,7 +31,7 @@ export const majorityLives = (alive: number, all: number): OperationError =>
       'and try again.',
   });
 
-export const majorityByWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>
+export const quorumIntactWithWitness = (alive: number, all: number, witnesses: readonly NodeId[]): OperationError =>
   refused('promotionRefused', {
     problem:
       `${alive} of ${all} nodes are up, which is a majority with the witness. All shards accept mail, except those whose newest ` +
@@ -41,7 +41,7 @@ export const majorityByWitness = (alive: number, all: number, witnesses: readonl
       `stop the witness (${list(witnesses)}) and try again. This discards those changes.`,
   });
 
-export const fellowsMissing = (nodes: readonly NodeId[]): OperationError =>
+export const survivorsMissing = (nodes: readonly NodeId[]): OperationError =>
   refused('promotionRefused', {
     problem: `This node cannot reach ${list(nodes)}, which another node can reach or which took part in an unfinished promotion.`,
     fix:
@@ -49,7 +49,7 @@ export const fellowsMissing = (nodes: readonly NodeId[]): OperationError =>
       'promotion.json from their data directories, and start them again.',
   });
 
-export const notWhole = (count: number, shards: string): OperationError =>
+export const lossNotAccepted = (count: number, shards: string): OperationError =>
   refused('promotionRefused', {
     problem: `No running node has a complete replica of ${formatPlural(count, 'shard')} (${shards}).`,
     fix:
@@ -57,7 +57,7 @@ export const notWhole = (count: number, shards: string): OperationError =>
       'addresses, domains and settings.',
   });
 
-export const nothingLacks = (): OperationError =>
+export const noLossToAccept = (): OperationError =>
   refused('promotionRefused', {
     problem: 'Every shard has a complete replica, which does not match --accept-loss.',
     fix: 'check which nodes would be removed, and omit --accept-loss.',
@@ -75,13 +75,13 @@ export const noAnswer = (node: NodeId): OperationError =>
     fix: 'check that it is running the same version as this node, then run the command again.',
   });
 
-export const isOvertaken = (node: NodeId): OperationError =>
+export const promotionOvertaken = (node: NodeId): OperationError =>
   tryLater('promotionCutOff', {
     problem: `${node} has restarted or is taking part in another promotion.`,
     fix: 'run the command again, on one node only.',
   });
 
-export const notWholeAnyMore = (count: number, shards: string): OperationError =>
+export const replicaFoundCorrupt = (count: number, shards: string): OperationError =>
   refused('promotionRefused', {
     problem: `The promotion was cancelled: this node's replica of ${formatPlural(count, 'shard')} (${shards}) was found to be corrupt.`,
     fix: 'start this node again, which changes nothing. Then start a node that has an intact replica, or promote that node.',

@@ -12,14 +12,14 @@ import { type Copy, keptKinds, type Holdings } from './holdings.ts';
 export interface Division {
   readonly survivors: readonly NodeId[];
   /** By shard; the metadata's last. */
-  readonly heirs: readonly Heir[];
+  readonly sources: readonly Heir[];
   readonly floors: ChannelFloors;
 }
 
 /** @param all of halted nodes, the one that was asked first */
 export function divisionOf(all: readonly Holdings[]): Division {
   const ends: ChannelEnds[] = [];
-  const heirs = all[0]!.copies.map((_, shard): Heir => {
+  const sources = all[0]!.copies.map((_, shard): Heir => {
     const { node, copy } = bestCopyOf(all, shard);
     const reached = all.map(({ copies }) => copies[shard]!.reached);
     const behind = {
@@ -30,7 +30,7 @@ export function divisionOf(all: readonly Holdings[]): Division {
     return { node, behind, isEmpty: copy.kept === 'none' };
   });
   // The metadata have no channels.
-  return { survivors: all.map(({ node }) => node), heirs, floors: floorsOf(ends.slice(0, -1)) };
+  return { survivors: all.map(({ node }) => node), sources, floors: floorsOf(ends.slice(0, -1)) };
 }
 
 /** Of those that are alike, the first. */

@@ -8,14 +8,14 @@ import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts
 import { type ClusterMap, isWitness } from '../../membership/metadata/protocol.ts';
 import type { PromotionWish } from '../status/report.ts';
 import {
-  fellowsMissing,
-  isLone,
-  isWitnessHere,
-  majorityByWitness,
-  majorityLives,
+  survivorsMissing,
+  alreadySingleNode,
+  witnessCannotPromote,
+  quorumIntactWithWitness,
+  quorumIntact,
   noMapYet,
-  nothingLacks,
-  notWhole,
+  noLossToAccept,
+  lossNotAccepted,
 } from './codes.ts';
 import { bestCopyOf } from './division.ts';
 import { type Holdings, isLacking, type Kept } from './holdings.ts';
@@ -106,33 +106,33 @@ function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Refus
   if (map === null) return ['mapUnknown', noMapYet()];
   const members = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
   const own = members.find(({ id }) => id === self);
-  if (own !== undefined && isWitness(own)) return ['witness', isWitnessHere(self)];
+  if (own !== undefined && isWitness(own)) return ['witness', witnessCannotPromote(self)];
   const others = members.filter(({ id }) => id !== self);
   const alive = others.filter(({ id }) => isAlive(id)).length + 1;
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||
     shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);
   // A node may have been removed that shards still count on: a recovery source before they were replicated, or one that died as it left.
-  if (others.length === 0 && !isAnyStopped) return ['singleNode', isLone(self)];
+  if (others.length === 0 && !isAnyStopped) return ['singleNode', alreadySingleNode(self)];
   if (alive * 2 > members.length && !isAnyStopped) {
     // A witness that is ahead refuses its vote indefinitely. From here that looks the same as a cut behind which the missing node serves
     // with it, so it has to be stopped: that ends both.
     const witnesses = others.filter((node) => isWitness(node) && isAlive(node.id)).map(({ id }) => id);
     const restsOnWitness = (alive - witnesses.length) * 2 <= members.length;
     return restsOnWitness
-      ? ['hasQuorumWithWitness', majorityByWitness(alive, members.length, witnesses)]
-      : ['hasQuorum', majorityLives(alive, members.length)];
+      ? ['hasQuorumWithWitness', quorumIntactWithWitness(alive, members.length, witnesses)]
+      : ['hasQuorum', quorumIntact(alive, members.length)];
   }
   const missing = new Set(holdings.flatMap(({ fellows }) => fellows));
   for (const { node } of holdings) missing.delete(node);
-  if (missing.size > 0) return ['survivorsMissing', fellowsMissing([...missing])];
+  if (missing.size > 0) return ['survivorsMissing', survivorsMissing([...missing])];
   const lacking = shards.filter(isLacking).map(({ shard }) => shard);
   // The map in memory may have outlived its copy, and no node could recreate it.
   if (shards[map.shardCount]?.kept === 'none') return ['mapUnknown', noMapYet()];
   // By their number: the same command, repeated while one more node is down, must not give up more.
   if (lacking.length === (wish.lacking ?? 0)) return null;
-  if (lacking.length === 0) return ['noLoss', nothingLacks()];
-  return ['lossNotAccepted', notWhole(lacking.length, namedShards(lacking))];
+  if (lacking.length === 0) return ['noLoss', noLossToAccept()];
+  return ['lossNotAccepted', lossNotAccepted(lacking.length, namedShards(lacking))];
 }
 
 /** The first dozen. */

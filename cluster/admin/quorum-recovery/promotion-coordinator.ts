@@ -16,15 +16,15 @@ import { nextGeneration, ordinalOf } from '../../mesh/generation.ts';
 import { isWitness, theCluster } from '../../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../../membership/metadata-client.ts';
 import type { PromotionWish } from '../status/report.ts';
-import { Agreement } from './agreement.ts';
+import { PromotionAgreement } from './agreement.ts';
 import { type Promotion, standAlone, takeShare } from './apply-promotion.ts';
-import { notWholeAnyMore, planChanged } from './codes.ts';
+import { replicaFoundCorrupt, planChanged } from './codes.ts';
 import { type Holdings, isLacking, keptOf } from './holdings.ts';
 import { namedShards, planOf, type PromotionPlan, type PromotionUnderWay } from './plan.ts';
 import type { PromotionFiles } from './promotion-files.ts';
 import { decodeDivision } from './wire.ts';
 
-export interface PromotionsOptions {
+export interface PromotionCoordinatorOptions {
   readonly parts: LogParts;
   readonly files: PromotionFiles;
   /** What this start has found on disk; null: nothing. */
@@ -44,19 +44,19 @@ const restartAfterMs = 200;
 const againMs = 500;
 
 export class PromotionCoordinator {
-  readonly #o: PromotionsOptions;
-  readonly #agreement: Agreement;
+  readonly #o: PromotionCoordinatorOptions;
+  readonly #agreement: PromotionAgreement;
   /** What this start carries out, until it is closed. */
   #order: Promotion | null;
   #isStopped = false;
   #cancel: () => void = () => undefined;
 
-  constructor(options: PromotionsOptions) {
+  constructor(options: PromotionCoordinatorOptions) {
     this.#o = options;
     const { parts, files, order, cluster, restart, log } = options;
     const prepared = order?.isPrepared ? order : null;
     this.#order = prepared === null ? order : null;
-    this.#agreement = new Agreement({
+    this.#agreement = new PromotionAgreement({
       ...parts,
       host: cluster.host,
       calls: cluster.calls,
@@ -115,13 +115,13 @@ export class PromotionCoordinator {
     const generation = ordinalOf(order.generation);
     const standing = { ...parts, host: cluster.host, kinds };
     if (order.division === undefined) {
-      await this.#requireWhole();
+      await this.#requireIntact();
       log.warn({ generation }, 'promotion: this node continues alone, and the other nodes are removed');
       await standAlone(standing);
     } else {
       const division = decodeDivision(order.division, parts.shardCount);
-      const { survivors, heirs } = division;
-      const empty = heirs.flatMap(({ isEmpty }, shard) => (isEmpty ? [shard] : []));
+      const { survivors, sources } = division;
+      const empty = sources.flatMap(({ isEmpty }, shard) => (isEmpty ? [shard] : []));
       log.warn(
         { generation, survivors, empty },
         'promotion: the surviving nodes continue, and the other nodes are removed',
@@ -187,12 +187,12 @@ export class PromotionCoordinator {
   }
 
   /** What was whole when the operator asked may be found corrupt by this start. */
-  async #requireWhole(): Promise<void> {
+  async #requireIntact(): Promise<void> {
     const { self } = this.#o.parts;
     const lacking = this.#o.cluster.host.status().filter((group) => isLacking({ kept: keptOf(group, self) }));
     if (lacking.length === 0) return;
     await this.#o.files.removeOrder();
-    throw notWholeAnyMore(lacking.length, namedShards(lacking.map(({ shard }) => shard)));
+    throw replicaFoundCorrupt(lacking.length, namedShards(lacking.map(({ shard }) => shard)));
   }
 }
 

@@ -38,21 +38,21 @@ export function decodeHoldings(node: NodeId, value: unknown, shardCount: number)
   return { node, fellows, isHalted, copies };
 }
 
-export function encodeDivision({ survivors, heirs, floors }: Division): unknown {
-  const each = heirs.map(({ node, behind, isEmpty }) => [survivors.indexOf(node), behind.index, behind.term, isEmpty]);
+export function encodeDivision({ survivors, sources, floors }: Division): unknown {
+  const each = sources.map(({ node, behind, isEmpty }) => [survivors.indexOf(node), behind.index, behind.term, isEmpty]);
   return [survivors, each, floors];
 }
 
 export function decodeDivision(value: unknown, shardCount: number): Division {
   const fields = new FrameFields(value);
   const survivors = decodeNodes(fields);
-  const heirs = ofEachGroup(fields, shardCount).map((heir) => ({
-    node: survivors[heir.count('heir', survivors.length - 1)]!,
-    behind: decodePosition(heir),
-    isEmpty: heir.flag('isEmpty'),
+  const sources = ofEachGroup(fields, shardCount).map((source) => ({
+    node: survivors[source.count('source', survivors.length - 1)]!,
+    behind: decodePosition(source),
+    isEmpty: source.flag('isEmpty'),
   }));
   const floors = fields.list('floors', shardCount).map((each) => decodeSequences(new FrameFields([each]), shardCount));
-  return { survivors, heirs, floors };
+  return { survivors, sources, floors };
 }
 
 export function decodeNodes(fields: FrameFields): readonly NodeId[] {

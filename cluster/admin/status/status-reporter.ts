@@ -16,7 +16,7 @@ import { keepsUp } from '../../placement/next-move.ts';
 import { moverSettings } from '../../placement/settings.ts';
 import type { ClaimReport, ClusterReport, GroupReport, PeerReport, PlacementReport, TakeoverReport } from './report.ts';
 
-export interface ReportingOptions {
+export interface StatusReporterOptions {
   readonly clock: Clock;
   readonly self: NodeId;
   readonly version: string;
@@ -46,7 +46,7 @@ export class StatusReporter {
   unfitReason: Message | null = null;
   /** Why the node was last drained. Liveness passes on only the text, so the fix is kept here. */
   drainReason: Message | null = null;
-  readonly #o: ReportingOptions;
+  readonly #o: StatusReporterOptions;
   readonly #startedMs: number;
   readonly #sinceMs = new Map<NodeId, number>();
   readonly #oneDisk = new SingleCopyTracker();
@@ -58,7 +58,7 @@ export class StatusReporter {
     | { readonly cluster: ClusterParts; readonly transport: WebSocketTransport; readonly gossip: Gossip }
     | undefined;
 
-  constructor(options: ReportingOptions) {
+  constructor(options: StatusReporterOptions) {
     this.#o = options;
     this.#startedMs = options.clock.nowMs();
   }

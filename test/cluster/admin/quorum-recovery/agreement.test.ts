@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PromotionOrder } from '../../../../cluster/identity/identity-files.ts';
 import { linkRefusals } from '../../../../cluster/mesh/codes.ts';
-import { Agreement } from '../../../../cluster/admin/quorum-recovery/agreement.ts';
+import { PromotionAgreement } from '../../../../cluster/admin/quorum-recovery/agreement.ts';
 import { FrameFields } from '../../../../cluster/rpc/frame-fields.ts';
 import type { Serve } from '../../../../cluster/rpc/peer-calls.ts';
 import { type NodeId, nodeId } from '../../../../runtime/base/ids.ts';
@@ -15,7 +15,7 @@ const [first, second] = [2 ** 33 + 1, 2 ** 33 + 2];
 class Survivors {
   readonly world = new GroupsWorld({ nodes: [n1, n2] });
   readonly files = new Map<NodeId, PromotionOrder>();
-  readonly agreements = new Map<NodeId, Agreement>();
+  readonly agreements = new Map<NodeId, PromotionAgreement>();
   /** Answers that get through from now on. */
   answers = Number.POSITIVE_INFINITY;
   readonly #serves = new Map<NodeId, Serve>();
@@ -28,7 +28,7 @@ class Survivors {
     this.world.crash(self);
     this.world.start(self);
     const { host, store } = this.world.node(self);
-    const agreement = new Agreement({
+    const agreement = new PromotionAgreement({
       self,
       host,
       store,

@@ -19,7 +19,7 @@ import {
 import { promotionFiles } from '../../../../cluster/admin/quorum-recovery/promotion-files.ts';
 import {
   PromotionCoordinator,
-  type PromotionsOptions,
+  type PromotionCoordinatorOptions,
 } from '../../../../cluster/admin/quorum-recovery/promotion-coordinator.ts';
 import { mailbox } from '../../../../actors/mailbox/mailbox.ts';
 import type { FolderRow, HeadRow } from '../../../../actors/mailbox/rows.ts';
@@ -121,4 +121,4 @@ const promotionsOf = (path: string, order: Promotion | null, groups: readonly Gr
     parts: { self },
     files: promotionFiles(path),
     cluster: { host: { status: () => groups }, calls: { serve: () => undefined } },
-  } as unknown as PromotionsOptions);
+  } as unknown as PromotionCoordinatorOptions);

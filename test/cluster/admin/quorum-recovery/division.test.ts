@@ -84,7 +84,7 @@ void test('promotion: a halted node serves nothing, and its logs stay as it has 
   assert.ok(left.every((name) => world.shards.every((shard) => !world.host(name).serves(shardId(shard)))));
 });
 
-void test('promotion: killed after any write, the heirs end with the best copies and channels that fit, and give them to the others', async () => {
+void test('promotion: killed after any write, the sources end with the best copies and channels that fit, and give them to the others', async () => {
   for (let writes = 0, isUncut = false; !isUncut; writes++) {
     const { world, division } = await afterTheLoss();
     isUncut = true;
@@ -101,7 +101,7 @@ void test('promotion: killed after any write, the heirs end with the best copies
     await world.settle();
     const served = left.map((name) => world.shards.filter((shard) => world.host(name).serves(shardId(shard))));
     assert.deepEqual(served, [[1, 2, 3], [0]]);
-    for (const [shard, { node }] of division.heirs.entries()) {
+    for (const [shard, { node }] of division.sources.entries()) {
       const change = { kind: 'addLearner', node: nodeId(node === 'n1' ? 'n2' : 'n1') } as const;
       world.host(node).changeConfiguration(shardId(shard), change, (refused) => assert.equal(refused, null));
     }
@@ -118,10 +118,10 @@ void test('promotion: killed after any write, the heirs end with the best copies
   }
 });
 
-void test('promotion: a shard that begins empty keeps no row of what its heir had of it', async () => {
+void test('promotion: a shard that begins empty keeps no row of what its source had of it', async () => {
   const { world, division } = await afterTheLoss();
-  const heirs = division.heirs.with(0, { ...division.heirs[0]!, isEmpty: true });
-  assert.ok(await carryOut(world, 'n2', { ...division, heirs }));
+  const sources = division.sources.with(0, { ...division.sources[0]!, isEmpty: true });
+  assert.ok(await carryOut(world, 'n2', { ...division, sources }));
   assert.deepEqual([world.host('n2').serves(shardId(0)), valueAt(world, 'n2', [state, 0, 'old'])], [true, null]);
 });
 
