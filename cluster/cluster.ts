@@ -22,7 +22,7 @@ import { bodyInfo, readBody } from '../runtime/store/body-rows.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
 import { clusterApi } from './admin/api.ts';
-import { withWholeReports } from './admin/status/merged-report.ts';
+import { withMergedReports } from './admin/status/merged-report.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
 import type { HostOptions } from './replication/host-options.ts';
@@ -211,7 +211,7 @@ export class Cluster implements CoreCluster {
       leaders: this.#leaders,
       peerTopics: [clusterApi.ledGroups.name],
     });
-    return withWholeReports(target, gathering, this.#o.parts.clock);
+    return withMergedReports(target, gathering, this.#o.parts.clock);
   }
 
   async stop(): Promise<void> {

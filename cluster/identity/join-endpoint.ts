@@ -31,7 +31,7 @@ import {
 } from './join-protocol.ts';
 import { secretHashOf } from './token.ts';
 
-export interface JoinDoorOptions {
+export interface JoinEndpointOptions {
   /** Routed: the cluster's actor may be led elsewhere. */
   readonly commands: Pick<MetadataClient, 'ask' | 'query'>;
   readonly clock: Clock;
@@ -55,7 +55,7 @@ const underWayMax = 8;
 const askMsMax = 20_000;
 
 /** Never rejects. */
-export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Promise<JoinReply> {
+export function openJoinEndpoint(options: JoinEndpointOptions): (request: unknown) => Promise<JoinReply> {
   let underWay = 0;
   return async (request) => {
     if (underWay >= underWayMax) return refusal(joinBusy());
@@ -76,7 +76,7 @@ export function openJoinDoor(options: JoinDoorOptions): (request: unknown) => Pr
 }
 
 /** @throws {OperationError} what keeps the joiner out */
-export async function answerJoin(value: unknown, options: JoinDoorOptions): Promise<JoinAnswer | JoinForecast> {
+export async function answerJoin(value: unknown, options: JoinEndpointOptions): Promise<JoinAnswer | JoinForecast> {
   const { commands, clock, key, planOf } = options;
   const arrivedMs = clock.nowMs();
   const request = decodeJoinRequest(value);

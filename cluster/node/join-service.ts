@@ -6,14 +6,14 @@ import type { Logger } from '../../runtime/observe/logger.ts';
 import { commitPendingTokens } from '../admin/pending-tokens.ts';
 import { caHash } from '../identity/certificates.ts';
 import type { Identity } from '../identity/identity-files.ts';
-import { type JoinDoorOptions, openJoinDoor } from '../identity/join-endpoint.ts';
+import { type JoinEndpointOptions, openJoinEndpoint } from '../identity/join-endpoint.ts';
 import { formatToken, newSecret, secretHashOf } from '../identity/token.ts';
 import type { LinkRefusal } from '../mesh/codes.ts';
 import { theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import type { JoinTokenOrder, MadeToken } from '../admin/status/report.ts';
 
-export interface JoinServiceOptions extends Pick<JoinDoorOptions, 'planOf'> {
+export interface JoinServiceOptions extends Pick<JoinEndpointOptions, 'planOf'> {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -32,13 +32,13 @@ const againMs = 1_000;
 export class JoinService {
   readonly #o: JoinServiceOptions;
   /** Takes what a joiner posted. */
-  readonly door: ReturnType<typeof openJoinDoor>;
+  readonly door: ReturnType<typeof openJoinEndpoint>;
   #cancel = (): void => undefined;
 
   constructor(options: JoinServiceOptions) {
     this.#o = options;
     const { commands, clock, log, identity, planOf, staleToken } = options;
-    this.door = openJoinDoor({
+    this.door = openJoinEndpoint({
       commands,
       clock,
       planOf,

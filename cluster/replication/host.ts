@@ -18,7 +18,7 @@ import type { ConfigurationChange, Position, RaftEvent, Refusal } from '../raft/
 import { HostParts } from './assembly.ts';
 import type { HostOptions } from './host-options.ts';
 import type { HostedGroup } from './hosted-group.ts';
-import { type Heir, inherit, waitingRows } from './recovery/forced-recovery.ts';
+import { type RecoverySource, inherit, waitingRows } from './recovery/forced-recovery.ts';
 import { payloadOf } from './log/payload.ts';
 import { hasOtherCopies, isWholeElsewhere } from './recovery/quarantine.ts';
 import { type GroupStatus, statusOf } from './status.ts';
@@ -293,8 +293,8 @@ export class GroupHost implements ShardLog {
    * Unsafe quorum recovery by several nodes: this node becomes the only voter of the shards for which it is the recovery
    * source, and discards its other replicas. Call it only before any peer is connected.
    */
-  inherit(heirs: readonly Heir[]): Promise<void> {
-    return inherit({ parts: this.#parts, event: (act) => this.#event(act), drained: () => this.drained() }, heirs);
+  inherit(sources: readonly RecoverySource[]): Promise<void> {
+    return inherit({ parts: this.#parts, event: (act) => this.#event(act), drained: () => this.drained() }, sources);
   }
 
   /** Returns the last entry that this node would apply as the recovery source. */

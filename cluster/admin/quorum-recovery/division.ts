@@ -5,21 +5,21 @@
  */
 import { type ChannelEnds, type ChannelFloors, floorsOf } from '../../../runtime/actor/channel-repair.ts';
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
-import type { Heir } from '../../replication/recovery/forced-recovery.ts';
+import type { RecoverySource } from '../../replication/recovery/forced-recovery.ts';
 import { isNewer } from '../../raft/log-heads.ts';
 import { type Copy, keptKinds, type Holdings } from './holdings.ts';
 
 export interface Division {
   readonly survivors: readonly NodeId[];
   /** By shard; the metadata's last. */
-  readonly sources: readonly Heir[];
+  readonly sources: readonly RecoverySource[];
   readonly floors: ChannelFloors;
 }
 
 /** @param all of halted nodes, the one that was asked first */
 export function divisionOf(all: readonly Holdings[]): Division {
   const ends: ChannelEnds[] = [];
-  const sources = all[0]!.copies.map((_, shard): Heir => {
+  const sources = all[0]!.copies.map((_, shard): RecoverySource => {
     const { node, copy } = bestCopyOf(all, shard);
     const reached = all.map(({ copies }) => copies[shard]!.reached);
     const behind = {

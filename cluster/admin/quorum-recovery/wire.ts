@@ -39,7 +39,12 @@ export function decodeHoldings(node: NodeId, value: unknown, shardCount: number)
 }
 
 export function encodeDivision({ survivors, sources, floors }: Division): unknown {
-  const each = sources.map(({ node, behind, isEmpty }) => [survivors.indexOf(node), behind.index, behind.term, isEmpty]);
+  const each = sources.map(({ node, behind, isEmpty }) => [
+    survivors.indexOf(node),
+    behind.index,
+    behind.term,
+    isEmpty,
+  ]);
   return [survivors, each, floors];
 }
 

@@ -20,13 +20,13 @@ const lackingOnly = 'lacking';
 /** How long a status screen waits for a node that may be failing. */
 const askMsMax = 1_000;
 
-export function withWholeReports(
+export function withMergedReports(
   target: CoreTarget,
   gathering: Pick<ScatterGather, 'inspectAt'>,
   clock: Clock,
 ): CoreTarget {
   const merged = async (): Promise<ClusterReport> =>
-    await wholeReport(
+    await mergedReport(
       await clusterApi.report.call(target),
       (node, which) => gathering.inspectAt(node, clusterApi.ledGroups.name, which),
       clock,
@@ -49,7 +49,7 @@ export function withWholeReports(
   };
 }
 
-export async function wholeReport(
+export async function mergedReport(
   own: ClusterReport,
   ask: (node: NodeId, which: typeof lackingOnly | null) => Promise<unknown>,
   clock: Clock,

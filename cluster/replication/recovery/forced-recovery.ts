@@ -17,7 +17,7 @@ import type { Configuration, Position } from '../../raft/protocol.ts';
 import type { HostParts } from '../assembly.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 
-export interface Heir {
+export interface RecoverySource {
   readonly node: NodeId;
   /** No log of a node that goes on is longer, and none of them knows a later term. */
   readonly behind: Position;
@@ -35,12 +35,15 @@ export interface Inheriting {
 
 const nobody: Configuration = { voters: [], learners: [], witness: null };
 
-/** Settles when it is durable. @param heirs by shard */
-export async function inherit({ parts, event, drained }: Inheriting, heirs: readonly Heir[]): Promise<void> {
+/** Settles when it is durable. @param sources by shard */
+export async function inherit(
+  { parts, event, drained }: Inheriting,
+  sources: readonly RecoverySource[],
+): Promise<void> {
   const { groups, stepping, gathering, checkpoints } = parts;
   const durable = (): Promise<void> => new Promise((resolve) => event(() => gathering.whenDurable(resolve)));
-  const own = groups.filter(({ shard, self }) => heirs[shard]!.node === self);
-  const empty = own.filter(({ shard }) => heirs[shard]!.isEmpty);
+  const own = groups.filter(({ shard, self }) => sources[shard]!.node === self);
+  const empty = own.filter(({ shard }) => sources[shard]!.isEmpty);
   // Where an earlier start came further, lone voters have elected themselves.
   await durable();
   event(() => {
@@ -53,7 +56,7 @@ export async function inherit({ parts, event, drained }: Inheriting, heirs: read
   checkpoints.calm();
   event(() => {
     for (const group of groups) {
-      if (own.includes(group)) beginAlone(parts, group, heirs[group.shard]!.behind);
+      if (own.includes(group)) beginAlone(parts, group, sources[group.shard]!.behind);
       else giveUp(parts, group);
     }
   });

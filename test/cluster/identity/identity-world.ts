@@ -9,7 +9,7 @@ import { join as joinPath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { foundCluster } from '../../../cluster/identity/founding.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
-import { type JoinDoorOptions, type JoinNews, openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
+import { type JoinEndpointOptions, type JoinNews, openJoinEndpoint } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinOptions } from '../../../cluster/identity/join-client.ts';
 import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { caHash } from '../../../cluster/identity/certificates.ts';
@@ -108,7 +108,7 @@ export const foundingOf = ({ clock, commands, founderDirectory }: IdentityWorld)
 });
 
 /** Each shard has 20 MB. */
-export const planOf: JoinDoorOptions['planOf'] = (map, newcomer) =>
+export const planOf: JoinEndpointOptions['planOf'] = (map, newcomer) =>
   forecastJoin(map, newcomer, n1, { shardBytes: 20_000_000, copyBytesPerSecond: 0 });
 
 export interface Door {
@@ -140,7 +140,13 @@ export async function openDoor(
   const { identity } = await foundCluster(foundingOf(of));
   const news: JoinNews[] = [];
   const requests: unknown[] = [];
-  const answer = openJoinDoor({ commands, clock, planOf, key: () => identity.key, told: (each) => news.push(each) });
+  const answer = openJoinEndpoint({
+    commands,
+    clock,
+    planOf,
+    key: () => identity.key,
+    told: (each) => news.push(each),
+  });
   const shown = options.identity ?? identity;
   const server = createServer(
     { key: shown.key, cert: shown.certificate + shown.caCertificate, requestCert: true, rejectUnauthorized: false },

@@ -8,7 +8,7 @@ import { openCa } from '../../../cluster/identity/ca-key.ts';
 import { issueNodeCertificate, newCa, newNodeKey } from '../../../cluster/identity/certificates.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { join, type JoinOptions } from '../../../cluster/identity/join-client.ts';
-import { openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
+import { openJoinEndpoint } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinReply } from '../../../cluster/identity/join-protocol.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
@@ -208,7 +208,7 @@ void test('a certificate for another name or another key is not taken', async (t
 
 void test('what is no request is refused by its field, and a bug is answered without a word of it', async (t) => {
   const of = await identityWorld(t);
-  const answer = openJoinDoor({ commands: of.commands, clock: of.clock, planOf, key: noKey });
+  const answer = openJoinEndpoint({ commands: of.commands, clock: of.clock, planOf, key: noKey });
   const whole = {
     protocol: 1,
     secret: 'x'.repeat(27),
@@ -234,7 +234,7 @@ void test('what is no request is refused by its field, and a bug is answered wit
     query: () => Promise.reject(new TypeError('secret detail')),
     ask: () => Promise.reject(new Error()),
   };
-  const reply = await openJoinDoor({ commands: broken as never, clock: of.clock, planOf, key: noKey })(whole);
+  const reply = await openJoinEndpoint({ commands: broken as never, clock: of.clock, planOf, key: noKey })(whole);
   assert.equal(reply.status, 503);
   assert.ok(!JSON.stringify(reply).includes('secret detail'));
 });
@@ -242,7 +242,7 @@ void test('what is no request is refused by its field, and a bug is answered wit
 void test('eight may be on their way in at a time', async (t) => {
   const of = await identityWorld(t);
   const waits = { query: () => new Promise(() => undefined), ask: () => new Promise(() => undefined) };
-  const answer = openJoinDoor({ commands: waits as never, clock: of.clock, planOf, key: noKey });
+  const answer = openJoinEndpoint({ commands: waits as never, clock: of.clock, planOf, key: noKey });
   const whole = {
     protocol: 1,
     secret: 'x'.repeat(27),

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { caHash, newNodeKey, nodeOfCertificate } from '../../../cluster/identity/certificates.ts';
 import { readIdentity } from '../../../cluster/identity/identity-files.ts';
 import { join } from '../../../cluster/identity/join-client.ts';
-import { openJoinDoor } from '../../../cluster/identity/join-endpoint.ts';
+import { openJoinEndpoint } from '../../../cluster/identity/join-endpoint.ts';
 import type { JoinAnswer } from '../../../cluster/identity/join-protocol.ts';
 import { formatToken, newSecret, parseToken } from '../../../cluster/identity/token.ts';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
@@ -56,7 +56,7 @@ void test('join goes through the door of the mesh as well, where its refusals ar
     listen: [{ host: '127.0.0.1', port: 0 }],
     settings: meshSettings,
     identity: () => ({ certificatePem, keyPem, caPem }),
-    join: () => openJoinDoor({ commands: of.commands, clock: of.clock, planOf, key: () => keyPem }),
+    join: () => openJoinEndpoint({ commands: of.commands, clock: of.clock, planOf, key: () => keyPem }),
     isOfCluster: ({ authorized }) => authorized,
     accepted: () => undefined,
     refused: () => undefined,
@@ -126,7 +126,7 @@ void test('of two requests of one node at once both get the same certificate', a
   const { secret } = parseToken(await door.token());
   const { publicKey: publicKeyPem } = newNodeKey();
   const request = { protocol: 1, secret, node: 'n2', publicKeyPem, address: '', zone: '', host: '', version: '1' };
-  const answer = openJoinDoor({ commands: of.commands, clock: of.clock, planOf, key: () => door.identity.key });
+  const answer = openJoinEndpoint({ commands: of.commands, clock: of.clock, planOf, key: () => door.identity.key });
   const [first, second] = await Promise.all([answer(request), answer(request)]);
   assert.equal(first?.status, 200);
   assert.deepEqual(first?.body, second?.body);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { factsOf } from '../../../../cluster/admin/status/facts.ts';
 import type { ClusterReport, GroupReport } from '../../../../cluster/admin/status/report.ts';
-import { wholeReport } from '../../../../cluster/admin/status/merged-report.ts';
+import { mergedReport } from '../../../../cluster/admin/status/merged-report.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../../../runtime/base/ids.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -50,7 +50,7 @@ void test('leaders of shards that should have no copy here complete the report',
   const asked: NodeId[] = [];
   const before = factsOf(ofFour());
   assert.equal(before.sum.atGoal, 2, 'by itself it sees what was');
-  const report = await wholeReport(
+  const report = await mergedReport(
     ofFour(),
     (node, which) => {
       assert.equal(which, null);
@@ -79,7 +79,7 @@ void test('whose copy lacks mail is known to those who lead: they are asked also
     assert.equal(which, 'lacking', 'the rest is known here');
     return Promise.resolve([lacking]);
   };
-  const facts = factsOf(await wholeReport(report, ask, new FakeClock()));
+  const facts = factsOf(await mergedReport(report, ask, new FakeClock()));
   assert.deepEqual(
     facts.shards.map(({ copies, catchingUp }) => [copies, catchingUp]),
     [
@@ -92,12 +92,12 @@ void test('whose copy lacks mail is known to those who lead: they are asked also
 void test('who leads nothing is not asked, nor who is dead', async () => {
   const claims = [{ node: id('n3'), shard: 1 as ShardId, term: 9 }];
   const report = sample({ nodes: 'n1 n2 n3', dead: 'n3', rest: { claims } });
-  assert.equal(await wholeReport(report, () => assert.fail('asked'), new FakeClock()), report);
+  assert.equal(await mergedReport(report, () => assert.fail('asked'), new FakeClock()), report);
 });
 
 void test('who refuses, answers nonsense, or does not answer in a second is left out', async () => {
   const clock = new FakeClock();
-  const told = wholeReport(
+  const told = mergedReport(
     ofFour(),
     (node) => {
       if (node === 'n3') return new Promise(() => undefined);
@@ -109,7 +109,7 @@ void test('who refuses, answers nonsense, or does not answer in a second is left
   await loopTurns(2);
   clock.advance(1_000);
   assert.deepEqual((await told).groups, ofFour().groups);
-  const refused = wholeReport(ofFour(), () => Promise.reject(tryLater('topicUnknown', 'too old')), clock);
+  const refused = mergedReport(ofFour(), () => Promise.reject(tryLater('topicUnknown', 'too old')), clock);
   assert.deepEqual((await refused).groups, ofFour().groups);
 });
 
@@ -124,7 +124,7 @@ void test('a witness votes in all shards and asks those who lead them: it knows 
     asked.push(node);
     return Promise.resolve([{ ...led(0, 'n1 n2 w1'), witness: id('w1'), isOnOneDisk: true }]);
   };
-  const facts = factsOf(await wholeReport(report, ask, new FakeClock()));
+  const facts = factsOf(await mergedReport(report, ask, new FakeClock()));
   assert.deepEqual(asked.sort(), ['n1', 'n2']);
   assert.equal(facts.shards[0]?.isOnOneDisk, true);
 });
