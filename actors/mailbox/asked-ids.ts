@@ -26,12 +26,12 @@ export function requireIds(asked: Asked): void {
   const { folderId = 0, toFolderId = 0, uid = 0, uids, ranges = [], afterUid = 0, since = 0, removedSince } = asked;
   const areSound =
     [folderId, toFolderId, uid, afterUid, since, removedSince ?? 0].every(isKeyNumber) &&
-    (uids == null || isSoundList(uids)) &&
+    (uids == null || isValidList(uids)) &&
     ranges.every((range) => range.length === 2 && range.every(isKeyNumber));
   if (!areSound) throw badId();
 }
 
-function isSoundList(uids: readonly Uid[]): boolean {
+function isValidList(uids: readonly Uid[]): boolean {
   if (soundLists.has(uids)) return true;
   if (!uids.every(isKeyNumber)) return false;
   soundLists.add(uids);

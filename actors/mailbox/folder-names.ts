@@ -52,7 +52,7 @@ export function findFolder(view: View, name: string): FolderId | null {
 }
 
 /** Whole names of all folders. */
-export function wholeNames(rows: ReadonlyMap<FolderId, FolderRow>): ReadonlyMap<FolderId, string> {
+export function fullNames(rows: ReadonlyMap<FolderId, FolderRow>): ReadonlyMap<FolderId, string> {
   const names = new Map<FolderId, string>();
   const nameOf = (id: FolderId): string => {
     const known = names.get(id);

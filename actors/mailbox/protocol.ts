@@ -282,4 +282,4 @@ export const messagesBehind = (folderId: FolderId, afterUid: Uid, limit: number)
   ({ kind: 'messagesIn', folderId, ranges: [[afterUid + 1, 0xffff_ffff]], limit }) as const;
 
 /** To be followed by `CoreApi.subscribe`, on any node: published when it may have changed. Its head changes with all in it. */
-export const newsTopicOf = (mailboxId: string): string => `row ${mailboxes.kind} ${mailboxId} h`;
+export const updatesTopicOf = (mailboxId: string): string => `row ${mailboxes.kind} ${mailboxId} h`;

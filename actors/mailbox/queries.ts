@@ -1,7 +1,7 @@
 /** What a mailbox shows. Nothing here looks at more rows than it answers. */
 import type { ActorRow, View } from '../../runtime/actor/actor.ts';
 import { rowBytes, rowsAsked } from './bulk.ts';
-import { findFolder, wholeNames } from './folder-names.ts';
+import { findFolder, fullNames } from './folder-names.ts';
 import type { Folder, FolderId, MailboxAnswers, MailboxQuery, Message, Uid } from './protocol.ts';
 import {
   type FeedRow,
@@ -38,7 +38,7 @@ export function folders(view: View): readonly Folder[] {
   for (const { key, value } of view.range<FolderRow>({ prefix: ['f'], limit: foldersMax })) {
     if (!value.isGone) rows.set(Number(key[1]), value);
   }
-  const names = wholeNames(rows);
+  const names = fullNames(rows);
   const list: Folder[] = [...rows].map(([folderId, { parentId: _above, isGone: _gone, ...row }]) => {
     return { ...row, folderId, name: names.get(folderId) as string };
   });
@@ -56,7 +56,7 @@ export function folderOf(view: View, name: string): Folder | null {
     rows.set(above, view.get<FolderRow>(folderKey(above))!);
   }
   const { parentId: _above, isGone: _gone, ...row } = found;
-  return { ...row, folderId, name: wholeNames(rows).get(folderId) as string };
+  return { ...row, folderId, name: fullNames(rows).get(folderId) as string };
 }
 
 export function messages(view: View, { folderId, afterUid, limit }: Query<'messages'>): readonly Message[] {

@@ -20,7 +20,7 @@ export type Found =
 /**
  * A short-lived cache of addresses that point directly to a mailbox, and of domains not hosted here. Its owner invalidates it.
  */
-export interface AddressMemory {
+export interface AddressCache {
   mailboxOf(address: string): string | null;
   /** A counter that increases whenever an address or a domain changes. */
   readonly changes: number;
@@ -36,9 +36,9 @@ const usualSeparator = '+';
 export class AddressLookup {
   readonly #core: CoreApi;
   readonly #options: AskOptions;
-  readonly #memory: AddressMemory | null;
+  readonly #memory: AddressCache | null;
 
-  constructor(core: CoreApi, options: AskOptions, memory: AddressMemory | null) {
+  constructor(core: CoreApi, options: AskOptions, memory: AddressCache | null) {
     this.#core = core;
     this.#options = options;
     this.#memory = memory;

@@ -14,7 +14,7 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { mailboxBehind } from '../address/protocol.ts';
 import { type Address, conformantAddress, parseAddress, parseSender } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
-import { AddressLookup, type AddressMemory, type Found } from './lookup.ts';
+import { AddressLookup, type AddressCache, type Found } from './lookup.ts';
 
 /** An address at another server. */
 export interface RemoteAddress {
@@ -72,12 +72,12 @@ export class RecipientRouter {
   readonly #core: CoreApi;
   readonly #limits: RouteLimits;
   readonly #options: AskOptions;
-  readonly #memory: AddressMemory | null;
+  readonly #memory: AddressCache | null;
   readonly #lookup: AddressLookup;
   /** Cached once true, so that relay probes do not each cost a query to the core. */
   #hasDomains = false;
 
-  constructor(core: CoreApi, limits: RouteLimits, options: AskOptions, memory: AddressMemory | null) {
+  constructor(core: CoreApi, limits: RouteLimits, options: AskOptions, memory: AddressCache | null) {
     this.#core = core;
     this.#limits = limits;
     this.#options = options;
@@ -116,7 +116,7 @@ export class RecipientRouter {
    * fails temporarily: the cluster is either not set up yet, or was started on the wrong data directory.
    * @throws {OperationError} if the core cannot answer
    */
-  async routeOfStranger(address: Address): Promise<Route | { readonly kind: 'noDomains' }> {
+  async routeInbound(address: Address): Promise<Route | { readonly kind: 'noDomains' }> {
     const route = this.knownRoute(address) ?? (await this.route(address));
     if (route.kind !== 'elsewhere' || this.#hasDomains) return route;
     this.#hasDomains = (await this.localDomains()).length > 0;

@@ -30,7 +30,7 @@ export function seenByLine(messageId: string | null, routed: readonly RoutedReci
   if (messageId === null) return '';
   const marked = routed.filter((each) => sendsOn(each) && (each.mailboxIds.length > 0 || routed.length === 1));
   if (marked.length === 0) return '';
-  const marks = marked.slice(0, markedMax).flatMap((each) => marksOf(messageId, each));
+  const marks = marked.slice(0, markedMax).flatMap((each) => ngramFilterOf(messageId, each));
   return `${seenByName}: ${marks.join('\r\n ')}\r\n`;
 }
 
@@ -38,7 +38,7 @@ export function seenByLine(messageId: string | null, routed: readonly RoutedReci
  * Those who are still to get a mail that came in: nobody when all have it. `loops`: it only goes round, and no mailbox
  * here ever had it.
  */
-export function withoutThoseWhoHaveIt<Each extends RoutedRecipient>(
+export function withoutDeliveredRecipients<Each extends RoutedRecipient>(
   { seenBy, facts: { messageId } }: ScannedHeader,
   routed: Each[],
 ): Each[] | 'loops' {
@@ -54,7 +54,7 @@ function sendsOn({ normalised, remote }: Leading): boolean {
 }
 
 /** The second one is of other addresses that lead to the same mailboxes, and no further. */
-function marksOf(messageId: string, each: Leading): string[] {
+function ngramFilterOf(messageId: string, each: Leading): string[] {
   const own = markOf(messageId, each);
   return each.mailboxIds.length === 0 ? [own] : [own, markOf(messageId, { ...each, remote: [] })];
 }

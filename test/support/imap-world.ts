@@ -8,7 +8,7 @@ import { accountChangedTopic } from '../../actors/edge/smtp/known-accounts.ts';
 import { Mirrors } from '../../actors/edge/imap/mirror/mirrors.ts';
 import { type ImapEdgeOptions, type RunningImapEdge, startImapEdge } from '../../actors/edge/imap/server.ts';
 import { headerFacts } from '../../actors/mail/header-facts.ts';
-import { mailboxes, newsTopicOf } from '../../actors/mailbox/protocol.ts';
+import { mailboxes, updatesTopicOf } from '../../actors/mailbox/protocol.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
@@ -123,7 +123,7 @@ function withNews(core: CoreApi): CoreApi {
         return async (...args: Parameters<CoreApi['ask']>) => {
           const answer: unknown = await target.ask(...args);
           const [{ kind, key }] = args;
-          const topic = kind === 'account' ? accountChangedTopic : newsTopicOf(key);
+          const topic = kind === 'account' ? accountChangedTopic : updatesTopicOf(key);
           for (const tell of listeners.get(topic) ?? []) tell(key);
           return answer;
         };

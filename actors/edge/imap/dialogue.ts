@@ -12,9 +12,9 @@ import type { FlagResponses } from './flag-responses.ts';
 import type { ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import type { NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
-import type { SearchMemory } from './search/search-memory.ts';
+import type { SearchCache } from './search/search-memory.ts';
 import type { ImapStats } from './stats.ts';
-import type { StructureMemory } from './structure-memory.ts';
+import type { StructureCache } from './structure-memory.ts';
 import type { ArgumentReader } from './syntax/argument-reader.ts';
 
 /** What all sessions of an edge share. */
@@ -28,8 +28,8 @@ export interface ImapEdge {
   readonly limits: ImapLimits;
   readonly throttle: LoginThrottle;
   readonly mirrors: Mirrors;
-  readonly structures: StructureMemory;
-  readonly searches: SearchMemory;
+  readonly structures: StructureCache;
+  readonly searches: SearchCache;
   readonly stats: ImapStats;
   /** Of mails that are being uploaded or committed; an account has its share. */
   readonly uploads: MailMemory;
@@ -91,7 +91,7 @@ export interface Dialogue {
    * Tells what has happened in the selected folder, as far as this worker knows of it. Numbers are the new ones at once, so nothing
    * else may be told of messages until it has ended. @throws {SessionOver}
    */
-  tellNews(options: NewsOptions): Promise<void>;
+  sendUpdates(options: UpdateOptions): Promise<void>;
   /** Says `* BYE …` now, and ends the session behind the answer to this command. */
   leaveAfterAnswer(farewell: string): void;
   /** Says `* BYE …`, and ends the session now. */
@@ -103,7 +103,7 @@ export interface Dialogue {
   readonly options: AskOptions;
 }
 
-export interface NewsOptions {
+export interface UpdateOptions {
   /** RFC 9051 §7.5.1: no number may move during FETCH, STORE and SEARCH. */
   readonly mayExpunge: boolean;
   /** Of a changed message: false when the client knows it already. */
@@ -137,7 +137,7 @@ export interface Command<A = unknown> {
   /** A form with UID in front (RFC 9051 §6.4.9). */
   readonly hasUidForm?: boolean;
   /** What may be told of the selected folder at its end; `all` when left out. */
-  readonly news?: 'all' | 'noExpunge' | 'none';
+  readonly updates?: 'all' | 'noExpunge' | 'none';
   /** Reads to the end. Left out: it has no arguments. @throws {BadSyntax} */
   readonly parse?: (reader: ArgumentReader, isUid: boolean) => A;
   /**

@@ -4,10 +4,15 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
-import { Admission, type Turnaway } from '../listener/admission.ts';
-import { ClientListener, ListenerCertificate, type DoorListener, type DoorParts } from '../listener/client-listener.ts';
+import { Admission, type RejectionReason } from '../listener/admission.ts';
+import {
+  ClientListener,
+  ListenerCertificate,
+  type ListenerConfig,
+  type ListenerParts,
+} from '../listener/client-listener.ts';
 import { Connection } from '../listener/connection.ts';
-import { closeDoors, openDoors } from '../listener/listeners.ts';
+import { closeListeners, openListeners } from '../listener/listeners.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
 import { watchAccounts } from '../listener/revocation.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
@@ -16,14 +21,14 @@ import { closedTopic } from '../smtp/server.ts';
 import type { ImapEdge } from './dialogue.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
-import { SearchMemory } from './search/search-memory.ts';
+import { SearchCache } from './search/search-memory.ts';
 import { ImapSession } from './session.ts';
 import { countIn, type ImapStats, newStats } from './stats.ts';
-import { StructureMemory } from './structure-memory.ts';
+import { StructureCache } from './structure-memory.ts';
 
 export interface ImapEdgeOptions {
   readonly core: CoreApi;
-  readonly listeners: readonly DoorListener[];
+  readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
   readonly version: string;
   readonly limits?: Partial<ImapLimits>;
@@ -45,7 +50,7 @@ export interface RunningImapEdge {
   reloadCertificate(certificate: CertificatePem): void;
 }
 
-const turnedAway: Readonly<Record<Turnaway, string>> = {
+const rejectionLines: Readonly<Record<RejectionReason, string>> = {
   closed: '* BYE [UNAVAILABLE] Not accepting connections; try another server\r\n',
   tooManyConnections: '* BYE [UNAVAILABLE] Too many connections; try again later\r\n',
   tooManyFromClient: '* BYE [LIMIT] Too many connections from your network\r\n',
@@ -63,15 +68,15 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const edge = makeEdge(options, certificate);
   const admission = new Admission(edge.limits);
   const sessions = new Set<ImapSession>();
-  const parts: DoorParts = {
+  const parts: ListenerParts = {
     certificate,
     admission,
     clock,
     handshakeMsMax: edge.limits.handshakeMsMax,
     unreadMsMax: edge.limits.unreadMsMax,
-    turnAway(reason) {
+    rejectionLine(reason) {
       countIn(edge.stats.turnedAway, `imap ${reason}`);
-      return turnedAway[reason];
+      return rejectionLines[reason];
     },
     welcome(socket, facts, listener) {
       const { tls, host, allowsClearAuth = false } = listener;
@@ -91,8 +96,8 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
       new Connection(socket, facts, begin).flush();
     },
   };
-  const doors = options.listeners.map((listener) => new ClientListener(listener, parts));
-  const addresses = await openDoors(doors);
+  const listeners = options.listeners.map((listener) => new ClientListener(listener, parts));
+  const addresses = await openListeners(listeners);
   const ends = [
     watchSilence(edge, sessions),
     watchAccounts(edge, sessions, (session) => session.leave('Credentials are no longer valid; log in again')),
@@ -105,7 +110,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
     stats: edge.stats,
     async stop(graceMs) {
       edge.isStopping = true;
-      await closeDoors(doors, sessions, clock, graceMs);
+      await closeListeners(listeners, sessions, clock, graceMs);
       for (const end of ends) end();
     },
     reloadCertificate: (pem) => certificate.replace(pem),
@@ -126,8 +131,8 @@ function makeEdge(options: ImapEdgeOptions, certificate: ListenerCertificate): I
     limits,
     mirrors,
     throttle: new LoginThrottle(clock),
-    structures: new StructureMemory(core),
-    searches: new SearchMemory(searchBytesMax),
+    structures: new StructureCache(core),
+    searches: new SearchCache(searchBytesMax),
     stats: newStats(),
     uploads: new MailMemory(limits.uploadBytesMax, limits.messageBytesMax),
     tlsContext: () => certificate.context,
@@ -142,8 +147,8 @@ function watchSilence({ clock, limits }: ImapEdge, sessions: ReadonlySet<ImapSes
   const look = (): void => {
     const nowMs = clock.monotonicMs();
     for (const session of sessions) {
-      const patienceMs = session.account === null ? limits.greetedMsMax : limits.silenceMsMax;
-      if (session.silentMs(nowMs) >= patienceMs) session.leave('Idle timeout');
+      const timeoutMs = session.account === null ? limits.greetedMsMax : limits.silenceMsMax;
+      if (session.silentMs(nowMs) >= timeoutMs) session.leave('Idle timeout');
     }
     cancel = clock.after(everyMs, look);
   };

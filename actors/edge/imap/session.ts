@@ -21,12 +21,12 @@ import {
   type Dialogue,
   type Extension,
   type ImapEdge,
-  type NewsOptions,
+  type UpdateOptions,
   type Selection,
   SessionOver,
 } from './dialogue.ts';
 import { failureText } from './failures.ts';
-import { highestModSeqCode, newsLines } from './update-lines.ts';
+import { highestModSeqCode, updateLines } from './update-lines.ts';
 import { updateRecent } from './recent-messages.ts';
 import { countIn } from './stats.ts';
 import { ArgumentReader } from './syntax/argument-reader.ts';
@@ -187,12 +187,12 @@ export class ImapSession implements Dialogue, ConnectionHost {
     throw new BadSyntax(input.kind === 'bad' ? input.text : 'Expected a continuation line');
   }
 
-  async tellNews(options: NewsOptions): Promise<void> {
+  async sendUpdates(options: UpdateOptions): Promise<void> {
     // What is not told now is told later: to whom does not read, nothing is added.
     const selection = this.#selection;
     if (selection === null || this.#connection.isFull) return;
     let characters = 0;
-    for (const line of newsLines(selection, options, this.enabled)) {
+    for (const line of updateLines(selection, options, this.enabled)) {
       this.send(line);
       characters += line.length;
       if (characters < restEachCharacters) continue;
@@ -312,7 +312,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
         const { tag } = input.command;
         await this.#answer(tag, 'APPEND', async () => {
           const said = await appendMail(this, input, this.#stream, () => this.#next());
-          await this.tellNews({ mayExpunge: true });
+          await this.sendUpdates({ mayExpunge: true });
           return said;
         });
         break;
@@ -348,9 +348,9 @@ export class ImapSession implements Dialogue, ConnectionHost {
       const args = row.parse?.(reader, isUid);
       reader.end();
       const said = await row.run(this, args, isUid);
-      const { news = 'all' } = row;
+      const { updates = 'all' } = row;
       await this.rest();
-      if (news !== 'none') await this.tellNews({ mayExpunge: news === 'all' || isUid, withUid: isUid });
+      if (updates !== 'none') await this.sendUpdates({ mayExpunge: updates === 'all' || isUid, withUid: isUid });
       return said;
     });
   }

@@ -12,7 +12,7 @@ import type { MessageFacts } from './mirror/selected-folder.ts';
 /** One is about 1 KB. */
 const keptMax = 10_000;
 
-export class StructureMemory {
+export class StructureCache {
   readonly #core: Pick<CoreApi, 'readBody'>;
   /** By the hash of the body: its recipients share it. */
   readonly #kept = new LruCache<string, PackedStructure>(keptMax);

@@ -1,11 +1,11 @@
 /** Changes in the selected folder, as complete untagged responses (RFC 9051 §7.5, RFC 7162 §3.2.10). */
-import type { Extension, NewsOptions, Selection } from './dialogue.ts';
+import type { Extension, UpdateOptions, Selection } from './dialogue.ts';
 import { formatRanges, rangesOf } from './syntax/sequence-set.ts';
 
 /** Applies the changes to the session's view: from here on the sequence numbers are the new ones. */
-export function* newsLines(
+export function* updateLines(
   selection: Selection,
-  { mayExpunge, isNews, withUid = false }: NewsOptions,
+  { mayExpunge, isNews, withUid = false }: UpdateOptions,
   enabled: ReadonlySet<Extension>,
 ): Iterable<string> {
   const { expunged, vanished, exists, flags } = selection.folder.refresh({ mayExpunge });

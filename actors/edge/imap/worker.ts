@@ -4,7 +4,7 @@ import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
-import type { DoorListener } from '../listener/client-listener.ts';
+import type { ListenerConfig } from '../listener/client-listener.ts';
 import type { ImapLimits } from './limits.ts';
 import { Mirrors } from './mirror/mirrors.ts';
 import { startImapEdge } from './server.ts';
@@ -12,7 +12,7 @@ import { flatStats } from './stats.ts';
 
 /** Plain data: it crosses a thread. */
 export interface ImapWorkerConfig {
-  readonly listeners: readonly DoorListener[];
+  readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
   readonly version: string;
   readonly limits: Partial<ImapLimits>;

@@ -5,7 +5,7 @@
 import { clientOf } from '../../../runtime/base/client-network.ts';
 
 /** `closed`: this node takes no new sessions. */
-export type Turnaway = 'closed' | 'tooManyConnections' | 'tooManyFromClient';
+export type RejectionReason = 'closed' | 'tooManyConnections' | 'tooManyFromClient';
 
 export interface AdmissionLimits {
   readonly connectionsMax: number;
@@ -25,7 +25,7 @@ export class Admission {
   }
 
   /** Takes a place, or says why there is none. */
-  enter(address: string): Turnaway | null {
+  enter(address: string): RejectionReason | null {
     if (this.isClosed) return 'closed';
     if (this.#total >= this.#limits.connectionsMax) return 'tooManyConnections';
     const client = clientOf(address);

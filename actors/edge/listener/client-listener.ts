@@ -8,12 +8,12 @@
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
-import type { Admission, Turnaway } from './admission.ts';
+import type { Admission, RejectionReason } from './admission.ts';
 import { checkCertificate, noCertificate, tlsOptionsOf } from './certificate.ts';
 import { type ConnectionFacts, secured } from './connection.ts';
 import { readProxyLine } from './proxy-line.ts';
 
-export interface DoorListener {
+export interface ListenerConfig {
   /** IP address, `::` for all of both families. */
   readonly host: string;
   readonly port: number;
@@ -48,24 +48,24 @@ export class ListenerCertificate {
 /** A session is idle for half an hour: routers forget a silent connection sooner, and a client that is gone says nothing. */
 const keepAliveMs = 120_000;
 
-export interface DoorParts extends Omit<ConnectionFacts, 'clientAddress'> {
+export interface ListenerParts extends Omit<ConnectionFacts, 'clientAddress'> {
   readonly certificate: ListenerCertificate;
   readonly admission: Admission;
   /** What somebody reads who is not let in. */
-  turnAway(reason: Turnaway): string;
+  rejectionLine(reason: RejectionReason): string;
   /** The client is in, after the handshake where that comes first. */
-  welcome(socket: Socket, facts: ConnectionFacts, listener: DoorListener): void;
+  welcome(socket: Socket, facts: ConnectionFacts, listener: ListenerConfig): void;
 }
 
 export class ClientListener {
-  readonly #listener: DoorListener;
-  readonly #parts: DoorParts;
+  readonly #listener: ListenerConfig;
+  readonly #parts: ListenerParts;
   readonly #server: Server;
   /** Not yet in: a PROXY line or a handshake is awaited. */
   readonly #pending = new Set<Socket>();
 
   /** @throws {OperationError} `noCertificate` */
-  constructor(listener: DoorListener, parts: DoorParts) {
+  constructor(listener: ListenerConfig, parts: ListenerParts) {
     if (listener.tls === 'implicit' && parts.certificate.context === null) throw noCertificate();
     this.#listener = listener;
     this.#parts = parts;
@@ -135,7 +135,7 @@ export class ClientListener {
     else {
       // Read on, since a close with unread bytes would be a reset that takes the words with it.
       socket.resume();
-      socket.end(this.#parts.turnAway(reason), () => socket.destroySoon());
+      socket.end(this.#parts.rejectionLine(reason), () => socket.destroySoon());
     }
     return false;
   }

@@ -3,7 +3,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ClientListener } from './client-listener.ts';
 
 /** One that is idle leaves at once, any other behind the answer that is being made. */
-interface Guest {
+interface WatchedSession {
   letGo(): void;
   cutOff(): void;
 }
@@ -12,13 +12,13 @@ interface Guest {
  * Where it listens, in the order of the doors; tells the port where 0 was asked for.
  * @throws what the system says of one of them, e.g. EADDRINUSE
  */
-export async function openDoors(
-  doors: readonly ClientListener[],
+export async function openListeners(
+  listeners: readonly ClientListener[],
 ): Promise<readonly { readonly host: string; readonly port: number }[]> {
-  const opened = await Promise.allSettled(doors.map((door) => door.open()));
+  const opened = await Promise.allSettled(listeners.map((listener) => listener.open()));
   const failed = opened.find((each) => each.status === 'rejected');
   if (failed !== undefined) {
-    await Promise.all(doors.map((door) => door.close()));
+    await Promise.all(listeners.map((listener) => listener.close()));
     throw failed.reason;
   }
   return opened.flatMap((each) =>
@@ -27,13 +27,13 @@ export async function openDoors(
 }
 
 /** Settles when the last session is gone; what is there after `graceMs` is cut off. */
-export async function closeDoors(
-  doors: readonly ClientListener[],
-  guests: Iterable<Guest>,
+export async function closeListeners(
+  listeners: readonly ClientListener[],
+  guests: Iterable<WatchedSession>,
   clock: Clock,
   graceMs: number,
 ): Promise<void> {
-  const closed = Promise.all(doors.map((door) => door.close()));
+  const closed = Promise.all(listeners.map((listener) => listener.close()));
   for (const guest of guests) guest.letGo();
   const cancel = clock.after(graceMs, () => {
     for (const guest of guests) guest.cutOff();

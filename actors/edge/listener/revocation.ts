@@ -11,7 +11,7 @@ import type { Authentication } from '../../account/authenticate.ts';
 import { accounts } from '../../account/protocol.ts';
 import { accountChangedTopic } from '../smtp/known-accounts.ts';
 
-interface Guest {
+interface WatchedSession {
   /** Null before the log-in. */
   readonly account: Extract<Authentication, { readonly kind: 'authenticated' }> | null;
 }
@@ -27,7 +27,7 @@ const checksMax = 500;
 const askMsMax = 30_000;
 
 /** @param end of a session that may go on no longer. Returns a function that ends the watch. */
-export function watchAccounts<Session extends Guest>(
+export function watchAccounts<Session extends WatchedSession>(
   { core, clock }: { readonly core: CoreApi; readonly clock: Clock },
   sessions: ReadonlySet<Session>,
   end: (session: Session) => void,
@@ -37,7 +37,7 @@ export function watchAccounts<Session extends Guest>(
   let begun = 0;
   /** Null: whichever. */
   const changed = new Set<string | null>();
-  const check = async (session: Session, { facts, credential, principal }: NonNullable<Guest['account']>) => {
+  const check = async (session: Session, { facts, credential, principal }: NonNullable<WatchedSession['account']>) => {
     dueMs.set(session, clock.monotonicMs() + everyMs);
     try {
       const query = { kind: 'credential', credentialId: credential.id } as const;

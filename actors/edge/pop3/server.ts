@@ -3,10 +3,10 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LoginThrottle } from '../../account/login-throttle.ts';
-import { Admission, type AdmissionLimits, type Turnaway } from '../listener/admission.ts';
-import { ClientListener, ListenerCertificate, type DoorListener } from '../listener/client-listener.ts';
+import { Admission, type AdmissionLimits, type RejectionReason } from '../listener/admission.ts';
+import { ClientListener, ListenerCertificate, type ListenerConfig } from '../listener/client-listener.ts';
 import { Connection } from '../listener/connection.ts';
-import { closeDoors, openDoors } from '../listener/listeners.ts';
+import { closeListeners, openListeners } from '../listener/listeners.ts';
 import { watchAccounts } from '../listener/revocation.ts';
 import { closedTopic } from '../smtp/server.ts';
 import type { Pop3Edge } from './dialogue.ts';
@@ -15,7 +15,7 @@ import { Pop3Session } from './session.ts';
 
 export interface Pop3EdgeOptions {
   readonly core: CoreApi;
-  readonly listeners: readonly DoorListener[];
+  readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
   /** Null: STLS is not offered. */
   readonly tls: CertificatePem | null;
@@ -38,7 +38,7 @@ export interface RunningPop3Edge {
 const admissionLimits: AdmissionLimits = { connectionsMax: 2_000, connectionsPerClientMax: 100 };
 const handshakeMsMax = 30_000;
 const unreadMsMax = 60_000;
-const turnedAway: Readonly<Record<Turnaway, string>> = {
+const rejectionLines: Readonly<Record<RejectionReason, string>> = {
   closed: '-ERR [SYS/TEMP] Not accepting connections; try again later\r\n',
   tooManyConnections: '-ERR [SYS/TEMP] Too many connections; try again later\r\n',
   tooManyFromClient: '-ERR [SYS/TEMP] Too many connections from your network\r\n',
@@ -61,7 +61,7 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
   const admission = new Admission(admissionLimits);
   const certificate = new ListenerCertificate(options.tls);
   const sessions = new Set<Pop3Session>();
-  const doors = options.listeners.map(
+  const listeners = options.listeners.map(
     (listener) =>
       new ClientListener(listener, {
         certificate,
@@ -69,7 +69,7 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
         clock,
         handshakeMsMax,
         unreadMsMax,
-        turnAway: (reason) => turnedAway[reason],
+        rejectionLine: (reason) => rejectionLines[reason],
         welcome(socket, facts, { tls }) {
           const makeHost = (connection: Connection): Pop3Session => {
             const session = new Pop3Session(connection, {
@@ -84,7 +84,7 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
         },
       }),
   );
-  const addresses = await openDoors(doors);
+  const addresses = await openListeners(listeners);
   const ends = [
     // RFC 1939 has no word for it, and what is marked stays.
     watchAccounts(edge, sessions, (session) => session.cutOff()),
@@ -99,7 +99,7 @@ export async function startPop3Edge(options: Pop3EdgeOptions): Promise<RunningPo
     },
     async stop(graceMs) {
       edge.isStopping = true;
-      await closeDoors(doors, sessions, clock, graceMs);
+      await closeListeners(listeners, sessions, clock, graceMs);
       for (const end of ends) end();
     },
     reloadCertificate: (pem) => certificate.replace(pem),

@@ -3,12 +3,12 @@ import { systemClock } from '../../../runtime/base/clock.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
-import type { DoorListener } from '../listener/client-listener.ts';
+import type { ListenerConfig } from '../listener/client-listener.ts';
 import { startPop3Edge } from './server.ts';
 
 /** Plain data: it crosses a thread. */
 export interface Pop3WorkerConfig {
-  readonly listeners: readonly DoorListener[];
+  readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
   readonly tls: CertificatePem | null;
   readonly logLevel: string;

@@ -13,7 +13,7 @@ import { headerFacts } from '../../mail/header-facts.ts';
 import type { Envelope, IncomingMessage } from '../../mail/message.ts';
 import { headerLines, localCopies, remoteShares, type RoutedRecipient } from '../../routing/copies.ts';
 import { dispatch, type Parcel } from '../../routing/dispatch.ts';
-import { seenByLine, withoutThoseWhoHaveIt } from '../../routing/seen-by.ts';
+import { seenByLine, withoutDeliveredRecipients } from '../../routing/seen-by.ts';
 import type { BodyCollector, CollectedBody } from './body-collector.ts';
 import type { Dialogue, Transaction } from './dialogue.ts';
 import { isLooping } from './hops.ts';
@@ -22,7 +22,7 @@ import { acceptedReply, refusalReply, type Reply, replies } from './replies.ts';
 import { traceLine } from './trace-line.ts';
 
 /** The principal of unauthenticated SMTP clients. */
-export const stranger: Principal = { kind: 'anonymous', id: 'smtp' };
+export const anonymousClient: Principal = { kind: 'anonymous', id: 'smtp' };
 
 const allAccepted: Inspection = { kind: 'accept', headerLines: [], folder: null };
 
@@ -31,7 +31,7 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
   const { edge } = dialogue;
   const body = collector.finish();
   const header = headerFacts(body.bytes);
-  const routed = withoutThoseWhoHaveIt(header, given.recipients);
+  const routed = withoutDeliveredRecipients(header, given.recipients);
   if (routed.length === 0) return deliveredBefore(dialogue, header.facts.messageId);
   if (routed === 'loops' || isLooping(edge, body.bytes, header.receivedCount)) return replies.tooManyHops;
   const transaction = routed === given.recipients ? given : { ...given, recipients: routed };
@@ -50,7 +50,7 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
   }
   const smtpUtf8 = needsSmtpUtf8(transaction, header);
   const { mailId, copies } = await dispatch(edge.core, parcelOf(dialogue, transaction, message, inspection, smtpUtf8), {
-    principal: stranger,
+    principal: anonymousClient,
     trace: message.mailId,
     timeoutMs: commitMsFor(edge.limits.commitMsMax, body.bytes.length),
     bodies: [body],

@@ -6,7 +6,7 @@
  */
 import type { AddressInfo, Socket } from 'node:net';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
-import type { Admission, Turnaway } from '../listener/admission.ts';
+import type { Admission, RejectionReason } from '../listener/admission.ts';
 import { tlsOptionsOf } from '../listener/certificate.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import type { Edge, ListenerRole } from './dialogue.ts';
@@ -32,7 +32,7 @@ export interface SmtpListener {
 }
 
 /** Values of the `reason` label of `ringpost_connections_refused_total`. They are public and do not follow the reply texts. */
-const reasonLabels: Readonly<Record<Turnaway, string>> = {
+const reasonLabels: Readonly<Record<RejectionReason, string>> = {
   closed: 'Not taking sessions now, try another server',
   tooManyConnections: 'Too many connections, try again later',
   tooManyFromClient: 'Too many connections from your address',
@@ -128,10 +128,10 @@ export class SmtpListenerServer extends SMTPServer {
   }
 
   #enter(socket: Socket, address: string, canSpeak: boolean): boolean {
-    const turnaway = this.#admission.enter(address);
-    if (turnaway === null) return true;
-    refuseSocket(socket, canSpeak ? replies[turnaway] : null);
-    countIn(this.edge.stats.connectionsRefused, reasonLabels[turnaway]);
+    const rejection = this.#admission.enter(address);
+    if (rejection === null) return true;
+    refuseSocket(socket, canSpeak ? replies[rejection] : null);
+    countIn(this.edge.stats.connectionsRefused, reasonLabels[rejection]);
     return false;
   }
 }

@@ -13,7 +13,7 @@ import { type EnvelopeAddress, envelopeAddress } from './envelope-address.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, type Reply, replies } from './replies.ts';
 
-type StrangersRoute = Awaited<ReturnType<RecipientRouter['routeOfStranger']>>;
+type InboundRoute = Awaited<ReturnType<RecipientRouter['routeInbound']>>;
 type Asked = Omit<TakenRecipient, 'mailboxIds' | 'remote'>;
 
 const nothingAsked: DsnOfRecipient = { notify: null, orcpt: null };
@@ -36,9 +36,9 @@ export const rcptVerb: Verb = {
     if ('code' in recipient) return dialogue.reply(recipient);
     const { text: given, address } = recipient;
     const { notify, orcpt } = dsn;
-    const isStranger = dialogue.role !== 'submission';
+    const isInbound = dialogue.role !== 'submission';
     const isPostmaster = address.local === 'postmaster';
-    if (!parsed.path.includes('@') && (isStranger || isPostmaster)) {
+    if (!parsed.path.includes('@') && (isInbound || isPostmaster)) {
       const { path } = parsed;
       const asked: Asked = {
         order: transaction.recipientsAsked++,
@@ -52,8 +52,8 @@ export const rcptVerb: Verb = {
     }
     const known = router.knownRoute(address);
     const asked: Asked = { order: transaction.recipientsAsked++, given, normalised: address.normalised, notify, orcpt };
-    if (known === null || (isStranger && known.kind === 'elsewhere')) {
-      const route = isStranger ? router.routeOfStranger(address) : router.route(address);
+    if (known === null || (isInbound && known.kind === 'elsewhere')) {
+      const route = isInbound ? router.routeInbound(address) : router.route(address);
       return settle(dialogue, transaction, asked, address, route);
     }
     dialogue.reply(take(dialogue, transaction, asked, address, known));
@@ -93,7 +93,7 @@ function settle(
   transaction: Transaction,
   asked: Asked,
   address: Address | null,
-  routing: Promise<StrangersRoute>,
+  routing: Promise<InboundRoute>,
 ): void {
   transaction.recipientsWaiting++;
   const reply = dialogue.replyLater();
@@ -118,7 +118,7 @@ function take(
   transaction: Transaction,
   asked: Asked,
   address: Address | null,
-  route: StrangersRoute,
+  route: InboundRoute,
 ): Reply {
   if (route.kind === 'noDomains') return replies.noDomains;
   if (route.kind === 'refused') return refusalOf(edge, route.why);

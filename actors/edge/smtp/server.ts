@@ -15,7 +15,7 @@ import { RecipientRouter } from '../../routing/recipient-router.ts';
 import { Admission } from '../listener/admission.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
 import { checkCertificate, noCertificate, tlsOptionsOf } from '../listener/certificate.ts';
-import { stranger } from './commit.ts';
+import { anonymousClient } from './commit.ts';
 import type { Edge, EdgeLog } from './dialogue.ts';
 import { accountChangedTopic, KnownAccounts } from './known-accounts.ts';
 import { addressChangedTopic, domainChangedTopic, KnownAddresses } from './known-addresses.ts';
@@ -119,7 +119,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
   const { random } = options;
   const limits: SmtpLimits = { ...defaultLimits, ...options.limits };
   checkLimits(limits);
-  const queryOptions = { principal: stranger, timeoutMs: limits.queryMsMax };
+  const queryOptions = { principal: anonymousClient, timeoutMs: limits.queryMsMax };
   return {
     core,
     clock,

@@ -36,7 +36,7 @@ export function watchSessions(edge: Edge, sessions: () => Iterable<SmtpSession>)
       // One that has just begun has not been looked at: nothing is known of its pace.
       session.recentBytes = session.lookedBytes === 0 ? Infinity : session.receivedBytes - session.lookedBytes;
       session.lookedBytes = session.receivedBytes;
-      if (isPatienceSpent(session, edge, timeouts, nowMs)) session.cutOff(replies.tooSlow);
+      if (hasTimedOut(session, edge, timeouts, nowMs)) session.cutOff(replies.tooSlow);
     }
     cancel = edge.clock.after(everyMs, look);
   };
@@ -69,7 +69,7 @@ function timeoutsOf({ limits, stats }: Edge): Timeouts {
   return { commandMs: Math.min(silenceMsMax, pressureSilenceMsMax), dataMs: Math.min(silenceMsMax, paceWindowMs) };
 }
 
-function isPatienceSpent(session: SmtpSession, { limits }: Edge, timeouts: Timeouts, nowMs: number): boolean {
+function hasTimedOut(session: SmtpSession, { limits }: Edge, timeouts: Timeouts, nowMs: number): boolean {
   // While it is we who keep the client waiting, it owes nothing.
   if (session.isWaiting) return false;
   if (!session.isReceiving) return nowMs - session.progressMs >= timeouts.commandMs;

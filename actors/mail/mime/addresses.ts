@@ -15,9 +15,9 @@ const groupEnd: AddressEntry = { name: null, mailbox: null, host: null };
 
 export function addressesOf(value: string | undefined): readonly AddressEntry[] {
   if (value === undefined || value === '') return [];
-  const reading = new Reading(value);
-  while (reading.step());
-  return reading.entries;
+  const parser = new AddressParser(value);
+  while (parser.step());
+  return parser.entries;
 }
 
 interface Word {
@@ -27,7 +27,7 @@ interface Word {
   readonly hasGap: boolean;
 }
 
-class Reading {
+class AddressParser {
   readonly entries: AddressEntry[] = [];
   readonly #text: string;
   #at = 0;

@@ -37,19 +37,19 @@ export function setupApp({ core, services, bug }: SetupContext): Hono<ApiEnv> {
     const address = c.req.query('emailaddress');
     // Some programs keep the address to themselves; then the name that they came by says enough.
     const domain = address === undefined ? domainCalled(c) : domainOf(address);
-    return (await isOurs(domain)) ? answer(c, autoconfigXml(domain, services)) : c.notFound();
+    return (await hostsDomain(domain)) ? answer(c, autoconfigXml(domain, services)) : c.notFound();
   };
   app.get('/mail/config-v1.1.xml', autoconfig);
   app.get('/.well-known/autoconfig/mail/config-v1.1.xml', autoconfig);
   const autodiscover = async (c: Context): Promise<Response> => {
     const request = new TextDecoder().decode(await readBody(c.req.raw, requestBytesMax));
     const address = addressAsked(request) ?? '';
-    return (await isOurs(domainOf(address))) ? answer(c, autodiscoverXml(address, services)) : c.notFound();
+    return (await hostsDomain(domainOf(address))) ? answer(c, autodiscoverXml(address, services)) : c.notFound();
   };
   // Programs disagree on the spelling.
   for (const path of ['/autodiscover/autodiscover.xml', '/Autodiscover/Autodiscover.xml']) app.post(path, autodiscover);
 
-  async function isOurs(domain: string): Promise<boolean> {
+  async function hostsDomain(domain: string): Promise<boolean> {
     if (services.length === 0) return false;
     try {
       const ref = localDomains.ref(parseDomain(domain));

@@ -11,7 +11,7 @@ import type { ApiContext, ApiEnv } from './api-context.ts';
 import { malformed, noSuchRoute } from './codes.ts';
 import { guard } from './guard.ts';
 import { addMailbox } from './mailbox-routes.ts';
-import { messageStory, storyFor } from './message-events.ts';
+import { messageHistory, historyFor } from './message-events.ts';
 import { newMessage } from './new-message.ts';
 import { problemResponse, problems } from './problem.ts';
 import { always, json, security } from './route-parts.ts';
@@ -118,10 +118,10 @@ function addSending(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       middleware: guard(context, ['submit', 'mail']),
       request: { params: z.object({ id: z.string().openapi({ param: { name: 'id', in: 'path' } }) }) },
       responses: {
-        200: { description: 'The history of the message', ...json(messageStory) },
+        200: { description: 'The history of the message', ...json(messageHistory) },
         ...problems(404, ...always),
       },
     }),
-    async (c) => c.json(await storyFor(context, c.get('caller'), c.req.valid('param').id), 200),
+    async (c) => c.json(await historyFor(context, c.get('caller'), c.req.valid('param').id), 200),
   );
 }

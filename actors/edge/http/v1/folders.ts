@@ -27,7 +27,7 @@ export const readQuery = z.object({
 });
 
 /** How one request reads the mailbox, and how old what it read may be. */
-export class Reading {
+export class MailboxReader {
   readonly #caller: Caller;
   readonly #isLocal: boolean;
   #asOfMs: number | null = null;
@@ -105,8 +105,8 @@ export const pageQuery = readQuery.extend({
   limit: z.coerce.number().int().min(1).max(500).default(100),
 });
 
-export async function foldersFor(context: ApiContext, reading: Reading): Promise<z.output<typeof folderSchema>[]> {
-  const folders = await foldersOf(context, reading);
+export async function foldersFor(context: ApiContext, reader: MailboxReader): Promise<z.output<typeof folderSchema>[]> {
+  const folders = await foldersOf(context, reader);
   return folders.map(({ folderId: id, name, specialUse, messages, unseen, sizeBytes, ...rest }) => {
     const { uidValidity, uidNext, highestModSeq } = rest;
     return { id, name, specialUse, messages, unseen, sizeBytes, uidValidity, uidNext, highestModSeq };
@@ -116,14 +116,14 @@ export async function foldersFor(context: ApiContext, reading: Reading): Promise
 /** @throws {OperationError} `noSuchFolder` */
 export async function messagesFor(
   context: ApiContext,
-  reading: Reading,
+  reader: MailboxReader,
   folderId: number,
   { cursor, limit }: z.output<typeof pageQuery>,
 ): Promise<z.output<typeof pageSchema>> {
   const query = messagesBehind(folderId, Number(cursor ?? 0), limit);
   const [folders, { messages, isMore }] = await Promise.all([
-    foldersOf(context, reading),
-    context.core.query(reading.mailbox, query, reading.options),
+    foldersOf(context, reader),
+    context.core.query(reader.mailbox, query, reader.options),
   ]);
   if (!folders.some((folder) => folder.folderId === folderId)) throw noSuchFolder();
   const last = messages.at(-1);
@@ -136,11 +136,11 @@ export async function messagesFor(
 /** @throws {OperationError} `noSuchMessage` */
 export async function messageFor(
   { core }: ApiContext,
-  reading: Reading,
+  reader: MailboxReader,
   { folderId, uid }: z.output<typeof messagePath>,
 ): Promise<Message> {
   const query = { kind: 'message', folderId, uid } as const;
-  const message = await core.query(reading.mailbox, query, reading.options);
+  const message = await core.query(reader.mailbox, query, reader.options);
   if (message === null) throw noSuchMessage();
   return message;
 }
@@ -163,10 +163,10 @@ export const shown = (message: Message): z.output<typeof messageSchema> => ({
 export async function rawResponse(
   context: ApiContext,
   c: Context<ApiEnv>,
-  reading: Reading,
+  reader: MailboxReader,
   path: z.output<typeof messagePath>,
 ): Promise<Response> {
-  const message = await messageFor(context, reading, path);
+  const message = await messageFor(context, reader, path);
   const pieces = messageBytes(context, message, false);
   const first = await pieces.next();
   const all = async function* (): AsyncGenerator<Uint8Array, void, undefined> {
@@ -175,7 +175,7 @@ export async function rawResponse(
     yield* pieces;
   };
   return c.body(ReadableStream.from(all()), 200, {
-    ...reading.headers,
+    ...reader.headers,
     'content-type': 'message/rfc822',
     'content-length': String(message.sizeBytes),
     // Of a stranger's making: nothing of it runs in a browser that is shown it.
@@ -184,6 +184,6 @@ export async function rawResponse(
   });
 }
 
-function foldersOf({ core }: ApiContext, reading: Reading): Promise<readonly Folder[]> {
-  return core.query(reading.mailbox, { kind: 'folders' } as const, reading.options);
+function foldersOf({ core }: ApiContext, reader: MailboxReader): Promise<readonly Folder[]> {
+  return core.query(reader.mailbox, { kind: 'folders' } as const, reader.options);
 }

@@ -13,7 +13,7 @@ import {
   pageQuery,
   pageSchema,
   rawResponse,
-  Reading,
+  MailboxReader,
   readQuery,
   shown,
 } from './folders.ts';
@@ -45,9 +45,9 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       responses: { 200: { description: 'The folders, INBOX first', ...json(folders) }, ...problems(400, ...always) },
     }),
     async (c) => {
-      const reading = new Reading(c.get('caller'), c.req.valid('query'));
-      const found = await foldersFor(context, reading);
-      return c.json({ folders: found }, 200, reading.headers);
+      const reader = new MailboxReader(c.get('caller'), c.req.valid('query'));
+      const found = await foldersFor(context, reader);
+      return c.json({ folders: found }, 200, reader.headers);
     },
   );
   app.openapi(
@@ -62,9 +62,9 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
     async (c) => {
       const { folderId } = c.req.valid('param');
       const page = c.req.valid('query');
-      const reading = new Reading(c.get('caller'), page);
-      const found = await messagesFor(context, reading, folderId, page);
-      return c.json(found, 200, reading.headers);
+      const reader = new MailboxReader(c.get('caller'), page);
+      const found = await messagesFor(context, reader, folderId, page);
+      return c.json(found, 200, reader.headers);
     },
   );
 }
@@ -81,9 +81,9 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       responses: { 200: { description: 'The message', ...json(messageSchema) }, ...problems(400, 404, ...always) },
     }),
     async (c) => {
-      const reading = new Reading(c.get('caller'), c.req.valid('query'));
-      const message = await messageFor(context, reading, c.req.valid('param'));
-      return c.json(shown(message), 200, reading.headers);
+      const reader = new MailboxReader(c.get('caller'), c.req.valid('query'));
+      const message = await messageFor(context, reader, c.req.valid('param'));
+      return c.json(shown(message), 200, reader.headers);
     },
   );
   app.openapi(
@@ -101,7 +101,7 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
         ...problems(400, 404, ...always),
       },
     }),
-    (c) => rawResponse(context, c, new Reading(c.get('caller'), c.req.valid('query')), c.req.valid('param')),
+    (c) => rawResponse(context, c, new MailboxReader(c.get('caller'), c.req.valid('query')), c.req.valid('param')),
   );
 }
 
@@ -117,9 +117,9 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
     }),
     async (c) => {
       const query = c.req.valid('query');
-      const reading = new Reading(c.get('caller'), query);
-      const found = await search(context, reading, query);
-      return c.json(found, 200, reading.headers);
+      const reader = new MailboxReader(c.get('caller'), query);
+      const found = await search(context, reader, query);
+      return c.json(found, 200, reader.headers);
     },
   );
 }

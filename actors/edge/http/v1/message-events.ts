@@ -13,7 +13,7 @@ import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
 import { hasScope } from './guard.ts';
 
-export const messageStory = z
+export const messageHistory = z
   .object({
     id: z.string(),
     role: z
@@ -29,7 +29,7 @@ export const messageStory = z
   })
   .openapi('MessageStory');
 
-type Story = z.output<typeof messageStory>;
+type History = z.output<typeof messageHistory>;
 type Detail = InspectedEvent['detail'];
 
 /** As `timeOrderedId` makes them. */
@@ -48,7 +48,7 @@ const ofQueue: ReadonlySet<string> = new Set([
 ]);
 
 /** @throws {OperationError} `noSuchMessage` */
-export async function storyFor({ core }: ApiContext, caller: Caller, id: string): Promise<Story> {
+export async function historyFor({ core }: ApiContext, caller: Caller, id: string): Promise<History> {
   if (!idForm.test(id)) throw noSuchMessage();
   // A part may lack the event that says whose it is, and a program takes 404 for the last word.
   const found = (await core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
@@ -67,7 +67,7 @@ export async function storyFor({ core }: ApiContext, caller: Caller, id: string)
   return { id, role: 'recipient', events: seen.map((event) => lineOf(event, [...ofSender, 'mailboxId'])) };
 }
 
-function lineOf({ atMs, kind, detail }: InspectedEvent, hidden: readonly string[]): Story['events'][number] {
+function lineOf({ atMs, kind, detail }: InspectedEvent, hidden: readonly string[]): History['events'][number] {
   return { at: formatTime(atMs), kind, detail: without(detail, hidden) };
 }
 

@@ -11,7 +11,7 @@ import { folded } from '../../imap/search/fold.ts';
 import { readText } from '../../imap/search/message-text.ts';
 import type { ApiContext } from './api-context.ts';
 import { noSuchFolder } from './codes.ts';
-import { messageSchema, type Reading, readQuery, shown, wholeNumber } from './folders.ts';
+import { messageSchema, type MailboxReader, readQuery, shown, wholeNumber } from './folders.ts';
 
 /** About 100 ms of work. */
 const scannedMax = 10_000;
@@ -60,16 +60,12 @@ export const foundSchema = z
 /** Folder by folder, oldest first. @throws {OperationError} `noSuchFolder` */
 export async function search(
   { core }: ApiContext,
-  reading: Reading,
+  reader: MailboxReader,
   query: Search,
 ): Promise<z.output<typeof foundSchema>> {
   const { cursor = '0.0', limit } = query;
   const [fromFolder, fromUid] = cursor.split('.').map(Number) as [number, number];
-  const folders = foldersFrom(
-    await core.query(reading.mailbox, { kind: 'folders' }, reading.options),
-    query,
-    fromFolder,
-  );
+  const folders = foldersFrom(await core.query(reader.mailbox, { kind: 'folders' }, reader.options), query, fromFolder);
   const isWanted = matcherOf(query);
   const messages: z.output<typeof foundSchema>['messages'] = [];
   const text = query.text === undefined ? null : folded(query.text);
@@ -78,7 +74,7 @@ export async function search(
     let afterUid = folderId === fromFolder ? fromUid : 0;
     for (let isMore = true; isMore; ) {
       if (scanned >= scannedMax) return { messages, next: `${folderId}.${afterUid}` };
-      const page = await core.query(reading.mailbox, messagesBehind(folderId, afterUid, pageMax), reading.options);
+      const page = await core.query(reader.mailbox, messagesBehind(folderId, afterUid, pageMax), reader.options);
       for (const message of page.messages) {
         afterUid = message.uid;
         if (!isWanted(message)) continue;

@@ -51,7 +51,7 @@ export async function appendMail(
   stream: CommandStream,
   next: () => Promise<Input>,
 ): Promise<string> {
-  const receiver = new MessageReceiver(dialogue, stream, next);
+  const receiver = new AppendReceiver(dialogue, stream, next);
   try {
     await receiver.receiveAll(upload);
     return await commit(dialogue, receiver.folder, receiver.messages);
@@ -61,7 +61,7 @@ export async function appendMail(
 }
 
 /** Receives the messages of one command, and holds their upload memory until `release`. */
-class MessageReceiver {
+class AppendReceiver {
   folder = '';
   readonly messages: Received[] = [];
   readonly #dialogue: Dialogue;

@@ -4,7 +4,7 @@ import { expungeAll } from './expunge.ts';
 
 export const close = command({
   needs: 'selection',
-  news: 'none',
+  updates: 'none',
   async run(dialogue) {
     const selection = requireSelection(dialogue);
     if (!selection.isReadOnly) await expungeAll(dialogue, selection);
@@ -14,7 +14,7 @@ export const close = command({
 
 export const unselect = command({
   needs: 'selection',
-  news: 'none',
+  updates: 'none',
   run(dialogue) {
     dialogue.selection = null;
   },

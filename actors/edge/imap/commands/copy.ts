@@ -14,7 +14,7 @@ function transferring(kind: 'copy' | 'move'): Command {
   return command({
     needs: 'selection',
     hasUidForm: true,
-    news: kind === 'move' ? 'none' : 'all',
+    updates: kind === 'move' ? 'none' : 'all',
     parse(reader) {
       const set = reader.sequenceSet();
       reader.space();

@@ -8,7 +8,7 @@ import { command, type Dialogue, Refusal, requireAccount, requireSelection, type
 export const expunge = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'none',
+  updates: 'none',
   parse: (reader, isUid) => (isUid ? reader.sequenceSet() : null),
   async run(dialogue, set) {
     const selection = requireSelection(dialogue);
@@ -34,7 +34,7 @@ export async function reportExpunges(
   text: string,
 ): Promise<string | undefined> {
   await dialogue.rest();
-  await dialogue.tellNews({ mayExpunge: true, withUid });
+  await dialogue.sendUpdates({ mayExpunge: true, withUid });
   return dialogue.enabled.has('CONDSTORE') ? `${highestModSeqCode(selection)} ${text}` : undefined;
 }
 

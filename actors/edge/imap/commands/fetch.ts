@@ -17,7 +17,7 @@ import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 export const fetch = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'noExpunge',
+  updates: 'noExpunge',
   parse(reader) {
     const set = reader.sequenceSet();
     reader.space();

@@ -7,16 +7,16 @@ export const idle = command({
   async run(dialogue) {
     const folder = dialogue.selection?.folder;
     await folder?.sync();
-    const news = new IdleUpdates(dialogue);
-    const end = folder?.onNews(() => news.tell());
+    const updates = new IdleUpdates(dialogue);
+    const end = folder?.onUpdate(() => updates.tell());
     try {
-      news.tell();
-      await news.told;
+      updates.tell();
+      await updates.told;
       const line = await dialogue.askLine('idling');
       if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('Expected DONE to end IDLE');
     } finally {
       end?.();
-      await news.told;
+      await updates.told;
     }
   },
 });
@@ -40,7 +40,7 @@ class IdleUpdates {
   async #tell(): Promise<void> {
     this.#isAsked = false;
     try {
-      await this.#dialogue.tellNews({ mayExpunge: true });
+      await this.#dialogue.sendUpdates({ mayExpunge: true });
     } catch (error) {
       // The session finds that out by itself.
       if (!(error instanceof SessionOver)) throw error;

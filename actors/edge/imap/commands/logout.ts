@@ -3,7 +3,7 @@ import { command } from '../dialogue.ts';
 
 export const logout = command({
   needs: 'nothing',
-  news: 'none',
+  updates: 'none',
   run(dialogue) {
     dialogue.selection = null;
     dialogue.leaveAfterAnswer('Bye');

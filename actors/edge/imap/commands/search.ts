@@ -7,7 +7,7 @@ import { parseSearch } from '../syntax/search-keys.ts';
 export const search = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'none',
+  updates: 'none',
   parse: parseSearch,
   async run(dialogue, request, isUid) {
     // RFC 9051 appendix E: an IMAP4rev2 client always gets ESEARCH.

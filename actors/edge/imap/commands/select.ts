@@ -29,7 +29,7 @@ export const examine = opening(true);
 function opening(isReadOnly: boolean): Command {
   return command({
     needs: 'login',
-    news: 'none',
+    updates: 'none',
     parse: readArguments,
     async run(dialogue, args) {
       const { edge, enabled } = dialogue;

@@ -8,7 +8,7 @@ import { parseSort } from '../syntax/sort-arguments.ts';
 export const sort = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'none',
+  updates: 'none',
   parse: parseSort,
   async run(dialogue, request, isUid) {
     await answerSearch(dialogue, { ...request, name: 'SORT', isUid }, async () => {

@@ -10,7 +10,7 @@ import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 export const store = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'noExpunge',
+  updates: 'noExpunge',
   parse(reader) {
     const set = reader.sequenceSet();
     reader.space();
@@ -94,7 +94,7 @@ async function tellFlags(
     return hasModSeq || expected?.get(number) !== nameOf(folder.flagsAt(number));
   };
   const isUntold = (number: number): boolean => isNews(number) && Boolean(told.add(number));
-  await dialogue.tellNews({ mayExpunge: false, withUid, isNews: isUntold });
+  await dialogue.sendUpdates({ mayExpunge: false, withUid, isNews: isUntold });
   if (expected !== null) return;
   // What was as wanted before is told too: the client asked how it is now.
   for (const number of numbersOf(chosen)) {

@@ -9,7 +9,7 @@ import { parseThread } from '../syntax/sort-arguments.ts';
 export const thread = command({
   needs: 'selection',
   hasUidForm: true,
-  news: 'none',
+  updates: 'none',
   parse: parseThread,
   async run(dialogue, { key, algorithm, hasModSeq }, isUid) {
     if (hasModSeq) dialogue.enable('CONDSTORE');

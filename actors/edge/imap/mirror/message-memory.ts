@@ -21,7 +21,7 @@ interface FolderMemory {
 /** Of a message beside its own lines and its structure, about. */
 const restBytes = 1_000;
 
-export class MessageMemory {
+export class MessageCache {
   readonly #bytesMax: number;
   readonly #folders: LruCache<string, FolderMemory>;
 

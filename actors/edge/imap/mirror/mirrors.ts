@@ -9,9 +9,9 @@ import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { type FolderId, mailboxes, type ModSeq, newsTopicOf, type Uid } from '../../../mailbox/protocol.ts';
+import { type FolderId, mailboxes, type ModSeq, updatesTopicOf, type Uid } from '../../../mailbox/protocol.ts';
 import { MailboxMirror } from './mailbox-mirror.ts';
-import { MessageMemory } from './message-memory.ts';
+import { MessageCache } from './message-memory.ts';
 import { type FolderSource, type MessageFacts, type NumberRange, SelectedFolder } from './selected-folder.ts';
 
 export interface MirrorsOptions {
@@ -32,7 +32,7 @@ const memoryBytesMax = 32 * 1024 * 1024;
 interface OpenMirror {
   readonly mirror: MailboxMirror;
   sessions: number;
-  readonly news: NewsWatch;
+  readonly updates: UpdateWatcher;
 }
 
 export class Mirrors {
@@ -40,7 +40,7 @@ export class Mirrors {
   /** Those that rest are at the front, the longest first. */
   readonly #open = new Map<string, OpenMirror>();
 
-  readonly #memory = new MessageMemory(memoryBytesMax);
+  readonly #memory = new MessageCache(memoryBytesMax);
 
   constructor(options: MirrorsOptions) {
     this.#o = options;
@@ -65,14 +65,14 @@ export class Mirrors {
     return null;
   }
 
-  #sourceOf({ mirror, news }: OpenMirror, close: () => void): FolderSource {
+  #sourceOf({ mirror, updates }: OpenMirror, close: () => void): FolderSource {
     const { core } = this.#o;
     const mailbox = mailboxes.ref(mirror.mailboxId);
     return {
       mirror,
       close,
       known: (folderId) => this.#memory.of(mirror.mailboxId, folderId),
-      follow: (changed) => news.follow(changed),
+      follow: (changed) => updates.follow(changed),
       read: (folderId, uids) => pagesOf(core, mirror.mailboxId, folderId, uids),
       vanished: async (folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null> =>
         await core.query(mailbox, { kind: 'vanished', folderId, since }, { principal }),
@@ -83,7 +83,7 @@ export class Mirrors {
     const known = this.#open.get(mailboxId);
     if (known !== undefined) return known;
     const mirror = new MailboxMirror(mailboxId, this.#o.core);
-    const open = { mirror, sessions: 0, news: new NewsWatch(mirror, this.#o) };
+    const open = { mirror, sessions: 0, updates: new UpdateWatcher(mirror, this.#o) };
     this.#open.set(mailboxId, open);
     return open;
   }
@@ -104,7 +104,7 @@ export class Mirrors {
 }
 
 /** Has a mirror look at its mailbox when there is news of it, as long as somebody wants to know. */
-class NewsWatch {
+class UpdateWatcher {
   readonly #mirror: MailboxMirror;
   readonly #o: MirrorsOptions;
   #followers = 0;
@@ -119,7 +119,7 @@ class NewsWatch {
 
   follow(changed: () => void): () => void {
     this.#followers++;
-    this.#end ??= this.#o.core.subscribe(newsTopicOf(this.#mirror.mailboxId), () => this.#look());
+    this.#end ??= this.#o.core.subscribe(updatesTopicOf(this.#mirror.mailboxId), () => this.#look());
     const end = this.#mirror.onChanged(changed);
     return () => {
       end();

@@ -22,7 +22,7 @@ export type NumberRange = Range;
 export type MessageFacts = Omit<Message, 'flags' | 'modSeq'>;
 
 /** What a session has to be told, in this order. */
-export interface News {
+export interface FolderUpdates {
   /** Sequence numbers for EXPUNGE answers as they stand, the highest first, so that none moves another. */
   readonly expunged: readonly number[];
   /** The same messages by UID, ascending: VANISHED of a session with QRESYNC (RFC 7162 §3.2.10). */
@@ -229,30 +229,30 @@ export class SelectedFolder {
   }
 
   /** Takes over what is known by now. `mayExpunge` false: no number moves (during FETCH, STORE, SEARCH). */
-  refresh({ mayExpunge }: { readonly mayExpunge: boolean }): News {
+  refresh({ mayExpunge }: { readonly mayExpunge: boolean }): FolderUpdates {
     const { messages: latest, flagsModSeq, highestModSeq } = this.#folder;
     const since = this.#toldModSeq;
-    const news = { expunged: [] as number[], vanished: [] as Uid[], exists: null as number | null };
-    if (latest !== this.#shown && mayExpunge) this.#forgetGone(latest, news);
+    const updates = { expunged: [] as number[], vanished: [] as Uid[], exists: null as number | null };
+    if (latest !== this.#shown && mayExpunge) this.#forgetGone(latest, updates);
     if (latest === this.#shown) {
-      if (latest.length > this.messages) news.exists = latest.length;
+      if (latest.length > this.messages) updates.exists = latest.length;
       if (highestModSeq > this.highestModSeq) this.highestModSeq = highestModSeq;
       if (latest.lastUid >= this.uidNext) this.uidNext = latest.lastUid + 1;
     }
     // Before the new ones count: they are read by the client anyway.
     const flags = flagsModSeq > since ? this.changedSince(since) : [];
-    if (news.exists !== null) this.messages = news.exists;
+    if (updates.exists !== null) this.messages = updates.exists;
     this.#toldModSeq = this.#source.mirror.modSeq;
-    return { ...news, flags };
+    return { ...updates, flags };
   }
 
   /**
    * Calls `listener` when `refresh` would have something to tell: for IDLE. Ends with the function. What happens elsewhere is
    * known within a second.
    */
-  onNews(listener: () => void): () => void {
+  onUpdate(listener: () => void): () => void {
     const end = this.#source.follow(() => {
-      if (this.#hasNews()) listener();
+      if (this.#hasUpdates()) listener();
     });
     this.#ends.add(end);
     return () => {
@@ -274,7 +274,7 @@ export class SelectedFolder {
     return this.#shown.placeOf(to + 1) - this.#shown.placeOf(from);
   }
 
-  #hasNews(): boolean {
+  #hasUpdates(): boolean {
     const { messages, flagsModSeq } = this.#folder;
     return messages !== this.#shown || messages.length > this.messages || flagsModSeq > this.#toldModSeq;
   }
@@ -287,7 +287,7 @@ export class SelectedFolder {
   }
 
   /** Numbers are those of `latest` from here on. */
-  #forgetGone(latest: MessageColumns, news: { readonly expunged: number[]; readonly vanished: Uid[] }): void {
+  #forgetGone(latest: MessageColumns, updates: { readonly expunged: number[]; readonly vanished: Uid[] }): void {
     const { uids } = this.#shown;
     let kept = 0;
     for (let at = 0; at < this.messages; at++) {
@@ -296,10 +296,10 @@ export class SelectedFolder {
         kept++;
         continue;
       }
-      news.expunged.push(at + 1);
-      news.vanished.push(uid);
+      updates.expunged.push(at + 1);
+      updates.vanished.push(uid);
     }
-    news.expunged.reverse();
+    updates.expunged.reverse();
     this.#shown = latest;
     this.messages = kept;
   }

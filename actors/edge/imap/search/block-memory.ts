@@ -12,14 +12,14 @@ import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { EnvelopeFields } from '../../../mail/mime/structure.ts';
 import type { Uid } from '../../../mailbox/protocol.ts';
 import type { MessageFacts, SelectedFolder } from '../mirror/selected-folder.ts';
-import type { StructureMemory } from '../structure-memory.ts';
+import type { StructureCache } from '../structure-memory.ts';
 import { mergeRanges, type Range } from '../syntax/sequence-set.ts';
 
 export interface FolderContext {
   readonly core: Pick<CoreApi, 'readBody'>;
   readonly mailboxId: string;
   readonly folder: SelectedFolder;
-  readonly structures: StructureMemory;
+  readonly structures: StructureCache;
   /** Lets other sessions run, when it is time. */
   rest(): Promise<void>;
 }
@@ -44,7 +44,7 @@ const uidsEach = 500;
 
 export const blockOf = (uid: number): number => Math.floor(uid / uidsEach);
 
-export class BlockMemory<Kept extends Block> {
+export class BlockCache<Kept extends Block> {
   readonly bytesMax: number;
   readonly #newBlock: () => Kept;
   readonly #complete: Complete;

@@ -9,13 +9,13 @@ import type { AddressEntry, EnvelopeFields } from '../../../mail/mime/structure.
 import { fieldText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';
 import { folded } from './fold.ts';
-import type { Marks } from './marks.ts';
+import type { NgramFilter } from './marks.ts';
 import { sentDayOf } from './sent-date.ts';
 
 /** Of the texts of one message. */
-export interface TextMarks {
-  readonly header: Marks;
-  readonly content: Marks;
+export interface TextFilters {
+  readonly header: NgramFilter;
+  readonly content: NgramFilter;
 }
 
 /** Header fields that are kept, by their names in lower case. */
@@ -52,7 +52,7 @@ export class FactBlock {
   /** NaN where the mail does not say. */
   readonly sentDays: number[] = [];
   readonly sizes: number[] = [];
-  readonly marks: (TextMarks | null)[] = [];
+  readonly marks: (TextFilters | null)[] = [];
   readonly #columns = new Map<string, Column>(keptFields.map((name) => [name, { text: '', ends: [] }]));
 
   get lastUid(): Uid {
@@ -79,11 +79,11 @@ export class FactBlock {
     }
   }
 
-  isMarked(uid: Uid): boolean {
+  hasFilters(uid: Uid): boolean {
     return this.marks[this.uids.indexOf(uid)] != null;
   }
 
-  setMarks(uid: Uid, marks: TextMarks): void {
+  setFilters(uid: Uid, marks: TextFilters): void {
     const at = this.uids.indexOf(uid);
     if (at < 0) return;
     this.marks[at] = marks;

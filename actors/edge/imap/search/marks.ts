@@ -12,12 +12,12 @@ const bitsMin = 2 ** 9;
 /** Of all bits, when they are halved no further. */
 const shareMax = 0.25;
 
-export type Marks = Uint32Array;
+export type NgramFilter = Uint32Array;
 
 const scratch = new Uint32Array(bitsMax / 32);
 
 /** @param text folded */
-export function marksOf(text: string): Marks {
+export function ngramFilterOf(text: string): NgramFilter {
   scratch.fill(0);
   eachPlace(text, (place) => {
     scratch[place >>> 5]! |= 1 << (place & 31);
@@ -35,7 +35,7 @@ export function marksOf(text: string): Marks {
 }
 
 /** False: the text has no such term. @param term as `placesOf` has it */
-export function mayContain(marks: Marks, term: readonly number[]): boolean {
+export function mayContain(marks: NgramFilter, term: readonly number[]): boolean {
   const mask = marks.length * 32 - 1;
   for (const place of term) {
     const own = place & mask;

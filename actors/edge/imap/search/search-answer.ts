@@ -43,7 +43,7 @@ export async function answerSearch(
 /** RFC 7162 §3.2.10.2: expunges are not reported during a UID command whose criteria contain sequence numbers either. */
 export async function reportUpdates(dialogue: Dialogue, key: SearchKey, isUid: boolean): Promise<void> {
   await dialogue.rest();
-  await dialogue.tellNews({ mayExpunge: isUid && !hasSequenceNumbers(key), withUid: isUid });
+  await dialogue.sendUpdates({ mayExpunge: isUid && !hasSequenceNumbers(key), withUid: isUid });
 }
 
 /** With MIN or MAX alone, only those messages are saved (RFC 5182 §2.4) and count for MODSEQ (RFC 4731 §3.2). */

@@ -13,17 +13,17 @@ import type { MessageFacts, NumberRange } from '../mirror/selected-folder.ts';
 import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';
 import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-memory.ts';
-import { type FactBlock, isKept, type TextMarks } from './fact-block.ts';
+import { type FactBlock, isKept, type TextFilters } from './fact-block.ts';
 import { folded } from './fold.ts';
-import { marksOf, mayContain, placesOf } from './marks.ts';
+import { ngramFilterOf, mayContain, placesOf } from './marks.ts';
 import { readField, readText } from './message-text.ts';
-import type { SearchMemory } from './search-memory.ts';
+import type { SearchCache } from './search-memory.ts';
 
 export interface SearchContext extends FolderContext {
   /** UIDs that `$` stands for. */
   readonly saved: readonly NumberRange[];
   /** One per worker, shared by its sessions. */
-  readonly memory: SearchMemory;
+  readonly memory: SearchCache;
   /** OLDER and YOUNGER count back from here. */
   readonly nowMs: number;
 }
@@ -184,8 +184,8 @@ class Search {
       const matching = await this.#byReading(candidates, async (message) => {
         const { header, content } = await readText(core, message);
         const block = blocks.get(blockOf(message.uid));
-        if (block?.isMarked(message.uid) === false) {
-          block.setMarks(message.uid, { header: marksOf(header), content: marksOf(content) });
+        if (block?.hasFilters(message.uid) === false) {
+          block.setFilters(message.uid, { header: ngramFilterOf(header), content: ngramFilterOf(content) });
         }
         return content.includes(term) || (hasHeader && header.includes(term));
       });
@@ -197,7 +197,7 @@ class Search {
   }
 
   /** Those whose marks allow it, and those that have none yet. */
-  async #candidates(among: Numbers, allows: (marks: TextMarks) => boolean): Promise<Numbers> {
+  async #candidates(among: Numbers, allows: (marks: TextFilters) => boolean): Promise<Numbers> {
     return await this.#byFacts(among, ({ marks }) => (at) => {
       const own = marks[at];
       return own == null || allows(own);

@@ -155,7 +155,7 @@ void test('news of very many messages wait for a client that reads slowly', asyn
   } as unknown as SelectedFolder;
   const responses = new FlagResponses(folder, false);
   session.selection = { folder, flags: responses, name: 'INBOX', isReadOnly: false, saved: [], reportedRecent: 0 };
-  await session.tellNews({ mayExpunge: true });
+  await session.sendUpdates({ mayExpunge: true });
   assert.equal(said, count);
   assert.ok(most < 128 * 1024, `${most} characters waited`);
 });

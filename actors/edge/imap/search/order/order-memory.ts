@@ -8,20 +8,20 @@ import { headerBytesMax } from '../../../../mail/header-fields.ts';
 import type { Uid } from '../../../../mailbox/protocol.ts';
 import { Refusal } from '../../dialogue.ts';
 import type { MessageFacts } from '../../mirror/selected-folder.ts';
-import { BlockMemory, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-memory.ts';
+import { BlockCache, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-memory.ts';
 import { OrderBlock, type OrderFacts } from './order-facts.ts';
 import { runSteps, type Steps } from './steps.ts';
 
 /** Messages in one request: their facts and the thread tree fit in half of the worker's heap. */
 const messagesMax = 300_000;
 
-export class OrderMemory {
-  readonly #blocks: BlockMemory<OrderBlock>;
+export class OrderCache {
+  readonly #blocks: BlockCache<OrderBlock>;
   /** Settles when the last large request in the queue has ended. */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(bytesMax: number) {
-    this.#blocks = new BlockMemory(bytesMax, () => new OrderBlock(), withReferences);
+    this.#blocks = new BlockCache(bytesMax, () => new OrderBlock(), withReferences);
   }
 
   /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { ApiContext, Caller } from '../../../../../actors/edge/http/v1/api-context.ts';
-import { storyFor } from '../../../../../actors/edge/http/v1/message-events.ts';
+import { historyFor } from '../../../../../actors/edge/http/v1/message-events.ts';
 import { type Answer, type ApiWorld, apiWorld } from './api-world.ts';
 
 let world: ApiWorld;
@@ -93,7 +93,7 @@ void test('of each event of a queue the sender sees the state and the code, and 
   ];
   const context = { core: { inspect: async () => events } } as unknown as ApiContext;
   const caller = { scopes: ['submit'], facts: { accountId: 'acc', mailboxId: 'box' } } as unknown as Caller;
-  const told = (await storyFor(context, caller, id)).events.map(({ kind, detail }) => ({ kind, detail }));
+  const told = (await historyFor(context, caller, id)).events.map(({ kind, detail }) => ({ kind, detail }));
   assert.deepEqual(told, [{ kind: 'accepted', detail: facts }, ...kinds.map((kind) => ({ kind, detail: shown }))]);
 });
 
@@ -126,5 +126,5 @@ void test('it is not said of a part of a story that there is no such mail', asyn
   const inspect = (_topic: string, { isWhole }: { isWhole?: boolean }) =>
     isWhole === true ? Promise.reject(incomplete) : Promise.resolve([]);
   const context = { core: { inspect } } as unknown as ApiContext;
-  await assert.rejects(storyFor(context, { facts: {}, scopes: ['mail'] } as unknown as Caller, id), incomplete);
+  await assert.rejects(historyFor(context, { facts: {}, scopes: ['mail'] } as unknown as Caller, id), incomplete);
 });

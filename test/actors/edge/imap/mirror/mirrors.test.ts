@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
-import { newsTopicOf } from '../../../../../actors/mailbox/protocol.ts';
+import { updatesTopicOf } from '../../../../../actors/mailbox/protocol.ts';
 import { inbox } from '../../../../support/mailbox-bench.ts';
 import { MirrorWorld, ToldClient } from '../../../../support/mirror-world.ts';
 
@@ -77,8 +77,8 @@ void test('who waits for news is told when there are some, and of nothing else',
   const { world, folder } = await withFolder(2);
   const client = new ToldClient(folder);
   let told = 0;
-  const end = folder.onNews(() => told++);
-  assert.deepEqual(world.followed, [newsTopicOf('box')]);
+  const end = folder.onUpdate(() => told++);
+  assert.deepEqual(world.followed, [updatesTopicOf('box')]);
   world.publishNews();
   await settled();
   assert.equal(told, 0);
@@ -107,7 +107,7 @@ void test('who waits for news is told when there are some, and of nothing else',
 void test('a mailbox that cannot be reached just now is looked at again', async () => {
   const { world, folder } = await withFolder(1);
   let told = 0;
-  folder.onNews(() => told++);
+  folder.onUpdate(() => told++);
   let failures = 2;
   world.beforeQuery = () => {
     if (failures-- > 0) throw tryLater('busy', 'later');

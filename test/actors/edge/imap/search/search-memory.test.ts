@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NumberRange, SelectedFolder } from '../../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { search, type SearchContext } from '../../../../../actors/edge/imap/search/search.ts';
-import { SearchMemory } from '../../../../../actors/edge/imap/search/search-memory.ts';
-import { StructureMemory } from '../../../../../actors/edge/imap/structure-memory.ts';
+import { SearchCache } from '../../../../../actors/edge/imap/search/search-memory.ts';
+import { StructureCache } from '../../../../../actors/edge/imap/structure-memory.ts';
 import { packStructure } from '../../../../../actors/mail/mime/packed.ts';
 import { structureOf } from '../../../../../actors/mail/mime/read-structure.ts';
 
@@ -44,7 +44,7 @@ const folder = {
 void test('a search for a text in a large folder remembers a bounded part, which the next one finds', async () => {
   let reads = 0;
   const core = { readBody: () => Promise.resolve((reads++, raw)) } as unknown as SearchContext['core'];
-  const memory = new SearchMemory(1024 * 1024);
+  const memory = new SearchCache(1024 * 1024);
   let most = 0;
   const rest = (): Promise<void> => {
     most = Math.max(most, memory.bytes);
@@ -56,7 +56,7 @@ void test('a search for a text in a large folder remembers a bounded part, which
     folder,
     saved: [],
     memory,
-    structures: new StructureMemory(core),
+    structures: new StructureCache(core),
     nowMs: 0,
     rest,
   };

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import type { FolderContext } from '../../../../../../actors/edge/imap/search/block-memory.ts';
 import { baseSubjectOf } from '../../../../../../actors/edge/imap/search/order/base-subject.ts';
 import type { OrderFacts } from '../../../../../../actors/edge/imap/search/order/order-facts.ts';
-import { OrderMemory } from '../../../../../../actors/edge/imap/search/order/order-memory.ts';
+import { OrderCache } from '../../../../../../actors/edge/imap/search/order/order-memory.ts';
 import { sorted, type Steps } from '../../../../../../actors/edge/imap/search/order/steps.ts';
 import { threadMessages } from '../../../../../../actors/edge/imap/search/order/thread.ts';
 import { sentSecondsOf } from '../../../../../../actors/edge/imap/search/sent-date.ts';
@@ -79,7 +79,7 @@ void test('a chain of 100,000 replies is threaded in many short steps, without r
 
 void test('more messages than the limit are refused before any is read', async () => {
   const uids = Array.from({ length: 300_001 }, (_, i) => i + 1);
-  const sorting = new OrderMemory(1_000).arrange({} as FolderContext, uids, (all) => sorted(all, () => 0));
+  const sorting = new OrderCache(1_000).arrange({} as FolderContext, uids, (all) => sorted(all, () => 0));
   await assert.rejects(sorting, { code: 'LIMIT', message: /300001 messages: the limit is 300000/ });
 });
 
