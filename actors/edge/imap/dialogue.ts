@@ -12,9 +12,9 @@ import type { FlagResponses } from './flag-responses.ts';
 import type { ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import type { NumberRange, SelectedFolder } from './mirror/selected-folder.ts';
-import type { SearchCache } from './search/search-memory.ts';
+import type { SearchCache } from './search/search-cache.ts';
 import type { ImapStats } from './stats.ts';
-import type { StructureCache } from './structure-memory.ts';
+import type { StructureCache } from './structure-cache.ts';
 import type { ArgumentReader } from './syntax/argument-reader.ts';
 
 /** What all sessions of an edge share. */

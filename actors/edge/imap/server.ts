@@ -21,10 +21,10 @@ import { closedTopic } from '../smtp/server.ts';
 import type { ImapEdge } from './dialogue.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
-import { SearchCache } from './search/search-memory.ts';
+import { SearchCache } from './search/search-cache.ts';
 import { ImapSession } from './session.ts';
 import { countIn, type ImapStats, newStats } from './stats.ts';
-import { StructureCache } from './structure-memory.ts';
+import { StructureCache } from './structure-cache.ts';
 
 export interface ImapEdgeOptions {
   readonly core: CoreApi;

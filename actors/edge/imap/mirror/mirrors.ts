@@ -11,7 +11,7 @@ import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type FolderId, mailboxes, type ModSeq, updatesTopicOf, type Uid } from '../../../mailbox/protocol.ts';
 import { MailboxMirror } from './mailbox-mirror.ts';
-import { MessageCache } from './message-memory.ts';
+import { MessageCache } from './message-cache.ts';
 import { type FolderSource, type MessageFacts, type NumberRange, SelectedFolder } from './selected-folder.ts';
 
 export interface MirrorsOptions {

@@ -12,7 +12,7 @@ import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../mailbox/protocol.ts';
 import { hasNumber, mergeRanges, type Range, resolveSequenceSet } from '../syntax/sequence-set.ts';
 import type { MailboxMirror, MirroredFolder } from './mailbox-mirror.ts';
-import type { KnownMessages } from './message-memory.ts';
+import type { KnownMessages } from './message-cache.ts';
 import type { MessageColumns } from './message-columns.ts';
 
 /** Of sequence numbers or UIDs, from the first to the last. `Infinity` is `*`: the last message there is. */

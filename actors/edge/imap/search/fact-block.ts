@@ -9,7 +9,7 @@ import type { AddressEntry, EnvelopeFields } from '../../../mail/mime/structure.
 import { fieldText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';
 import { folded } from './fold.ts';
-import type { NgramFilter } from './marks.ts';
+import type { NgramFilter } from './ngram-filter.ts';
 import { sentDayOf } from './sent-date.ts';
 
 /** Of the texts of one message. */

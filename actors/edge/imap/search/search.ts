@@ -2,7 +2,7 @@
  * SEARCH over the selected folder.
  *
  *     key ── cheap ones first ──> flags, UIDs        the mirror
- *                                 dates, From, …     facts of the messages, remembered (`search-memory.ts`)
+ *                                 dates, From, …     facts of the messages, remembered (`search-cache.ts`)
  *                                 BODY, TEXT         marks name candidates, which are then read
  *
  * Promises: the answer is that of reading every message; flags, dates, sizes and the usual header fields open no body; other
@@ -12,12 +12,12 @@ import type { Uid } from '../../../mailbox/protocol.ts';
 import type { MessageFacts, NumberRange } from '../mirror/selected-folder.ts';
 import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';
-import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-memory.ts';
+import { blockOf, type FolderContext, messagesAtOnce, together, unlessDamaged } from './block-cache.ts';
 import { type FactBlock, isKept, type TextFilters } from './fact-block.ts';
 import { folded } from './fold.ts';
-import { ngramFilterOf, mayContain, placesOf } from './marks.ts';
+import { ngramFilterOf, mayContain, placesOf } from './ngram-filter.ts';
 import { readField, readText } from './message-text.ts';
-import type { SearchCache } from './search-memory.ts';
+import type { SearchCache } from './search-cache.ts';
 
 export interface SearchContext extends FolderContext {
   /** UIDs that `$` stands for. */

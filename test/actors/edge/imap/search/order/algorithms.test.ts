@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { FolderContext } from '../../../../../../actors/edge/imap/search/block-memory.ts';
+import type { FolderContext } from '../../../../../../actors/edge/imap/search/block-cache.ts';
 import { baseSubjectOf } from '../../../../../../actors/edge/imap/search/order/base-subject.ts';
 import type { OrderFacts } from '../../../../../../actors/edge/imap/search/order/order-facts.ts';
-import { OrderCache } from '../../../../../../actors/edge/imap/search/order/order-memory.ts';
+import { OrderCache } from '../../../../../../actors/edge/imap/search/order/order-cache.ts';
 import { sorted, type Steps } from '../../../../../../actors/edge/imap/search/order/steps.ts';
 import { threadMessages } from '../../../../../../actors/edge/imap/search/order/thread.ts';
 import { sentSecondsOf } from '../../../../../../actors/edge/imap/search/sent-date.ts';

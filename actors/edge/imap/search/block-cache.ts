@@ -12,7 +12,7 @@ import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { EnvelopeFields } from '../../../mail/mime/structure.ts';
 import type { Uid } from '../../../mailbox/protocol.ts';
 import type { MessageFacts, SelectedFolder } from '../mirror/selected-folder.ts';
-import type { StructureCache } from '../structure-memory.ts';
+import type { StructureCache } from '../structure-cache.ts';
 import { mergeRanges, type Range } from '../syntax/sequence-set.ts';
 
 export interface FolderContext {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { folded } from '../../../../../actors/edge/imap/search/fold.ts';
-import { ngramFilterOf, mayContain, placesOf } from '../../../../../actors/edge/imap/search/marks.ts';
+import { ngramFilterOf, mayContain, placesOf } from '../../../../../actors/edge/imap/search/ngram-filter.ts';
 
 void test('marks allow every term that a text contains, however long the text is', () => {
   const text = fc.string({ unit: 'binary', maxLength: 200 });

@@ -8,7 +8,7 @@ import { headerBytesMax } from '../../../../mail/header-fields.ts';
 import type { Uid } from '../../../../mailbox/protocol.ts';
 import { Refusal } from '../../dialogue.ts';
 import type { MessageFacts } from '../../mirror/selected-folder.ts';
-import { BlockCache, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-memory.ts';
+import { BlockCache, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-cache.ts';
 import { OrderBlock, type OrderFacts } from './order-facts.ts';
 import { runSteps, type Steps } from './steps.ts';
 

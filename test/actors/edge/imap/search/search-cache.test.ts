@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NumberRange, SelectedFolder } from '../../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { search, type SearchContext } from '../../../../../actors/edge/imap/search/search.ts';
-import { SearchCache } from '../../../../../actors/edge/imap/search/search-memory.ts';
-import { StructureCache } from '../../../../../actors/edge/imap/structure-memory.ts';
+import { SearchCache } from '../../../../../actors/edge/imap/search/search-cache.ts';
+import { StructureCache } from '../../../../../actors/edge/imap/structure-cache.ts';
 import { packStructure } from '../../../../../actors/mail/mime/packed.ts';
 import { structureOf } from '../../../../../actors/mail/mime/read-structure.ts';
 
