@@ -10,6 +10,7 @@
  *     stored: m-ann m-bob       the mailboxes that have got a mail in this conversation, in order; `stored:` for none
  *
  * Files named `submission*` talk to the submission port, in clear on loopback; the others to port 25. Text in front of the first `==`, and lines that begin with `#`, are for the reader.
+ * The accounts and addresses are defined by `testCore` in `test/support/smtp-edge-world.ts`.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -1,8 +1,14 @@
 /**
- * The `Idempotency-Key` of a request that sends a mail (draft-ietf-httpapi-idempotency-key-header).
+ * Implements the `Idempotency-Key` header for sending (draft-ietf-httpapi-idempotency-key-header).
  *
- * Promises: for a day, the same key and payload of an account make one mail and get one answer, whatever crashed in
- * between; another payload under the key is refused. `actors/account/request-keys.ts` says how.
+ * For a day, the same key and payload of an account produce one message and one response, even across crashes. A different
+ * payload with the same key is refused.
+ *
+ * `beginRequest` first commits the key, a digest of the payload, a seed and a time in the account
+ * (`actors/account/request-keys.ts`). Message-ID, Date and MIME boundaries are derived from the seed and time, so a retry
+ * builds the same bytes, and the fingerprints of mailbox, spool and queue recognise them. That covers a crash between the
+ * message's commit and `finishRequest`. A refusal releases the key only if this request created it, because an earlier attempt
+ * may have been accepted.
  */
 import { hash } from 'node:crypto';
 import type { Principal } from '../../../../runtime/actor/actor.ts';

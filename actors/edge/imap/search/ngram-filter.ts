@@ -1,9 +1,9 @@
 /**
- * Marks of a text: a bit for each two and each three characters that stand side by side in it. A text that contains a term
- * has all marks of the term, so whoever lacks one need not be read.
+ * An n-gram filter has one bit for each pair and triple of adjacent characters in a text. A text that contains a term has all
+ * of the term's bits, so a text that lacks one need not be read.
  *
- * Promises: never says no to a text that contains the term. Says yes to others seldom: of English mails of 10 KiB with 1 KiB
- * of marks each to about one in a thousand for a word of seven letters, to all of them for a single character.
+ * There are no false negatives. For English messages of 10 KiB with a 1 KiB filter, about one in a thousand is a false
+ * positive for a seven-letter word. A single character matches every filter.
  */
 
 /** A power of two. A text that sets too many of so many is read at each search. */
