@@ -112,8 +112,11 @@ export const newMessage = z
       .array(word)
       .max(tagsMax)
       .default([])
-      .openapi({ description: 'Labels stored with the history of the message' }),
-    stream: word.nullable().default(null).openapi({ description: 'Traffic class, e.g. transactional' }),
+      .openapi({ description: 'Labels for the message. They currently have no effect' }),
+    stream: word
+      .nullable()
+      .default(null)
+      .openapi({ description: 'Traffic class, such as transactional. It currently has no effect' }),
     saveToSent: z
       .boolean()
       .optional()
