@@ -1,12 +1,12 @@
 /**
- * A node's part in the cluster's certificate authority, done again and again until there is nothing to do:
+ * This node's part in maintaining the cluster CA, repeated until nothing is left to do:
  *
- *     renew the own certificate (it ends, or another authority signs now)
- *     -> trust what the map says, in files -> seal the CA's key for nodes that lack it -> tell the map
+ *     renew its certificate (if it expires soon, or the CA changed) -> write the trusted CAs to disk
+ *     -> encrypt the CA key for nodes that lack it -> report to the cluster map
  *
- * Promises: cut off anywhere, the next look goes on; the map is told of files only when they are on disk, so that no step of
- * a change locks this node out.
- * Leaves to others: the steps of a change (`cluster/membership/metadata/authority.ts`).
+ * Guarantees: it can be interrupted at any point. It reports only what is on disk, so that no step of a rotation locks this
+ * node out.
+ * Leaves to others: the steps of a rotation (`../membership/metadata/authority.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,11 +1,11 @@
 /**
- * Marks: what a node's disk remembers of its starts, so that an empty or an older disk under a known name is found out.
+ * Boot records ("marks"): a disk's history of starts, which exposes an empty or restored disk under a known name.
  *
- * At each start, and now and then between, one more mark `(number, nonce)` is written. Others remember the newest that they
- * saw. A disk that was put back lacks it, or, when it was started again meanwhile, holds another nonce under its number.
+ * A record `(number, nonce)` is added at each start and periodically. Peers remember the latest one. A restored disk lacks it
+ * or, if it has been started since, has a different nonce for that number.
  *
- * Promises: a mark is durable before anybody is told of it; numbers have no gaps; the list has a bound.
- * Leaves to others: telling it (`../mesh/hello.ts`), remembering it (`../metadata/`).
+ * Guarantees: a record is durable before it is announced. Numbers have no gaps, and the list is bounded.
+ * Leaves to others: checking records (`../mesh/boot-record.ts`), remembering them (`../membership/metadata/`).
  */
 import { randomText } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';

@@ -1,8 +1,7 @@
 /**
- * The key of the cluster's CA in the hands of a node: read, and sealed for others.
+ * Reads the cluster's CA key on a node, and encrypts it for other nodes.
  *
- * Promises: it is in memory only while something is signed; no row and no frame has it in clear, once all nodes of the
- * cluster can do that.
+ * Guarantees: the key is in memory only while it is used. Once all nodes support encryption, no row or frame holds it in clear.
  */
 import type { ClusterAnswers, NodeRecord, SealedKeys } from '../membership/metadata/protocol.ts';
 import { theCluster } from '../membership/metadata/protocol.ts';

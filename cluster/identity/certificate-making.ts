@@ -1,7 +1,7 @@
 /**
- * Makes the CA of a cluster and the certificates of its nodes: the cluster's only importer of @peculiar/x509.
+ * Creates the cluster CA and node certificates. The only file in cluster/ that imports @peculiar/x509.
  *
- * Leaves to others: reading them and checking keys (`certificates.ts`).
+ * Leaves to others: parsing certificates and checking keys (`certificates.ts`).
  */
 import 'reflect-metadata';
 import { createPrivateKey, type KeyObject, webcrypto } from 'node:crypto';

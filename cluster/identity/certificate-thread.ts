@@ -1,7 +1,4 @@
-/**
- * Certificates made in a thread of their own, by a node that serves: its loop would stand still for 150 to 300 ms while the library
- * is loaded, and all its mail with it.
- */
+/** Creates certificates in a worker thread, because loading the library would block a serving node for 150 to 300 ms. */
 import { askThread } from '../../runtime/threads/one-job.ts';
 import type { CaPem, IssueOptions } from './certificate-making.ts';
 

@@ -1,10 +1,10 @@
 /**
- * Keys and certificates of nodes, and the CA that signs them: every cluster has its own, and trusts nothing else.
+ * Node keys and certificates, and the CA that signs them. Each cluster trusts only its own CA.
  *
- * Promises: whose a certificate is, and whose key, is read strictly. A certificate is good from a day before it was made
- * on, since clocks of nodes may differ.
- * Leaves to others: making the bytes of one (`certificate-making.ts`, loaded when it is first needed: some two hundred
- * modules that most starts have no use for), keeping them (`identity-files.ts`), checking them in a handshake (`../mesh/`).
+ * Guarantees: names and keys are parsed strictly. A certificate is valid from one day before it is issued, to allow for clock
+ * skew.
+ * Leaves to others: encoding (`certificate-making.ts`, loaded on first use because it has about 200 modules), storage
+ * (`identity-files.ts`), verification in a handshake (`../mesh/`).
  */
 import {
   createPrivateKey,

@@ -1,11 +1,11 @@
 /**
- * The first node makes the cluster: its CA, its own certificate, and the first map.
+ * Founds a cluster on its first node: the CA, the node's certificate and the first cluster map.
  *
- *     key -> CA's key and certificate, in files -> own certificate -> mesh.json -> command `found` -> CA's key file goes
+ *     key -> CA key and certificate files -> own certificate -> mesh.json -> command `found` -> CA key file deleted
  *
- * Promises: cut off anywhere it is repaired when it is called again, with the same CA: tokens that were made meanwhile pin it.
- * The CA's key lies in a file (0600) only until the cluster has committed it.
- * Leaves to others: when (`cluster/node/node-cluster.ts`: the metadata shard is served here and its map is null).
+ * Guarantees: after an interruption the next call continues with the same CA, because tokens may already pin it. The CA key is
+ * in a file (0600) only until the cluster has committed it.
+ * Leaves to others: when to found (`../node/node-cluster.ts`).
  */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../runtime/base/clock.ts';

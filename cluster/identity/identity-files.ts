@@ -1,14 +1,14 @@
 /**
- * What a node's data directory says of who the node is: its key, its certificate, the CA's, and where others were last.
+ * The identity files in a data directory: the node's key and certificate, the CA certificate, and the last known members.
  *
  *     mesh-key.pem (0600) -> cluster-ca.pem -> mesh-certificate.pem -> mesh.json     written in this order
- *     cluster-ca-key.pem (0600)       the founder's only, until the cluster has committed it
- *     left.json                       it has left the cluster, and is never started again
- *     promotion.json                  an order to go on without most nodes, until it is carried out
+ *     cluster-ca-key.pem (0600)       only on the founder, until the cluster has committed it
+ *     left.json                       the node has left the cluster and must not start again
+ *     promotion.json                  a pending quorum recovery
  *
- * Promises: each file is replaced as a whole and is on disk when the call settles; `mesh.json` is last, so that with it all
- * are there; an identity that was cut in half by a crash is none, and one that lost a file later is refused.
- * Leaves to others: the header and the store (`runtime/store/data-directory.ts`), what the files mean.
+ * Guarantees: each file is replaced atomically and is durable when the call resolves. An identity without `mesh.json` is
+ * unfinished and counts as absent. One that lost a file later is rejected.
+ * Leaves to others: the header and the store (`runtime/store/data-directory.ts`).
  */
 import { constants, existsSync } from 'node:fs';
 import { open, readFile, rename, rm } from 'node:fs/promises';

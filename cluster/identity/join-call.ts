@@ -1,9 +1,9 @@
 /**
- * One call to a member from a machine that is in no cluster yet: TLS first, then a look at who answers, then the request.
+ * One HTTPS call from a joining machine to a member: TLS, then verification of the member, then the request.
  *
- * Promises: nothing is sent before the other end has proved that the CA which the token pins signed its certificate; the
- * answer has a bound, and so has the time.
- * Leaves to others: what is asked and answered (`join-client.ts`).
+ * Guarantees: nothing is sent until the member has presented a certificate from the CA that the token pins. The size of the
+ * response and the time are bounded.
+ * Leaves to others: the request and response (`join-client.ts`).
  */
 import type { X509Certificate } from 'node:crypto';
 import { request as httpRequest } from 'node:http';

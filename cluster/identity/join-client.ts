@@ -1,10 +1,10 @@
 /**
- * The joiner's side: from an empty data directory and a token to a node that can start.
+ * The joining side: turns an empty data directory and a token into a node that can start.
  *
- *     lock -> key -> call a member -> check what it answered -> CA, certificate, mesh.json -> header of the directory
+ *     lock -> key -> call a member -> verify the response -> CA, certificate, mesh.json -> directory header
  *
- * Promises: it can be cut off anywhere and repeated, with the same key and so with the same certificate; the header is last,
- * so that a half-made directory holds no node; nothing is trusted that the token's CA did not sign.
+ * Guarantees: it can be interrupted and repeated, with the same key and certificate. The header is written last, so an
+ * unfinished directory holds no node. Only what the token's CA signed is trusted.
  * Leaves to others: starting the node.
  */
 import { X509Certificate } from 'node:crypto';

@@ -1,12 +1,12 @@
 /**
- * The member's side of a join: whoever has a token gets a certificate for its key, and a place in the map.
+ * The member's side of a join: the holder of a token gets a certificate for its key, and a record in the cluster map.
  *
- *     request -> may it, and is it fit? (queries) -> certificate, of the CA's key -> admit (command) -> answer
- *                   └─> the plan: a dry run ends here
+ *     request -> check token and fitness (queries) -> sign the certificate -> admit (command) -> response
+ *                   └─> forecast: a dry run ends here
  *
- * Promises: nothing is answered before it is committed; a request that is repeated, since its answer was lost, gets the same
- * answer from any member; a stranger without a token costs one look at the map's actor.
- * Leaves to others: the socket and the size of the body (`../mesh/`), what is allowed (`cluster/membership/metadata/cluster-rules.ts`).
+ * Guarantees: a join succeeds only after it is committed. A repeated request gets the same response from any member. A client
+ * without a valid token costs one query.
+ * Leaves to others: the socket and body size (`../mesh/`), the admission rules (`../membership/metadata/cluster-rules.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';

@@ -1,8 +1,7 @@
 /**
- * Whether a machine could work with the cluster, by its program and its clock: asked before its token and its name are used up.
+ * Checks the version and clock of a joining machine before its token and name are used up. Pure.
  *
- * Promises: pure; each refusal names its cure.
- * Leaves to others: token and name (`cluster/membership/metadata/cluster-rules.ts`), the disk, which the joiner looks at itself (`join-free-space.ts`).
+ * Leaves to others: token and name (`../membership/metadata/cluster-rules.ts`), free space (`join-free-space.ts`).
  */
 import type { OperationError } from '../../runtime/base/errors.ts';
 import { isOfRows } from '../membership/metadata/features.ts';

@@ -1,4 +1,4 @@
-/** Whether the disk of a joiner has room for a node. Writes nothing, so the data directory need not be there yet. */
+/** Checks that a joining node has enough free space. Writes nothing, so the data directory need not exist yet. */
 import { accessSync, constants, existsSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { NodeRole } from '../membership/metadata/protocol.ts';

@@ -1,6 +1,6 @@
 /**
- * What crosses the door by which a node comes in: `POST /v1/join`, JSON both ways. Either end may be broken or hostile: what
- * it sends is read field by field, with bounds.
+ * The JSON request and response of `POST /v1/join`. Either side may be faulty or hostile, so every field is checked and
+ * bounded.
  */
 import type { ErrorData } from '../../runtime/base/errors.ts';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';

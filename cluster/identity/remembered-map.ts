@@ -1,4 +1,4 @@
-/** What `mesh.json` keeps of the map, so that a node finds the others before it has read its store. */
+/** The part of the cluster map that `mesh.json` keeps, so that a node finds its peers before it has read its store. */
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import type { Identity, Members } from './identity-files.ts';
 

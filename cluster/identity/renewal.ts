@@ -1,9 +1,9 @@
 /**
- * A node renews its own certificate, long before it ends, or when another CA signs now: for the same key, and committed.
+ * Renews a node's certificate for the same key, long before it expires or when the CA has changed.
  *
- * Promises: no operator is needed, also for a node that was off until it had expired (the others know its key); cut off anywhere, the
- * old one stays good.
- * Leaves to others: when to look (`authority-keeper.ts`), using the new one (`../mesh/`).
+ * Guarantees: no operator is needed, even if the certificate expired while the node was down. After an interruption the old
+ * certificate still works.
+ * Leaves to others: scheduling (`authority-keeper.ts`), using the new certificate (`../mesh/`).
  */
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../runtime/base/clock.ts';

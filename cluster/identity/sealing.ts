@@ -1,10 +1,10 @@
 /**
- * A secret that one node alone can read: sealed to the public key of its certificate.
+ * Encrypts a secret for the public key of one node.
  *
  *     rs1.[one-time public key (SPKI, DER), tag, cipher text]        key = HKDF(ECDH(one-time key, the node's), both publics)
  *
- * Promises: it opens with the node's `mesh-key.pem` and nothing else; one changed bit is found out.
- * Leaves to others: which secret, and where the sealed text is kept (`cluster/membership/metadata/authority-commands.ts`).
+ * Guarantees: only that node's `mesh-key.pem` decrypts it, and any modification is detected.
+ * Leaves to others: storing the result (`../membership/metadata/authority-commands.ts`).
  */
 import {
   createCipheriv,

@@ -1,9 +1,10 @@
 /**
- * The text that lets one node into a cluster: `rp1.` and base64url of [hash of the CA's certificate, secret, checksum].
+ * The join token: `rp1.` and the base64url of [CA certificate hash, secret, checksum].
  *
- * It pins the CA, so that the joiner knows whom it speaks to before it sends anything, and its secret is 160 bits of chance:
- * the cluster keeps only a SHA-256 of it.
- * Leaves to others: how long it is good and for whom (`../metadata/`).
+ * The hash lets the joining node verify the member before it sends anything. The secret is 160 random bits, and the cluster
+ * stores only its SHA-256.
+ *
+ * Leaves to others: expiry and single use (`../membership/metadata/`).
  */
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';

@@ -1,10 +1,12 @@
 /**
- * Whose pings this node answers: the members of its map, and guests: nodes that are linked, so they showed a certificate of
- * this cluster, and are not in the map, which may be old. Whoever leads the metadata now may have joined after this node last
- * heard of it, and brings the newer map only to who is alive for it: two that did not hear each other would wait for ever.
+ * The nodes whose pings this node answers: the members in its cluster map, and guests.
  *
- * Promises: a node that the map calls removed is no guest; a guest is one for as long as it is linked.
- * Leaves to others: who may link (`mesh/`). Being heard decides nothing: rings come from maps, leaders from logs.
+ * A guest is linked, and so has a certificate of this cluster, but is missing from the local map, which may be old. The
+ * metadata leader may be such a node. It replicates only to peers that it sees alive, so ignoring it would deadlock.
+ *
+ * Guarantees: a removed node is never a guest. A node stays a guest only while it is linked.
+ * Leaves to others: who may link (`../mesh/`). Answering pings grants nothing: placement comes from the map, and leadership
+ * from logs.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { ClusterMap } from './metadata/protocol.ts';

@@ -1,12 +1,11 @@
 /**
- * This node's place in the cluster: it makes the cluster where there is none, says that it has started, and knows the map.
+ * This node's membership: founds the cluster if necessary, records each start, and follows the cluster map.
  *
- *     entries of the metadata shard applied here --> map read from the own store --> whoever lives by it
+ *     metadata entries applied here --> map read from the local store --> listeners
  *
- * Promises: a map that is told was committed, and maps are told in the order of their versions. Until its start is in the
- * map the node says so again and again; a cluster that refuses it (its disk is older than one that was seen before, or it
- * was removed) ends it, with the cure.
- * Leaves to others: who may come in (`metadata/`), which replicas follow from a map (`placement/`).
+ * Guarantees: only committed maps are reported, in version order. The node retries until its start is recorded. If the cluster
+ * rejects it (an outdated disk, or a removed node), it stops with an error.
+ * Leaves to others: admission (`metadata/`), placement (`../placement/`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';

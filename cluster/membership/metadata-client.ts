@@ -1,7 +1,7 @@
 /**
- * Commands that the cluster itself gives, from the core's own thread: to the metadata group, wherever that is led.
+ * Sends the cluster's own commands and queries to the metadata actor, from the core thread.
  *
- * Leaves to others: finding it, and asking again under the same id (`routing/`).
+ * Leaves to others: finding the leader, and retrying with the same id (`../rpc/`).
  */
 import type { ActorRef, AnswerTo, Principal, Protocol } from '../../runtime/actor/actor.ts';
 import type { CommandRequest, QueryRequest, Settle } from '../../runtime/actor/request.ts';

@@ -1,4 +1,4 @@
-/** What a node says of itself at each start, from its configuration and its program. */
+/** The description that a node reports at each start, from its configuration and version. */
 import { meshAddress } from '../../runtime/config/mesh-address.ts';
 import type { Config } from '../../runtime/config/schema.ts';
 import type { Duties } from './metadata/duties.ts';

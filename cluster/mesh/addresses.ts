@@ -1,4 +1,4 @@
-/** Addresses of meshes as text: `host:port`, `[2001:db8::1]:port`. */
+/** Parses and formats mesh addresses: `host:port`, `[2001:db8::1]:port`. */
 
 export interface Place {
   readonly host: string;

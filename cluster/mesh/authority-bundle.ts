@@ -1,7 +1,6 @@
 /**
- * The certificates of authorities that a node trusts, as one text of PEM: `cluster-ca.pem`. There is one, and while the CA is
- * changed there are two. The first is the one that signed the node's own certificate: tokens pin it, since it is what the
- * door of this node shows.
+ * The CA certificates that a node trusts (`cluster-ca.pem`), and checks of certificates against them. The bundle holds one CA,
+ * or two during a rotation. The first is the issuer of the node's own certificate, and join tokens pin it.
  */
 import { createPublicKey, hash, type KeyObject, X509Certificate } from 'node:crypto';
 

@@ -1,7 +1,7 @@
 /**
- * Several speakers over one transport: each frame is `[channel, frame]`, and each channel is a transport of its own.
+ * Shares one transport among several users. Each frame is `[channel, payload]`, and each channel acts as its own transport.
  *
- * Channel numbers are part of the wire (`contract.md`): one that is not used any more is never given to another.
+ * Channel numbers are part of the wire contract (`contract.md`) and are never reused.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Frame, Lane, Transport, TransportEvents } from './transport.ts';

@@ -1,12 +1,12 @@
 /**
- * One try to link with a peer at one address: three sockets at once, hello on each.
+ * One attempt to link with a peer at one address: three sockets in parallel, with a hello on each.
  *
- * Promises: exactly one outcome, unless it is cancelled; whatever it opened is closed when that is not a link.
+ *     dialler         hello ─────────────────> acceptor (waits for all three)
+ *                     <───────────── hello, or refused
+ *     link is up      ready, or refused ─────> link is up
+ *
+ * Guarantees: exactly one outcome unless cancelled. If the outcome is not a link, all sockets are closed.
  * Leaves to others: when and where to try (`dialler.ts`).
- *
- *      dials           hello ─────────────────> accepts (when all three are here)
- *                      <───────────── hello, or refused
- *      link stands     ready, or refused ─────> link stands (when all three are ready)
  */
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';

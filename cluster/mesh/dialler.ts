@@ -1,9 +1,9 @@
 /**
- * When and where to look for one peer: links if it is this node's turn to dial, else probes and knocks.
+ * Decides when and where to connect to one peer. The node with the smaller name dials; the other probes and knocks.
  *
- * Promises: one try at a time; after a sound link broke the next try is at once, then back-off; "nobody listens" is told
- * when every address of a round said so, and so within milliseconds of a process's death.
- * Leaves to others: one try (`dial-attempt.ts`, `probe.ts`), whom to look for (`websocket-transport.ts`).
+ * Guarantees: one attempt at a time. After a healthy link breaks the first retry is immediate, then retries back off.
+ * `linkRefused` is reported when all addresses refuse, which is within milliseconds of a process being killed.
+ * Leaves to others: a single attempt (`dial-attempt.ts`, `probe.ts`), the set of peers (`websocket-transport.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { Random } from '../../runtime/base/random.ts';

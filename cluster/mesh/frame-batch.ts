@@ -1,8 +1,7 @@
 /**
- * Frames of one loop turn on their way into one message: `[frame, frame, …]`.
+ * Collects frames into one message: `[frame, frame, …]`.
  *
- * Promises: a frame is packed when it is added, so whoever sent it is done with it; one that goes alone
- * is not copied again.
+ * Guarantees: a frame is packed when it is added, so the sender may reuse it. A single frame is not copied again.
  */
 import { packAgain, packBehind, PackBuffer } from '../../runtime/codec/codec.ts';
 

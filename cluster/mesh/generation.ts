@@ -1,9 +1,9 @@
 /**
- * Which life of the cluster a node belongs to: 1 at first, and another one with each promotion (`../promotion/`).
+ * The generation of a cluster: 1 at first, and a new one after each quorum recovery (`../admin/quorum-recovery/`).
  *
- * Two nodes may be promoted on both sides of a broken link, neither knowing of the other. So a generation is how many there were,
- * and below that chance: when the two meet, one of them is the later one and goes on, instead of both giving way. It stays one
- * whole number, which versions of before compare in the same way.
+ * Two nodes may be promoted independently on both sides of a partition. A generation is therefore a count with a random low
+ * part, so that exactly one of them gives way when they meet. It remains one integer, which older versions compare the same
+ * way.
  */
 import type { Random } from '../../runtime/base/random.ts';
 

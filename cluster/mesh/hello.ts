@@ -1,8 +1,8 @@
 /**
- * What a node says of itself when a link begins, and the verdict on it. Pure, and shared with the simulator.
+ * The handshake of a link, and the decision to accept it. Pure, and shared with the simulator.
  *
- * Promises: the verdict is the same whoever dialled; what `decodeHandshake` gives is of the right shape in every field.
- * Leaves to others: certificates (`mesh-listener.ts`, `dial-attempt.ts`), when to say it (`link-acceptor.ts`, `dial-attempt.ts`).
+ * Guarantees: the decision does not depend on which side dialled. `decodeHandshake` checks the type and bounds of every field.
+ * Leaves to others: certificates and timing (`mesh-listener.ts`, `link-acceptor.ts`, `dial-attempt.ts`).
  */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { contradicts, type Mark } from './boot-record.ts';

@@ -1,9 +1,9 @@
 /**
- * One WebSocket: the only importer of ws.
+ * One WebSocket. The only file that imports `ws`.
  *
- * Promises: after `terminate`, or after `closed`, nobody is called any more; `closed` comes once; a message larger than the
- * bound ends the socket when its head has come, before any of it is kept.
- * Leaves to others: what is in a message, and who may come (`mesh-listener.ts`).
+ * Guarantees: `closed` is called once, and no callback runs after it or after `terminate`. An oversized message closes the
+ * socket as soon as its header arrives.
+ * Leaves to others: message contents, and authentication (`mesh-listener.ts`).
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';

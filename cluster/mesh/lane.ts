@@ -1,8 +1,7 @@
 /**
- * One lane of a link that stands: frames in one end, frames out of the other.
+ * One stream of an established link.
  *
- * Promises: frames that are sent without a pause between leave as one message, in order; what waits for the peer has a
- * bound.
+ * Guarantees: frames sent in one callback leave as one message, in order. The send buffer is bounded.
  */
 import { limits } from '../../runtime/base/limits.ts';
 import { FrameBatch, FramePacker } from './frame-batch.ts';

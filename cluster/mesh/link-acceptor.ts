@@ -1,10 +1,9 @@
 /**
- * Links that peers begin: sockets of nodes with a certificate, until three of them are one link.
+ * Accepts links that peers open: collects three authenticated sockets into one link. `dial-attempt.ts` shows the handshake.
  *
- * Promises: a node has one link under way at a time, the newest; what does not become a link in time is closed; whoever is
- * refused hears why.
- * Leaves to others: certificates (`mesh-listener.ts`); what becomes of a link (`websocket-transport.ts`). The words are drawn in
- * `dial-attempt.ts`.
+ * Guarantees: each node has at most one pending link, the newest. An incomplete link is closed after a timeout. A rejected peer
+ * is sent the reason.
+ * Leaves to others: certificates (`mesh-listener.ts`), established links (`websocket-transport.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

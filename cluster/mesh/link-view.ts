@@ -1,4 +1,4 @@
-/** What may be seen of a link from outside: plain data for `status`. */
+/** The state of a link as plain data, for `status`. */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { DialOutcome } from './dial-attempt.ts';
 import type { Peer } from './peer.ts';

@@ -1,8 +1,8 @@
 /**
- * A link: three lanes to one life of one peer. When one breaks, all do.
+ * A link: three streams to one incarnation of one peer. If one stream breaks, all are closed.
  *
- * Promises: after `broke`, `end` or `terminate` it calls nobody; `broke` comes once, and may come from within `send`.
- * Leaves to others: how it came to be (`dial-attempt.ts`, `link-acceptor.ts`), who is told (`websocket-transport.ts`).
+ * Guarantees: `broke` is called once, possibly from within `send`. No callback runs after `broke`, `end` or `terminate`.
+ * Leaves to others: the handshake (`dial-attempt.ts`, `link-acceptor.ts`), notifying users (`websocket-transport.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,8 +1,8 @@
 /**
- * Who listens to a transport is told here, in order and never from within its own call.
+ * Delivers transport events to the listener in order, and never from within one of its own calls.
  *
- * Promises: events come in the order in which they happened; links and breaks in loop turns of their own; frames at once,
- * since they come from a socket, unless something waits to be told before them; nothing after `stop`.
+ * Guarantees: link events run in their own event-loop turns. Frames are delivered immediately unless an earlier event is
+ * queued. Nothing is delivered after `stop`.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,9 +1,9 @@
 /**
- * The mesh's listeners: mutual TLS, and the one thing that a stranger may do.
+ * The mesh listeners: mutual TLS for nodes, and the join endpoint for unauthenticated clients.
  *
- * Promises: whoever shows no certificate of this cluster's authority reaches `POST /v1/join` and nothing else, within bounds
- * of size, time and number; nodes get in however many strangers hold a connection open.
- * Leaves to others: what a node says once it is in (`link-acceptor.ts`), whom `join` lets in (`cluster/identity/join-endpoint.ts`).
+ * Guarantees: a client without a certificate from this cluster's CA reaches only `POST /v1/join`, with limits on size, time and
+ * connections. Such clients cannot keep nodes out.
+ * Leaves to others: the handshake (`link-acceptor.ts`), admission (`../identity/join-endpoint.ts`).
  */
 import { createServer, type Server } from 'node:https';
 import type { IncomingMessage, ServerResponse } from 'node:http';

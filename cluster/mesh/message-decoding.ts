@@ -1,9 +1,9 @@
 /**
- * What comes over a lane, taken apart within bounds: a peer may be broken.
+ * Decodes a message from a peer within limits.
  *
- * Promises: bytes that nest too deep, claim more than is there, hold too many values or are of a kind that no frame has are
- * refused by name, in one pass without recursion and before any memory is taken for them.
- * Leaves to others: what frames mean; each speaker looks at every field of its own.
+ * Guarantees: a message that is nested too deeply, truncated, too large or of an unsupported type is rejected in one pass,
+ * without recursion and before memory is allocated for it.
+ * Leaves to others: the fields of frames, which each channel validates.
  */
 import { unpack } from '../../runtime/codec/codec.ts';
 import { messageRefused } from './codes.ts';

@@ -1,4 +1,4 @@
-/** One other node as the transport knows it: where it may be, its link if there is one, and who looks for it. */
+/** The transport's state for one peer: its candidate addresses, its link and its dialler. */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Dialler } from './dialler.ts';
 import type { Link } from './link.ts';

@@ -1,4 +1,4 @@
-/** One bare TCP connect: whether somebody listens. Not a byte is said. */
+/** A bare TCP connect that checks whether a port is open. It sends no data. */
 import { connect } from 'node:net';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { parseAddress } from './addresses.ts';

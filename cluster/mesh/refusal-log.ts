@@ -1,7 +1,4 @@
-/**
- * Who was refused here, or refused this node, and whether that is worth a line in the log: a flood of the same tells
- * nothing.
- */
+/** Remembers link refusals in both directions for `status`, and suppresses repeats in the log. */
 import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { LinkRefusal } from './codes.ts';
 

@@ -1,4 +1,4 @@
-/** Every number of the mesh with its reason. Sizes of frames are in `runtime/base/limits.ts`. */
+/** The mesh's timeouts and limits, each with its reason. Frame sizes are in `runtime/base/limits.ts`. */
 import { limits } from '../../runtime/base/limits.ts';
 import type { Lane } from './transport.ts';
 

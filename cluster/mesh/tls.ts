@@ -1,10 +1,10 @@
 /**
- * TLS between nodes: version 1.3 only, the cluster's authority only, own certificate both ways.
+ * TLS between nodes: version 1.3 only, mutual authentication, and only the cluster's CA.
  *
- * The chain that is shown ends with the authority's own certificate: whoever joins knows only its hash, by the token.
+ * The presented chain includes the CA certificate, because a joining node knows only its hash.
  *
- * A member whose certificate has expired is let in all the same: it was off for years, or a clock is wrong, and it renews its
- * certificate through others only. The map knows its key, and TLS has seen that it holds that.
+ * A member with an expired certificate is still accepted if the cluster map has its key, because it can renew only through its
+ * peers.
  */
 import { X509Certificate } from 'node:crypto';
 import {

@@ -1,13 +1,13 @@
 /**
- * The port to the other nodes: ordered msgs over links that break. Production fills it with WebSockets, the simulator
- * with a virtual network.
+ * The interface to other nodes: ordered frames over links that may break. Production uses WebSockets, and the simulator a
+ * virtual network.
  *
- * Promises asked of an implementation:
- * - within one connection and lane, msgs arrive in the order of `send`, each at most once, or the connection breaks;
- * - after a break, msgs of the old connection never arrive behind `linked` of the new one;
- * - `received` is called in loop turns of its own, never from within `send`.
+ * An implementation must guarantee:
+ * - within one connection and stream, frames arrive in order and at most once, or the connection breaks;
+ * - frames of a broken connection never arrive after `linked` of the next one;
+ * - `received` runs in its own event-loop turn, never from within `send`.
  *
- * Leaves to others: what msgs mean, asking again, who is alive (`liveness/`).
+ * Leaves to others: the meaning of frames, retries, failure detection (`../membership/liveness/`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 

@@ -1,11 +1,11 @@
 /**
- * The port to the other nodes over WebSockets and mutual TLS: three sockets a pair.
+ * `Transport` over WebSockets and mutual TLS, with three sockets for each pair of nodes.
  *
- * Promises: those of `transport.ts`, and: the node with the smaller name dials; a link of a newer life of the peer, or a
- * newer one of the same, takes the place of the old one (`unlinked`, then `linked`); a peer that sends what cannot be,
- * does not read, or is silent on a lane loses its link and nothing else; after `close` nobody is called any more.
- * Leaves to others: who the peers are and where (`peersAre`), what `ws` does (`lane-socket.ts`), hints of addresses
- * (`../gossip/`).
+ * Guarantees: those of `transport.ts`. The node with the smaller name dials. A newer link replaces the old one (`unlinked`,
+ * then `linked`). A peer that sends malformed data, stops reading or stalls loses only its own link. No callback runs after
+ * `close`.
+ * Leaves to others: the list of peers (`peersAre`), the WebSocket itself (`lane-socket.ts`), address hints
+ * (`../membership/gossip/`).
  */
 import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';

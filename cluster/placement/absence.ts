@@ -1,11 +1,11 @@
 /**
- * Who has been dead for so long that nobody waits for him: his copies are made elsewhere, until he is back.
+ * Marks a node as absent when it has been dead for too long, so that its replicas are rebuilt elsewhere until it returns.
  *
- * Whoever leads the metadata says it, by how long he himself has not heard the node; after a change of leader the time that the new
- * one has seen counts, since every node listens to every other.
+ * The metadata leader decides from its own observation. A new leader uses its own elapsed time, since every node watches every
+ * other.
  *
- * Promises: while this node hears fewer than half of the members it says nothing of any: it may be what is cut off.
- * Leaves to others: what follows from it (`./desired-placement.ts`).
+ * Guarantees: a node that hears fewer than half of the members marks none, because it may itself be partitioned.
+ * Leaves to others: the resulting placement (`desired-placement.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

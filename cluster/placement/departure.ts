@@ -1,11 +1,11 @@
 /**
- * The way out of a node that leaves: others take what it holds, then it says that it has gone.
+ * The steps of a node that leaves: its replicas move to other nodes, then it reports that it has left.
  *
- *     map: leaving ─> (movers of the leaders) ─> no shard has it as a member ─> `movedOff` ─> sessions end ─> `finish` ─> map: removed
+ *     map: leaving ─> leaders move replicas ─> member of no shard ─> `movedOff` ─> sessions end ─> `finish` ─> map: removed
  *
- * Promises: it has gone only when every shard's leader has committed that this node is no member; cut off anywhere, the next
- * start goes on.
- * Leaves to others: moving (`../placement/`), ending the process.
+ * Guarantees: the node has left only when every shard has committed its removal. After an interruption, the next start
+ * continues.
+ * Leaves to others: moving replicas (`mover.ts`), stopping the process.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';

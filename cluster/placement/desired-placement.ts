@@ -1,26 +1,24 @@
 /**
- * Where copies should be, by the committed map: the goal that the mover works towards, and the order in which nodes stand.
+ * Computes from the cluster map where the replicas of each shard should be, and the order of its leader candidates.
  *
- * | nodes that hold shards | copies of a shard     | voters of the metadata group |
- * | ---------------------- | --------------------- | ---------------------------- |
- * | 1                      | 1                     | 1                            |
- * | 2                      | 2                     | 2                            |
- * | 3, 4                   | 3                     | 3                            |
- * | 5 and more             | 3, or 5 by the map    | 5                            |
- * | 2, and a witness       | 2, and the witness    | 3                            |
+ *     nodes that hold shards   replicas of a shard    voters of the metadata shard
+ *     1                        1                      1
+ *     2                        2                      2
+ *     3, 4                     3                      3
+ *     5 and more               3, or 5 by the map     5
+ *     2, and a witness         2, and the witness     3
  *
- * A node holds shards when it is a `member` that has started once. Every other node of the metadata group learns, also one
- * that is leaving, so that it sees when it may go. One that is `absent` (dead for so long that it is not waited for) comes behind
- * all others: its copies, also those that were moved to it by hand, go to whoever is next, and stay with it where there is nobody.
- * One whose room is low keeps its copies, and leads only where no other can.
+ * A node holds shards once it is a `member` and has started. All other nodes are learners of the metadata shard, including a
+ * leaving one, which needs the map to know when it may stop. An `absent` node ranks last: its replicas, even manually placed
+ * ones, go to the next node if there is one. A node that is low on space keeps its replicas and leads only where no other can.
  *
- * Promises: pure; equal maps give equal goals on all nodes, whichever of them leads what. An even number of voters survives
- * no more than one less would, so there is none but two of two.
- * Leaves to others: reading the map (`cluster/membership/membership.ts`); when and how goals are reached (`next-move.ts`).
+ * Guarantees: pure, so all nodes compute the same goals from the same map. The number of voters is odd, except with two nodes.
+ * Leaves to others: reading the map (`../membership/membership.ts`), reaching the goals (`next-move.ts`).
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, nodeId, type ShardId } from '../../runtime/base/ids.ts';
 import { type ClusterMap, isWitness, type MovedCopy, type NodeRecord } from '../membership/metadata/protocol.ts';
+import type { Configuration } from '../raft/protocol.ts';
 import { assignLeaders } from './leaders.ts';
 import { preferenceLists } from './ring.ts';
 import { takesWitness, witnessOf } from './witness.ts';
@@ -191,3 +189,16 @@ function ringOf(holders: readonly NodeRecord[], shardCount: number): readonly (r
 
 const withMove = (voters: readonly NodeId[], { from, to }: MovedCopy): readonly NodeId[] =>
   voters.includes(to) ? voters : voters.map((voter) => (voter === from ? to : voter));
+
+/** Returns the leader candidates of a shard, in order. Without a map (`desired` is null) the order rotates by shard. */
+export function candidatesOf(
+  desired: DesiredPlacement | null,
+  shard: ShardId,
+  { voters, witness }: Configuration,
+): readonly NodeId[] {
+  const mayLead = voters.filter((node) => node !== witness);
+  if (desired !== null) return desired.candidates(shard, mayLead);
+  const sorted = mayLead.sort();
+  const first = sorted.length === 0 ? 0 : shard % sorted.length;
+  return [...sorted.slice(first), ...sorted.slice(0, first)];
+}

@@ -1,10 +1,10 @@
 /**
- * Tells the map when this node's disk has too little room for mail: a leader refuses mail then, which its followers could take.
+ * Reports to the cluster map when this node is low on disk space, so that other nodes lead and keep accepting mail.
  *
- * By the map, and not by stepping aside as a node with a hanging disk does: disks of one size fill together, and where all are low they
- * have to go on leading and electing, so that mail can be read and deleted.
+ * It does not step aside as a node with a stalled disk does. Equal disks fill together, and if all are low they must keep
+ * electing leaders so that mail can be read and deleted.
  *
- * Leaves to others: who leads in its place (`./desired-placement.ts`). It still follows, and stops when its disk is full.
+ * Leaves to others: choosing other leaders (`desired-placement.ts`). The node still follows, and stops when its disk is full.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

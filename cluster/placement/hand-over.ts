@@ -1,4 +1,4 @@
-/** A node that is about to stop gives what it leads to others; who does not take it in time elects by itself. */
+/** Transfers the leadership of a stopping node. Shards that are not transferred in time hold a normal election. */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { GroupHost } from '../replication/host.ts';

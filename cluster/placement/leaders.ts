@@ -1,15 +1,13 @@
 /**
- * Who should lead which shard: each shard's first choice, then shifted until no node leads two more than another that
+ * Balances leadership: starts from each shard's first choice, then shifts shards until no node leads two more than another that
  * could take one.
  *
- * A shift is a chain: the busiest node gives a shard to one of that shard's list, that one gives another of its own on, until
- * a node gets it that leads at least two less than the busiest. The shortest chain is taken, so little moves. Where no chain is
- * left, the assignment is as even as the lists allow (Harvey et al., "Semi-Matchings for Bipartite Graphs and Load
- * Balancing", 2006); with three nodes and three copies that is within one.
+ * A shift is a chain: the busiest node passes a shard to another of its candidates, which passes on one of its own, until a
+ * node with at least two fewer receives one. The shortest chain is used. When no chain remains, the assignment is as even as
+ * the lists allow (Harvey et al., "Semi-Matchings for Bipartite Graphs and Load Balancing", 2006).
  *
- * Promises: pure; the same lists give the same leaders on each node; a small change of the lists moves few of them. Moving
- * a leader moves no data.
- * Leaves to others: the lists (`ring.ts`), and when a leader is moved (`next-move.ts`).
+ * Guarantees: pure. A small change of the lists moves few leaders, and moving a leader moves no data.
+ * Leaves to others: the lists (`ring.ts`), when to transfer (`next-move.ts`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

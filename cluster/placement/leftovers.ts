@@ -1,7 +1,7 @@
 /**
- * Replicas that this node has and should not: it was taken out of the shard and did not hear of it, or will be taken out soon.
+ * Finds replicas that this node holds but should not: it missed its removal, or will be removed soon.
  *
- * Leaves to others: whether it is a member still, which only the leader knows, and what goes then (`cluster/replication/recovery/replica-purger.ts`).
+ * Leaves to others: asking the leader, and deleting the replica (`../replication/recovery/replica-purger.ts`).
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../replication/status.ts';

@@ -1,16 +1,15 @@
 /**
- * The mover at work: looks at the shards that this node leads and brings them to where the map wants them.
+ * Runs placement: checks the shards that this node leads and moves them towards the desired placement.
  *
- *    woken (map, role, who lives) ─> look ─> acts ─> host ──┐ something was done: again after 25 ms
- *                                     ^                     │ only waiting: after twice as long, up to 250 ms
- *                                     └─────────────────────┘ neither: no timer; never sooner than `lookShare` allows
+ *     woken (map, role, liveness) ─> check ─> actions ─> host ─┐ acted: check again after 25 ms
+ *                                      ^                       │ waiting: double the interval, up to 250 ms
+ *                                      └───────────────────────┘ otherwise: no timer; the rate is limited by `lookShare`
  *
- * It also asks about replicas that should not be here (`leftovers.ts`).
+ * It also asks the leaders about leftover replicas (`leftovers.ts`).
  *
- * Promises: decides nothing by itself (`step.ts`); never acts from within a call of the host's; the same clock and chance give
- * the same acts.
- * Asked of the caller: `wake` whenever the map, a role here, or whether this node may lead has changed; `lifeChanged`.
- * Leaves to others: whether an act is legal (the groups, which may refuse it: then it is tried again).
+ * Guarantees: all decisions are made in `step.ts`. It never acts from within a call by the host, and is deterministic.
+ * Requires: `wake` when the map, a local role or this node's fitness changes, and `lifeChanged` when a peer's liveness does.
+ * Leaves to others: whether an action is legal. The group may refuse it, and it is then retried.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,15 +1,12 @@
 /**
- * The next act of a leader for one shard, from how it is to how it should be.
+ * Chooses a leader's next action to move one shard towards its goal.
  *
- *    strangers' learners go ─> ready learners vote ─> who lacks a copy learns ─> voters too many go ─> the right one leads
+ *     remove unwanted learners ─> promote ready learners ─> add missing learners ─> remove extra voters ─> transfer leadership
  *
- * Promises: pure. One change at a time. Copies come before they go: a voter is removed only when all that should vote do, so
- * there are never fewer than before or than should be, whichever is less; and a living one only when two others have all of
- * the mail (one, where one is wanted), whoever else should have it. A node that is suspect is neither added nor
- * removed, unless it was declared gone; one that should have a copy and is dead holds up nobody else. An even number of
- * voters (which survives no more than one less) is only passed through: the first half of a step is taken when the second
- * one can follow.
- * Leaves to others: how much at once (`step.ts`); what is legal in the end (`raft/configuration.ts`), which may refuse.
+ * Guarantees: pure, and one change at a time. A voter is removed only when all desired voters vote, and a live one only when
+ * two others have all the mail (one, if one is wanted). A suspect is neither added nor removed unless the map has removed it,
+ * and a dead desired node blocks no other addition. An even number of voters is entered only when the next step can follow.
+ * Leaves to others: concurrency limits (`step.ts`), final validation (`../raft/configuration.ts`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { GroupStatus } from '../replication/status.ts';

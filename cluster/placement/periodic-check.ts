@@ -1,4 +1,4 @@
-/** Looks at something again and again, from a while after `start` until `stop`: for what nobody tells of. */
+/** Runs a check periodically between `start` and `stop`, for conditions that raise no event. */
 import type { Clock } from '../../runtime/base/clock.ts';
 
 /** Often enough for what is counted in seconds, and no work to speak of. */

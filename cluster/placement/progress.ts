@@ -1,7 +1,7 @@
 /**
- * How far the shards that this node leads are from where they should be: for `status`.
+ * Reports how far the shards that this node leads are from their desired placement, for `status`.
  *
- * Promises: each shard that is led here is counted once, so the sums over all nodes tell of the whole cluster.
+ * Guarantees: each shard led here is counted once, so the sums over all nodes describe the cluster.
  */
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Goal, Goals } from './desired-placement.ts';

@@ -1,7 +1,7 @@
 /**
  * The ring: which nodes each shard prefers, in which order.
  *
- * Promises: pure; all nodes that know the same list get the same answer, whatever its order; a node more or less moves
+ * Guarantees: pure; all nodes that know the same list get the same answer, whatever its order; a node more or less moves
  * about its own share of the copies and nothing else; copies are spread over zones, then hosts, as evenly as there are any.
  * A longer list begins with the shorter one.
  *

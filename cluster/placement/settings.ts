@@ -1,4 +1,4 @@
-/** Every number of the mover, with its reason and its unit. */
+/** The timings and limits of the mover, each with its reason. */
 
 export interface MoverSettings {
   /** The next look after something was done. A small copy takes some milliseconds, so 256 shards grow in seconds. */

@@ -1,14 +1,13 @@
 /**
- * One look of the mover at all shards that this node leads: what is done now, within the bounds of what may be done at once.
+ * One pass of the mover over the shards that this node leads: chooses the actions that fit the concurrency limits.
  *
- * Promises: pure: what is remembered and what is seen in, what to remember and acts out, in a fixed order (the metadata's
- * shard first, since all nodes wait for it; then the most endangered; then by number).
+ * Guarantees: pure. The order is fixed: the metadata shard, which all nodes wait for, then the shards most at risk, then by
+ * number.
  *
- * Copies to a node are counted as far as they are seen from here. This leader's own are known. Those of other leaders are
- * seen where this node has a replica, but that may be old and name a learner for ever; so they halve this leader's share and
- * never take all of it.
+ * This leader knows its own snapshots to a node. It sees those of other leaders only through local replicas, which may be
+ * stale, so they halve its share but never block it.
  *
- * Leaves to others: what comes next for one shard (`next-move.ts`), acting and time (`mover.ts`).
+ * Leaves to others: the action for one shard (`next-move.ts`), acting and timing (`mover.ts`).
  */
 import type { NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 import type { ConfigurationChange } from '../raft/protocol.ts';

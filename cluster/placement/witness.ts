@@ -1,10 +1,9 @@
 /**
- * Which node is the witness of all shards, and when a shard takes one: two full nodes and a witness survive the loss of any
- * one of three.
+ * Chooses the witness node, and decides when a shard uses it. Two full nodes and a witness tolerate the loss of any one.
  *
- * Promises: a witness votes only beside two that hold the mail, so it never stands in for a copy; with three full nodes it
- * votes nowhere. The metadata has no mail: there a witness holds a copy and votes like any other.
- * Leaves to others: what a witness may know, and when it counts (`raft/witness.ts`).
+ * Guarantees: a witness votes only beside exactly two full replicas, so it never replaces one. For the metadata shard it holds
+ * a full replica and votes like any node.
+ * Leaves to others: what a witness is sent, and when it counts (`../raft/witness.ts`).
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import { isWitness, type NodeRecord } from '../membership/metadata/protocol.ts';

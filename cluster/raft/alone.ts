@@ -1,10 +1,10 @@
 /**
- * Unsafe recovery: a majority of the voters is gone for good, and an operator says so. This replica goes on as the only member.
+ * Unsafe quorum recovery: on an operator's order, this replica becomes the only member of its group.
  *
- * Not Raft: what the others committed without this replica is lost, and if they lived, two groups would go on. Whoever asks for it
- * has to see that they are never heard again: that is what a new generation of the cluster is for (`../promotion/`).
+ * This is not Raft. Entries committed without this replica are lost, and if the other voters are alive, two groups continue.
+ * The caller must exclude them permanently, which a new cluster generation does (`../admin/quorum-recovery/`).
  *
- * Promises: a change that is in force already is not made again. Campaigning, as a lone voter, is the host's next step.
+ * Guarantees: idempotent. The host starts the election afterwards.
  */
 import { term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

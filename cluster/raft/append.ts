@@ -1,8 +1,8 @@
 /**
  * The follower's side of log replication [R §3.5].
  *
- * Promises: what is acked is equal to the leader's log and durable before the ack leaves; a committed entry is never
- * truncated; nothing at or behind `damagedFrom` is acked before it is repaired.
+ * Guarantees: acknowledged entries match the leader's log and are durable before the acknowledgement is sent. A committed entry
+ * is never truncated. Nothing from `damagedFrom` on is acknowledged until it is repaired.
  */
 import { type LogIndex, logIndex, type NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

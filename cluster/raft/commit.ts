@@ -1,7 +1,7 @@
 /**
  * When entries are committed.
  *
- * Promises: the commit index never decreases and never passes the log's end; a leader counts entries of its own term
+ * Guarantees: the commit index never decreases and never passes the log's end; a leader counts entries of its own term
  * only.
  */
 import { logIndex } from '../../runtime/base/ids.ts';

@@ -1,7 +1,7 @@
 /**
  * Changes of the membership, one node at a time [R §4.1].
  *
- * Promises: old and new majorities always meet, since they differ by one voter and there is one change at a time; a
+ * Guarantees: old and new majorities always meet, since they differ by one voter and there is one change at a time; a
  * change is in force from the moment that it is appended; the group keeps a voter that holds mail.
  * Leaves to others: which nodes should hold a shard (`placement/`), and hand-over before a leader removes itself.
  */

@@ -1,8 +1,4 @@
-/**
- * The effects of one step while they gather.
- *
- * Promises: what is empty costs nothing (empty lists are one shared frozen array).
- */
+/** Collects the effects of one step. Empty lists share one frozen array, so they allocate nothing. */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Effects, Entry, HardState, Outgoing, RaftMessage, Refusal, RoleChange } from './protocol.ts';
 

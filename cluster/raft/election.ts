@@ -5,7 +5,7 @@
  *                               │ majority would not               │ majority does not
  *                               └──────────> follower <────────────┘
  *
- * Promises: one vote a term, durable before it is told; no vote for a log that ends earlier than the own one [R §3.6.1];
+ * Guarantees: one vote a term, durable before it is told; no vote for a log that ends earlier than the own one [R §3.6.1];
  * a member that cannot serve (learner, witness, installing, damaged) never campaigns.
  * Leaves to others: when to campaign (host, by liveness and rank), answers to the questions (`votes.ts`).
  */

@@ -1,7 +1,7 @@
 /**
  * The state of one Raft group on one node. It is changed in place by `step` (`step.ts`) and by nobody else.
  *
- * Promises: no I/O, no clock, no chance; what is public here may be read between steps, e.g. for `status`.
+ * Guarantees: no I/O, no clock, no chance; what is public here may be read between steps, e.g. for `status`.
  * Leaves to others: rules (one file each), and what must be durable when (the host, by `Effects`).
  */
 import { type LogIndex, logIndex, type NodeId, type Term } from '../../runtime/base/ids.ts';

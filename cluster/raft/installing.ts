@@ -1,9 +1,9 @@
 /**
- * The follower's side of a snapshot [R §5.3]: give up the state, take the log from `base` on while the state is
- * copied, and count as whole only when the copy is.
+ * The follower's side of a snapshot [R §5.3]: discard the state, accept the log after `base` during the transfer, and count as
+ * complete only when it ends.
  *
- * Promises: all that was acked while the member was whole and may be committed lies at or before the base, so that it may
- * vote by the base; the base never moves back.
+ * Guarantees: every possibly committed entry that the replica acknowledged while complete is at or before the base, so it may
+ * vote by the base. The base never decreases.
  */
 import { logIndex, type NodeId } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

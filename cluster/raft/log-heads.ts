@@ -1,7 +1,7 @@
 /**
  * Terms, kinds and sizes of the kept entries of one group, by index: all that Raft asks of a log.
  *
- * Promises: every look-up is constant time but `lastAtMost` (binary search, since terms never decrease along a log);
+ * Guarantees: every look-up is constant time but `lastAtMost` (binary search, since terms never decrease along a log);
  * reading and appending copy nothing.
  * Leaves to others: payloads, and what is durable.
  */

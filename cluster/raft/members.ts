@@ -1,7 +1,7 @@
 /**
- * The leader's table of the other members, made anew when the configuration changes.
+ * The leader's table of the other members, rebuilt when the configuration changes.
  *
- * Promises: it is that of the newest configuration in the log, committed or not [R §4.1].
+ * Guarantees: it follows the newest configuration in the log, committed or not [R §4.1].
  */
 import type { RaftGroup } from './group.ts';
 import { Progress } from './progress.ts';

@@ -1,8 +1,8 @@
 /**
- * What was asked and not answered, and who is there to answer.
+ * Retries of unanswered requests, and CheckQuorum [R §6.2].
  *
- * Promises: something is asked again after `retryMs`, or at once when its peer comes back; what a suspect owes wakes
- * nobody; a group that is owed nothing has no wake time.
+ * Guarantees: a request is repeated after `retryMs`, or immediately when its peer returns. A request to a suspect sets no
+ * timer, and neither does a group without open requests.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Draft } from './effects.ts';

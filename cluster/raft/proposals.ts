@@ -1,7 +1,7 @@
 /**
  * What a leader appends to its own log.
  *
- * Promises: it is sent in the same step (`replication.ts`) and counted once it is durable here.
+ * Guarantees: it is sent in the same step (`replication.ts`) and counted once it is durable here.
  */
 import { logIndex } from '../../runtime/base/ids.ts';
 import type { Draft } from './effects.ts';

@@ -3,7 +3,7 @@
  *
  *   read ──> waiting ──(a round begins: index = committed)──> asked ──(majority says: still your term)──> answered
  *
- * Promises: a read's index covers all that was committed anywhere before the read was asked for, or the read is lost
+ * Guarantees: a read's index covers all that was committed anywhere before the read was asked for, or the read is lost
  * (`readsLost`), never answered too early. Reads that come while a round is on its way share the next one, since an
  * answer that may have left a peer before the read came proves nothing for it.
  * Leaves to others: waiting until the index is applied.

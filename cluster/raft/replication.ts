@@ -1,7 +1,7 @@
 /**
  * The leader's side of log replication [R §3.5]: what is sent to whom, and what their answers mean.
  *
- * Promises: an idle group sends nothing (liveness is per node); the commit index rides the next append, or one
+ * Guarantees: an idle group sends nothing (liveness is per node); the commit index rides the next append, or one
  * trailing empty append when none is on its way; what is not answered is asked about while something is owed, and sent again when it
  * was lost.
  * Leaves to others: `progress.ts` (the states), `witness.ts` (how far), `snapshot.ts` (when the log is gone).

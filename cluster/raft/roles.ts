@@ -1,7 +1,7 @@
 /**
  * Leaving one role for another, whatever the reason.
  *
- * Promises: the term never goes back; nobody sees two leaders in one term; what only a leader holds (reads,
+ * Guarantees: the term never goes back; nobody sees two leaders in one term; what only a leader holds (reads,
  * progress, a transfer) is given up with the role.
  * Leaves to others: becoming a candidate or a leader (`election.ts`).
  */

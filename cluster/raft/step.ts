@@ -1,8 +1,8 @@
 /**
- * The one door into a group: an event in, what is to be done out.
+ * The only entry point of a group: an event in, effects out.
  *
- * Promises: pure but for `group`, which is changed in place (copying it would cost more than the step); the same group,
- * events and times give the same effects.
+ * Guarantees: deterministic, and pure except that `group` is changed in place, because copying it would cost more than the
+ * step.
  * Leaves to others: the rules themselves, one to a file.
  */
 import type { LogIndex, NodeId, Term } from '../../runtime/base/ids.ts';

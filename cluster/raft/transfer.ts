@@ -1,7 +1,7 @@
 /**
  * Planned hand-over of the leadership [R §3.10]: no new proposals, the target catches up, then it campaigns at once.
  *
- * Promises: given up after `transferMsMax`, or when the target is suspect; then this leader goes on as before.
+ * Guarantees: given up after `transferMsMax`, or when the target is suspect; then this leader goes on as before.
  */
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Draft } from './effects.ts';

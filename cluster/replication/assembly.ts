@@ -1,4 +1,4 @@
-/** Puts the parts of a host together. They call each other in a circle, so each is handed functions that look up the other. */
+/** Builds the parts of a host. They call each other cyclically, so each receives functions that look up the others. */
 import { logIndex, type NodeId, type ShardId } from '../../runtime/base/ids.ts';
 import { keyParts } from '../../runtime/store/keys.ts';
 import { AppendIntake } from './wire/append-intake.ts';

@@ -1,4 +1,4 @@
-/** What a host of groups is made of. */
+/** The options of `GroupHost`. */
 import type { GroupCommit } from '../../runtime/actor/log.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';

@@ -1,8 +1,8 @@
 /**
- * One replica as its host knows it: the Raft core beside the entries that this node keeps of it.
+ * One replica in its host: the Raft core, and the entries that this node retains.
  *
- * Promises: kept entries are without a gap from `firstIndex` on, and equal to the log of the core.
- * Leaves to others: what is durable and when (`log/batch-writer.ts`), what entries do (`log/entry-applier.ts`).
+ * Guarantees: the retained entries are consecutive from `firstIndex` and match the log of the core.
+ * Leaves to others: durability (`log/batch-writer.ts`), applying entries (`log/entry-applier.ts`).
  */
 import { logIndex, type LogIndex, type NodeId, type ShardId, type Term, term } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

@@ -1,7 +1,7 @@
 /**
- * Confirmations that a shard is still led here [R §6.4]: those of one turn share a round of their group.
+ * Confirms that this node still leads a shard (ReadIndex, [R §6.4]). Requests of one turn share a round.
  *
- * Promises: each `done` is called once; `true` only when all that was committed when it was asked is applied here.
+ * Guarantees: each `done` is called once, and with `true` only when everything committed before the request is applied here.
  */
 import type { LogIndex } from '../../runtime/base/ids.ts';
 import type { Effects } from '../raft/protocol.ts';

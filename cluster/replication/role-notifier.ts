@@ -1,9 +1,9 @@
 /**
- * Tells the engine which shards it acts for, and what of theirs is committed.
+ * Tells the engine which shards it serves, and what is committed in them.
  *
- * Promises: `served` only when all that is in the log is applied here; commits once per shard and round, never for a
- * shard that is not served; a call without any when only `pendingBytes` fell, since the engine may wait for that; all in
- * loop turns of the host, never from within a call of the engine's.
+ * Guarantees: `served` is reported only when the whole log is applied here. Commits are reported once per shard and round, and
+ * only for served shards. An empty report signals that `pendingBytes` fell. The engine is never called from within one of its
+ * own calls.
  */
 import type { Commit, RoleEvents } from '../../runtime/actor/log.ts';
 import type { LogIndex, ShardId } from '../../runtime/base/ids.ts';

@@ -1,4 +1,4 @@
-/** What an operator may see of a replica. */
+/** The state of a replica as plain data, for `status` and placement. */
 import type { LogIndex, NodeId, ShardId, Term } from '../../runtime/base/ids.ts';
 import type { Configuration, Role } from '../raft/protocol.ts';
 import type { HostedGroup } from './hosted-group.ts';

@@ -1,6 +1,4 @@
-/**
- * One timer for all groups: those that are owed something say when they want to be asked again; idle ones cost nothing.
- */
+/** One timer for all groups. A group that waits for an answer registers its retry time; an idle group costs nothing. */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { HostedGroup } from './hosted-group.ts';
 

@@ -1,11 +1,10 @@
 /**
- * Large bodies that peers send in pieces, put together again until what names them has come as well.
+ * Reassembles large bodies from chunks. The chunks and the frame that references them use different streams, so either may
+ * arrive first.
  *
- * Pieces and the frame that names them travel on two lanes, so either may be first.
- *
- * Promises: a body is handed on whole and equal to its hash, or not at all; what a peer may fill is bounded; what nobody
- * asks for is gone with the link, or after a minute.
- * Leaves to others: the sending end (`body-sender.ts`).
+ * Guarantees: a body is passed on complete and matching its hash, or not at all. Memory per peer is bounded. Unclaimed bodies
+ * are dropped with the link, or after a minute.
+ * Leaves to others: sending (`body-sender.ts`).
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';

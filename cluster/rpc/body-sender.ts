@@ -1,9 +1,9 @@
 /**
- * Large bodies on their way to peers: in pieces on the lane `bulk`, ahead of what names them.
+ * Sends large bodies in chunks on the `bulk` stream, ahead of the frame that references them.
  *
- * Promises: one peer gets one body after another; no more is handed to the transport than it can soon get rid of, so that
- * a slow peer costs memory only up to a bound; what nobody waits for any more is not sent to its end.
- * Leaves to others: the other end (`body-assembler.ts`).
+ * Guarantees: each peer gets one body at a time. The send buffer is bounded, so a slow peer costs limited memory. A transfer
+ * stops when its call is withdrawn.
+ * Leaves to others: receiving (`body-assembler.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

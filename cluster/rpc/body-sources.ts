@@ -1,7 +1,7 @@
 /**
- * Where the bytes of a body come from when they are sent: memory (a command's), or this node's store (a notice's).
+ * The sources of outgoing bodies: memory for a command, the local store for a notice.
  *
- * Leaves to others: the sending itself (`body-sender.ts`).
+ * Leaves to others: sending (`body-sender.ts`).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
 import type { BodySource } from './body-sender.ts';

@@ -1,14 +1,12 @@
 /**
- * Tells all nodes which actors changed, so that nobody believes for long what he remembers of them: edges remember
- * addresses and accounts for a second, settings until they change.
+ * Announces changed actors to all nodes, so that they can invalidate their caches. Edges cache addresses and accounts for a
+ * second, and settings until they change.
  *
- *     engine: actor changed --> [turn's batch] --> a frame a kind to each linked peer --> whoever listens there
+ *     engine: actor changed --> batch of the turn --> one frame per kind to each linked peer --> its listeners
  *
- * Promises: what changed in a turn is told before an answer of that turn goes to a peer, so that who changed something by
- * another node is not shown the state before at his own. A peer that is linked anew may have missed anything, and is told
- * to believe nothing (`null`). More keys of a kind in one turn than a frame takes are told as `null` too.
- * Leaves to others: that it arrives at all (a lost hint costs as long as whoever remembers believes), and changes that this
- * node's own engine makes (`Engine.watchKind`).
+ * Guarantees: the changes of a turn are sent before that turn's answers, so a client reads its own write. `null` invalidates a
+ * whole kind; it is sent on a new link, and when the keys do not fit in a frame.
+ * Leaves to others: delivery (a lost hint lasts until the cache entry expires), local changes (`Engine.watchKind`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,7 +1,4 @@
-/**
- * The fields of a frame that a peer sent, taken one after another. A peer may be broken: what does not fit is refused by
- * name, and every list and text has a bound.
- */
+/** Reads the fields of a peer's frame in order. Every field is checked for type and size, and an error names the field. */
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { frameRefused } from './codes.ts';
 

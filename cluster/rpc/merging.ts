@@ -1,7 +1,7 @@
 /**
- * Shares of several nodes made into one list: each shard from one node, in the order that one node alone would give.
+ * Merges the results of several nodes into one list, taking each shard from one node, in single-node order.
  *
- * Leaves to others: whom to believe of a shard (`scatter-gather.ts`).
+ * Leaves to others: choosing the node for each shard (`scatter-gather.ts`).
  */
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,7 +1,4 @@
-/**
- * Whether a value can travel: a frame that is too large or nested too deep would break the link that carries it, and all
- * others' calls with it. Looked at before it is sent.
- */
+/** Checks a value against the frame limits before it is sent. An oversized frame would break the link and all calls on it. */
 import { doesNotFit } from './codes.ts';
 
 export interface ValueBounds {

@@ -1,9 +1,9 @@
 /**
- * Bodies that are not on this node, or rotten here: read from the others, piece by piece.
+ * Reads bodies that are missing or corrupt on this node from other nodes, in chunks.
  *
- * Promises: a whole body that is given out is equal to its hash; of a part, each piece was checked by its checksum where
- * it lies. `bodyMissing` is said only when every other member has said so.
- * Leaves to others: bodies that are here (`CoreTarget.readBody`).
+ * Guarantees: a complete body matches its hash. For a range, the sender has verified each chunk's checksum. `bodyMissing` is
+ * returned only when every other member has reported it.
+ * Leaves to others: local bodies (`CoreTarget.readBody`).
  */
 import { errorData, OperationError, type ErrorData } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';

@@ -1,12 +1,12 @@
 /**
- * Tells, on any node, that a row of an actor changed, wherever the actor lives: for clients that wait for news of a mailbox.
+ * Notifies subscribers on any node that a row of an actor changed, for clients that wait for mailbox updates.
  *
- *     copy of the shard here   ── something was applied? ──> the row's checksum is another one ──┐
- *     no copy here             ── all such rows at once ──> [their leaders] ── checksums ────────┴──> changed
+ *     local replica      ── entries applied? ──> the row's checksum differs ──────────┐
+ *     no local replica   ── all such rows at once ──> their leaders ── checksums ─────┴──> changed
  *
- * Promises: a change is told within `askEveryMs` and the way there, whoever leads, before, while and after the shard moves. It
- * costs the nodes that write nothing. Who begins to follow is told once, since he may have missed something before.
- * Leaves to others: what changed. It is a hint: the truth is read at the leader.
+ * Guarantees: a change is reported within `askEveryMs` plus a round trip, also across a failover or move. Writers pay nothing.
+ * A new subscriber is notified once, because it may have missed a change.
+ * Leaves to others: finding what changed. This is only a hint; the subscriber reads from the leader.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';

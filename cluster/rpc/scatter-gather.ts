@@ -1,12 +1,11 @@
 /**
- * Lists of actors, events and dead letters of the whole cluster: each node tells those of the shards that it serves.
+ * Cluster-wide lists of actors, events and dead letters: each node reports on the shards that it serves.
  *
- *     inspect(topic) --> who lives or still leads: "your shards, and what you have of them" --> merged, a shard from one node
+ *     inspect(topic) --> every node that is alive or still leads --> merged, each shard from one node
  *
- * Promises: a shard's share comes from one node that serves it. Where a list without some shards would be wrong (`actors`,
- * dead letters) it fails with an error that time cures; a story told in part is still of use, so `events` and `findEvents`
- * give what they have, unless asked with `isWhole`. That nothing was found is said only when all have looked.
- * Leaves to others: topics about one node alone.
+ * Guarantees: lists that must be complete (`actors`, dead letters) fail with a transient error if a shard is missing. `events`
+ * and `findEvents` return a partial result unless `isWhole` is set. "Not found" is reported only when all shards have answered.
+ * Leaves to others: topics about a single node.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData, OperationError } from '../../runtime/base/errors.ts';

@@ -1,7 +1,7 @@
 /**
- * Bodies in frames: small ones inside the frame that names them, large ones in pieces beside it.
+ * Bodies on the wire: small ones inside the frame that references them, large ones in separate chunks.
  *
- * Leaves to others: whether the bytes are what their hash says (`body-assembler.ts`, and whoever takes those inside).
+ * Leaves to others: verifying hashes (`body-assembler.ts` for chunks, the receiver of the frame for inline bodies).
  */
 import type { BodyAttachment } from '../../runtime/actor/actor.ts';
 import { FrameFields } from './frame-fields.ts';

@@ -1,4 +1,4 @@
-/** Frames of the channel `notices`: a notice, what came of it, and pieces of bodies as on the channel `calls`. */
+/** The frames of the `notices` channel: a notice and its outcome. Body chunks are the same as on `calls`. */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { NoticeOutcome, ReceivedNotice } from '../../runtime/actor/notice-route.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';

@@ -1,7 +1,7 @@
 /**
- * What a node says of itself that others may pass on, and how it travels. Hints: whoever acts on a wrong one loses a try.
+ * A node's gossip update and its wire format. Updates are hints: a wrong one costs a connection attempt.
  *
- * Promises: what `decodeNews` gives is of the right shape in every field and within bounds, whoever sent it.
+ * Guarantees: `decodeNews` checks the type and bounds of every field.
  */
 import { type NodeId, nodeId } from '../../../runtime/base/ids.ts';
 

@@ -1,13 +1,13 @@
 /**
- * What nodes have heard of each other: addresses, versions, load. Hints only: nothing here decides anything.
+ * Spreads the addresses, versions and load of nodes. These are hints, and no decision depends on them.
  *
- *     say(own) ──┐                           ┌──> changed(node): whoever dials looks again
- *     a hello ───┼──> table: newest of each ─┤
- *     frames ────┘                           └──> linked peers, the changes of a while in one frame
+ *     say(own) ──┐                           ┌──> changed(node): the dialler retries
+ *     a hello ───┼──> table: latest of each ─┤
+ *     frames ────┘                           └──> linked peers, recent changes in one frame
  *
- * Promises: of each node the newest known, by incarnation and count; a node that is linked speaks for itself, and nobody else
- * for it; news of this node come from this node alone; bounded in nodes and bytes.
- * Leaves to others: who is a member (`metadata/`), who lives (`liveness/`).
+ * Guarantees: the latest update of each node wins, by incarnation and sequence number. Updates about this node or a linked peer
+ * are taken only from that node. The table is bounded.
+ * Leaves to others: membership (`../metadata/`), failure detection (`../liveness/`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

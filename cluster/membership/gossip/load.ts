@@ -1,7 +1,7 @@
 /**
- * A node's load as gossip tells it: the percentage of the last while in which the thread of its actors was at work.
+ * A node's load for gossip: the percentage of recent time in which its core thread was busy.
  *
- * Promises: in coarse steps, rounded down, so that an idle node has no news and sends nothing.
+ * Guarantees: it is rounded down to coarse steps, so that an idle node sends no updates.
  */
 export const loadEveryMs = 10_000;
 const stepPercent = 10;

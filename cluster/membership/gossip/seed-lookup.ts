@@ -1,7 +1,7 @@
 /**
- * What a seed stands for now: all addresses of a host name, the targets of SRV records, the words in a file.
+ * Resolves a seed: all addresses of a host name, the targets of SRV records, or the entries of a file.
  *
- * Promises: every answer is bounded; nothing of it is trusted: whoever is found must show a certificate of the cluster.
+ * Guarantees: results are bounded and untrusted. A node found this way must still present a certificate of the cluster.
  */
 import { lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';

@@ -1,8 +1,8 @@
 /**
- * Seeds: where nodes may be found that have all moved (`mesh.seeds`). Looked up while no other node is reached, and not else.
+ * Looks up `mesh.seeds` while no other node is reachable, so that nodes find each other after all addresses have changed.
  *
- * Promises: a place that was found is kept until a look-up finds others; one that fails hides none of the rest.
- * Leaves to others: DNS and files (`seed-lookup.ts`), dialling what is found (`../mesh/`), who is behind it (its certificate).
+ * Guarantees: an address is kept until a later lookup replaces it. One failing seed does not hide the others.
+ * Leaves to others: DNS and files (`seed-lookup.ts`), dialling and authentication (`cluster/mesh/`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 

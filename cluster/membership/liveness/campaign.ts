@@ -1,14 +1,13 @@
 /**
- * When this node should campaign, and for which groups.
+ * Decides when this node campaigns, and for which groups.
  *
- * A group of which this replica may become leader is in want of one when
- * (a) the node of its known leader is suspect, or
- * (b) that node lives and does not claim the group at my term or later (it restarted, or lost it and does not know), or
- * (c) no leader is known and nobody alive claims the group;
- * and in no case while a living node claims it.
+ * Unless a live node claims it, a group that this replica may lead needs an election when
+ * (a) its known leader is suspect, or
+ * (b) that leader is alive but does not claim the group in this replica's term or later (it restarted or was deposed), or
+ * (c) no leader is known.
  *
- * Promises: what is due at one moment goes out as one batch; a tick costs nothing for groups that have a leader.
- * Leaves to others: whether a campaign is won; PreVote refuses one that was not needed.
+ * Guarantees: all groups that are due at one moment campaign in one batch. Groups with a leader cost nothing per tick.
+ * Leaves to others: the election itself. Pre-vote rejects an unnecessary one.
  */
 import { type NodeId, type ShardId, term } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';

@@ -1,8 +1,8 @@
 /**
- * Which groups a node leads, as it is told to the others: a version and a digest in each ping, the difference (or the
- * whole) until the peer says that it holds it.
+ * Leadership claims: the groups that a node leads. Each ping carries their version and digest, and the changes (or the full
+ * set) until the peer confirms them.
  *
- * Promises: a peer's claims are taken only whole, in one life of the peer, and when the digest agrees.
+ * Guarantees: a peer's claims are accepted only as a complete set from one incarnation, and only if the digest matches.
  */
 import type { ShardId, Term } from '../../../runtime/base/ids.ts';
 import type { Claim, ClaimsHead, ClaimsNews } from './protocol.ts';

@@ -1,7 +1,4 @@
-/**
- * Reads what a peer sent as ping or answer. A peer may be broken: each field is looked at, lists have a bound, and
- * what does not fit is refused by name, never thrown.
- */
+/** Decodes a peer's ping or answer. Every field is checked and bounded, and a problem is returned, never thrown. */
 import { type ShardId, shardId, type Term, term } from '../../../runtime/base/ids.ts';
 import type { Claim, ClaimsHead, ClaimsNews, Ping, PingAnswer, SenderFacts } from './protocol.ts';
 

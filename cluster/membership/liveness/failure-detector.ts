@@ -1,9 +1,9 @@
 /**
- * The failure detector: pings, answers, suspicion, and what comes with them (claims, fitness, clocks).
+ * The failure detector: pings, answers and suspicion, and the claims, fitness and clock readings that they carry.
  *
- * Promises: a peer that answers within `silenceMs` in own time is never suspected, unless its link is gone and a new one
- * is refused; one that does not is suspect `silenceMs` after the last ping that it answered was sent.
- * Leaves to others: what a change means for groups (`campaign.ts`, told by `DetectorEvents`).
+ * Guarantees: a peer that answers within `silenceMs` of running time is never suspected, unless its link is down and a new one
+ * is refused. Otherwise it is suspected `silenceMs` after the last answered ping was sent.
+ * Leaves to others: the consequences for groups (`campaign.ts`, through `DetectorEvents`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';

@@ -1,8 +1,7 @@
 /**
- * Whether this node should lead at all: its disk and its loop get work done, and its wall clock agrees with the
- * others'.
+ * Decides whether this node may lead: its disk and event loop must make progress, and its clock must agree with its peers'.
  *
- * Leaves to others: handing leaders over (`groups/`), judging peers (`peer-state.ts`).
+ * Leaves to others: transferring leadership (`cluster/placement/`), judging peers (`peer-state.ts`).
  */
 import type { Explanation } from '../../../runtime/base/errors.ts';
 import { OwnAge } from './running-time.ts';

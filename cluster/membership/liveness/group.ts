@@ -1,9 +1,9 @@
 /**
- * One group, as far as liveness needs it, and the verdict on it: is there a living leader?
+ * Liveness's view of one group: does it have a live leader?
  *
- * A leader is heard while its node is alive (it answers my pings), had no need to hand over, and claims the group at my
- * term or a later one. What Raft has just learned (an append of the leader's) is a claim too, until the node has
- * answered a later ping of mine and its claims lack the group: ordered by ping numbers, not by any clock.
+ * A leader is heard while its node answers pings, is fit to lead, and claims the group in this replica's term or later. An
+ * append from the leader counts as a claim until the answer to a later ping lacks the group. The order comes from ping numbers,
+ * not from a clock.
  */
 import type { NodeId, ShardId, Term } from '../../../runtime/base/ids.ts';
 import type { PeerState } from './peer-state.ts';

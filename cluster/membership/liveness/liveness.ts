@@ -1,11 +1,11 @@
 /**
- * Liveness at work: one timer for all peers, the control lane, and the port to the host of groups.
+ * Runs liveness: one timer for all peers, the control stream, and the interface to the host.
  *
- * Promises: `LivenessEvents` is called from timers, frames and loop turns of its own, never from within a call of the
- * host's; what the host tells in one turn is judged together at its end.
- * Asked of the host: `roleChanged` is called before the msgs of the step that changed the role leave. A follower that
- * has the new leader's first append asks that node whether it claims the group, and campaigns when it does not.
- * Leaves to others: who else listens on the lane (hand over what `isLivenessFrame` says is for here).
+ * Guarantees: `LivenessEvents` is never called from within a call by the host. What the host reports in one turn is evaluated
+ * together at its end.
+ * Requires: the host calls `roleChanged` before it sends the messages of that step. Otherwise a follower could receive the new
+ * leader's first append, find no claim, and campaign.
+ * Leaves to others: dispatching frames (pass on those for which `isLivenessFrame` is true).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';

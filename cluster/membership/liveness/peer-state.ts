@@ -1,8 +1,8 @@
 /**
- * One other member, as this node sees it: whether it answers, what it claims, whether it should lead.
+ * This node's view of one peer: whether it answers, what it claims, and whether it may lead.
  *
- * Promises: alive means that it answers *my* pings, so both directions work; news from a third node changes nothing.
- * Proof of life is dated by when the answered ping was *sent*: an answer out of a clogged socket proves little.
+ * Guarantees: a peer is alive only if it answers this node's pings, which proves both directions. An answer counts for the time
+ * its ping was sent, so a delayed answer proves little.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import { PeerClaims } from './claims.ts';

@@ -1,10 +1,9 @@
 /**
- * Whom to ping in a round: everybody in a small cluster; in a large one random members, as SWIM does, so that a node's
- * load stops growing with the cluster.
+ * Chooses the peers to ping in a round: all in a small cluster, a random subset in a large one, so that the load per node is
+ * bounded.
  *
- * Source: Das, Gupta, Motivala, "SWIM" (2002), §4.3: going through all members in random order, and then in another one,
- * bounds the time until each has been probed. Its indirect probes are left out: they could only clear a suspicion by
- * what a third node says, and nothing here rests on that.
+ * Source: Das, Gupta, Motivala, "SWIM" (2002), §4.3. Going through all members in a random order, then reshuffling, bounds the
+ * time until each is probed. Indirect probes are omitted, because nothing here relies on a third node's report.
  */
 import type { Random } from '../../../runtime/base/random.ts';
 import { shuffled } from './random-choice.ts';

@@ -1,13 +1,13 @@
 /**
- * All that goes into the rules of liveness and all that comes out of them: which members live, what they lead, and
- * which groups this node should campaign for.
+ * The events and effects of liveness: which members are alive, what they lead, and when this node should campaign.
  *
- *      frames, links ->|                                             |-> pings and answers
- *      the host's    ->|  step(state, event, nowMs) -> effects       |-> alive, claimed, campaign (to the host)
- *      roles, time   ->|                                             |-> shouldLead (to whoever may move leaders)
+ *     frames, links ->|                                             |-> pings and answers
+ *     the host's    ->|  step(state, event, nowMs) -> effects       |-> alive, claimed, campaign (to the host)
+ *     roles, time   ->|                                             |-> shouldLead (to placement)
  *
- * Leaves to others: elections themselves (`raft/`), packing frames (`mesh/`), moving leaders off (`groups/`).
- * What is decided here may start an election and pause optional work. It never changes a log or a configuration.
+ * Liveness may start an election or pause optional work. It never changes a log or a configuration.
+ * Leaves to others: elections (`cluster/raft/`), serialization (`cluster/mesh/`), transferring leadership
+ * (`cluster/placement/`).
  */
 import type { NodeId, ShardId, Term } from '../../../runtime/base/ids.ts';
 import type { RoleChange } from '../../raft/protocol.ts';

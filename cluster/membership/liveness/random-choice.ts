@@ -1,4 +1,4 @@
-/** Numbers out of the chance that is handed in. */
+/** Random numbers from the injected `Random`. */
 import type { Random } from '../../../runtime/base/random.ts';
 
 /** From 0 up to, and without, 1. */

@@ -1,9 +1,8 @@
 /**
- * Time as far as this node itself was running: an event-loop stall, a stopped process or a suspended machine must
- * never make the others look dead.
+ * Time during which this node was running. A stalled event loop or a suspended machine must not make its peers look dead.
  *
- * Promises: grows with the clock, less what lay in gaps in which this node was not scheduled.
- * Asked of the caller: an event at least every `pingEveryMs`, so that a longer gap means something.
+ * Guarantees: it advances with the clock, minus the gaps in which this node was not scheduled.
+ * Requires: an event at least every `pingEveryMs`, so that a longer gap indicates a pause.
  */
 import type { LivenessSettings } from './settings.ts';
 

@@ -1,4 +1,4 @@
-/** Every number of liveness, with its reason and its unit; that they agree with one another is asserted at start. */
+/** The timings and limits of liveness, each with its reason. Their consistency is asserted at start. */
 import { invariant } from '../../../runtime/base/invariant.ts';
 
 export interface LivenessSettings {

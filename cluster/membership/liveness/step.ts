@@ -1,8 +1,8 @@
 /**
- * Liveness as one step: an event goes in, effects come out. No clock, no chance of its own, no I/O.
+ * One step of liveness: an event in, effects out. It has no clock, randomness or I/O of its own, and changes the state in
+ * place.
  *
- * The state is changed in place: it is the caller's only copy.
- * Leaves to others: the timer, the transport, and when a loop turn is over (`liveness.ts`).
+ * Leaves to others: the timer, the transport, and the end of a turn (`liveness.ts`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';

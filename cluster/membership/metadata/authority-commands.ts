@@ -1,9 +1,9 @@
 /**
- * Rows with the CA's key, sealed for each node (`cluster/identity/sealing.ts`): `['s', authority, node]`.
+ * The rows `['s', authority, node]`: the CA key, encrypted for each node (`cluster/identity/sealing.ts`).
  *
- * Promises: the key is in no row in clear once all nodes can read sealed ones; that of an authority which signs no more is
+ * Guarantees: once all nodes support encryption, no row holds the key in clear. The key of a CA that no longer signs is
  * deleted.
- * Leaves to others: who may ask, and the map's rows (`cluster-actor.ts`).
+ * Leaves to others: authorization, and the rows of the map (`cluster-actor.ts`).
  */
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { authorityName } from './authority.ts';

@@ -1,11 +1,11 @@
 /**
- * The cluster's certificate authority as the map has it, and how one takes the place of another. Pure.
+ * The cluster CA in the cluster map, and the steps of a rotation. Pure.
  *
- *     one ──begin──> next is trusted, too ──all trust it──> it signs; the former is trusted ──all show its──> one
+ *     one CA ──begin──> both trusted ──all trust the new one──> the new one signs ──all use its certificates──> one CA
  *
- * Promises: nobody shows a certificate that another member does not trust, also one that is off meanwhile: a step is taken
- * when each member's files are known to have the one before.
- * Leaves to others: keys and certificates (`../identity/`), rows (`authority-commands.ts`).
+ * Guarantees: no node presents a certificate that another member, even one that is down, does not trust. Each step waits until
+ * every member has the previous one on disk.
+ * Leaves to others: keys and certificates (`cluster/identity/`), rows (`authority-commands.ts`).
  */
 import { hash } from 'node:crypto';
 import type { ClusterMap, NodeRecord } from './protocol.ts';

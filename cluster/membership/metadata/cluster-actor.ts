@@ -1,9 +1,9 @@
 /**
- * The cluster's own actor: the map of the nodes, the tokens that let new ones in, and the key of the cluster's CA.
+ * The metadata actor: the cluster map, the join tokens and the CA key.
  *
- * Promises: what was said before holds (a token for one key, a name for one key, a node's newest mark); asking again
- * changes nothing; the map's version grows with each change of it; nobody but nodes reads the CA's key.
- * Leaves to others: the decisions (`cluster-rules.ts`), certificates (`../identity/`), where shards go (`../placement/`).
+ * Guarantees: a token admits one key, a name belongs to one key, and a node's latest boot record is kept. Commands are
+ * idempotent. Each change increases the map's version. Only nodes can read the CA key.
+ * Leaves to others: the rules (`cluster-rules.ts`), certificates (`cluster/identity/`), placement (`cluster/placement/`).
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import type { OperationError } from '../../../runtime/base/errors.ts';

@@ -1,9 +1,9 @@
 /**
- * Who may come into the cluster, and who may start: the decisions, without any state of their own.
+ * The stateless rules for which nodes may join and start.
  *
- * Promises: each returns what is wrong, or null; the order of the questions lets a stranger without a token learn nothing
- * of the nodes.
- * Leaves to others: reading and writing the rows (`cluster-actor.ts`).
+ * Guarantees: each rule returns an error or null. The checks are ordered so that a client without a token learns nothing about
+ * the nodes.
+ * Leaves to others: reading and writing rows (`cluster-actor.ts`).
  */
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { contradicts } from '../../mesh/boot-record.ts';

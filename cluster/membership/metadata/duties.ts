@@ -1,9 +1,8 @@
 /**
- * What a node does beside being one: whether it keeps mail, and whether other servers bring mail to it. Its configuration says
- * so at each start.
+ * A node's duties: whether it stores mail, and whether it receives mail from other servers. It reports them at each start.
  *
- * An edge-only node has listeners and no shards: it takes mail for the cluster, as all do, and its disk may be small. A
- * store-only node has shards and no listeners, which needs no word here but for the DNS.
+ * An edge node has listeners and no shards, so its disk may be small. A storage-only node has shards and no listeners, which
+ * matters here only for DNS records.
  */
 import { type ClusterMap, isWitness, type NodeRecord } from './protocol.ts';
 

@@ -1,11 +1,10 @@
 /**
- * What nodes of this version can do and older ones cannot, as far as it shows to others: in rows of the map, or on the wire.
+ * Feature flags for capabilities that older nodes lack and that are visible in the cluster map or on the wire.
  *
- * A feature is switched on when every node that has started can do it, and stays on: from then on a node without it is
- * refused at its start, with the cure. So a rolling upgrade needs no order, and a downgrade that would misread what the
- * others have written is found out before it harms.
+ * A feature turns on when every started node supports it, and stays on. After that, a node without it is rejected at its start.
+ * So a rolling upgrade needs no particular order, and an unsafe downgrade fails before it misreads data.
  *
- * To add one: a name here, a look at `isOn` before its rows or frames are written, a line in `cluster/mesh/contract.md`.
+ * To add one: name it here, check `isOn` before writing its rows or frames, and describe it in `cluster/mesh/contract.md`.
  */
 import type { OperationError } from '../../../runtime/base/errors.ts';
 import { featureMissing, featureOff } from './codes.ts';

@@ -1,11 +1,11 @@
 /**
- * What becomes of the map when a node leaves, is removed, replaced, missed or short of room, and when copies are moved by hand.
+ * Changes to the cluster map when a node leaves, is removed, replaced, absent or low on space, or a replica is moved manually.
  *
- *     member ── leave ──> leaving ── remove ──> removed          for ever: the name is not given again
+ *     member ── leave ──> leaving ── remove ──> removed          permanent: the name is never reused
  *        ^───── stay ───────┘   member ── remove, replace ──┘
  *
- * Promises: pure; a command that is repeated changes nothing; somebody who holds shards is always left.
- * Leaves to others: whether a majority lives and has the copies (`../operating/`), where copies go (`../placement/`).
+ * Guarantees: pure and idempotent. At least one node that stores mail always remains.
+ * Leaves to others: checking quorum and replicas (`cluster/admin/operations/`), placement (`cluster/placement/`).
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import {

@@ -1,8 +1,8 @@
 /**
- * All that the metadata group can be asked: who is in the cluster, and who may come in.
+ * The commands and queries of the metadata actor: membership and admission.
  *
- * It is an actor like any other, with one instance, on a shard of its own behind all others (`metadataShard`). Its copies
- * are on every node: a few vote, the others learn, so that each node reads the map from its own disk.
+ * The actor has one instance, on its own shard after all others (`metadataShard`). Every node has a replica, as voter or
+ * learner, and so reads the cluster map from its own disk.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';

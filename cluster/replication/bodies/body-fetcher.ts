@@ -1,13 +1,13 @@
 /**
- * Bodies that an entry or a copied row names and that are not here: asked of a peer, piece by piece.
+ * Fetches the bodies that an entry or a snapshot row references and this node lacks, in chunks on the bulk stream.
  *
- *     wanted ──> bodiesWanted [hash, offset]… ──> peer reads (`body-provider.ts`) ──> bodies ──> staged, durable ──> the next ask
+ *     wanted ──> bodiesWanted [hash, offset]… ──> peer reads (`body-provider.ts`) ──> bodies ──> staged, durable ──> next request
  *
- * Who lacks them asks, on a lane of its own; so a large body is pulled while the leader's own disk takes it, is asked for
- * once more from where it stood after a broken link, and needs no state at the sender.
+ * Because the receiver pulls, the sender keeps no state and a transfer resumes after a broken link.
  *
- * Promises: one ask at a time to a peer, so that its answers fit in memory; `arrived` is called when something is here, or
- * when nobody who was named has it. What an entry waits for is asked for at once, and bodies of copies as `cluster/replication/snapshot/snapshot-throttle.ts` says.
+ * Guarantees: one request per peer at a time, so that answers fit in memory. `arrived` is called when a body is here or no
+ * candidate node has it. Bodies for entries are requested immediately; those for snapshots follow
+ * `../snapshot/snapshot-throttle.ts`.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

@@ -1,12 +1,9 @@
 /**
- * Answers whoever lacks bodies: pieces of them, read where they lie.
+ * Answers requests for bodies with about 256 KiB of small ones, or one chunk of a large one.
  *
- *     bodiesWanted ──> heads, then bytes from the disk beside the loop ──> some 256 KiB of bodies, or one piece of a large one
+ * The bytes are read off the event loop. A new node asks for cold data, and LMDB would block delivery while it pages that in.
  *
- * Why beside the loop: what a new node asks for was not read for long. LMDB brings it page by page, and mail would wait for all
- * pages of an answer.
- *
- * Leaves to others: who asks, and how often (`body-fetcher.ts`).
+ * Leaves to others: requesting and pacing (`body-fetcher.ts`).
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

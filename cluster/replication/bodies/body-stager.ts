@@ -1,11 +1,11 @@
 /**
- * Bodies that are here before anybody names them: whole ones that an entry will claim, and parts of large ones.
+ * Stores bodies that arrive before the entry that references them, including partial large ones.
  *
- * A body's bytes go into the tree at once, under a number of their own, so that claiming it later writes its head alone.
- * `['u', hash]` says that they are nobody's yet: after a restart, or when nobody claims them in time, they go again.
+ * The bytes go to the store immediately, so claiming a body later writes only its head row. `['u', hash]` marks them as
+ * unclaimed; they are deleted after a restart or a timeout.
  *
- * Promises: a body is whole and equal to its hash before it can be claimed; one piece is durable before the next is asked
- * for (`body-fetcher.ts`).
+ * Guarantees: a body can be claimed only when it is complete and matches its hash. Each chunk is durable before the next is
+ * requested.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Clock } from '../../../runtime/base/clock.ts';

@@ -1,12 +1,12 @@
 /**
- * Where the references of each shard to bodies lie.
+ * An index of where each shard's body references are stored.
  *
- * They are in the order of the bodies' hashes, those of one shard among all others'. A node that was away for long takes copies of
- * hundreds of shards at once, and with a pass over all of them for each copy it is never done under load. So there is one pass for
- * all, in short reads, and what comes later is noted as it comes; all is forgotten when no copy asks for a while.
+ * References are ordered by hash, so those of all shards are interleaved. A returning node installs hundreds of snapshots, and
+ * one scan for each would never finish under load. So one incremental scan serves all, later references are added as they are
+ * written, and the index is dropped when no snapshot has used it for a while.
  *
- * Promises: no reference of a shard is left out that was there when its copy, or its end, began; 8 bytes a reference.
- * Leaves to others: reading them (`cluster/replication/snapshot/snapshot-parts.ts`), which may find that they are gone by now.
+ * Guarantees: it includes every reference that existed when a snapshot, or its last part, started. It uses 8 bytes for each.
+ * Leaves to others: reading the references (`../snapshot/snapshot-parts.ts`), which may have been deleted since.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';

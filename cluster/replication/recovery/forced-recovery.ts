@@ -1,14 +1,14 @@
 /**
- * Unsafe recovery by several nodes: each shard goes on from the copy of one of them, its heir, and the others give theirs up.
+ * Unsafe quorum recovery by several nodes: each shard continues from one node's replica, its recovery source.
  *
- *     heir:    all of the log that can be read is applied ─> in the tree ─> the log begins anew, with one voter
- *     others:  as if they had been taken out of the group (`replica-purger.ts`)
+ *     source:  applies all readable entries ─> checkpoint ─> the log restarts, with one voter
+ *     others:  discard their replicas, as if removed (`replica-purger.ts`)
  *
- * Why anew, behind the end of every log that is left: those may differ from the heir's, also in what they take for committed. So none
- * of them fits anywhere, and whoever becomes a member again gets a copy of the state.
+ * The log restarts beyond the end of every surviving log. Those logs may conflict with the source's, even in committed entries,
+ * so none may match it. A node that becomes a member again gets a snapshot.
  *
- * Promises: until the node hears or serves anybody it may be cut off anywhere and done again.
- * Leaves to others: who is the heir, and that the nodes which were given up are never heard again (`../promotion/`).
+ * Guarantees: until the node connects or serves, it may be interrupted at any point and repeated.
+ * Leaves to others: choosing the source, and rejecting the lost nodes (`cluster/admin/quorum-recovery/`).
  */
 import { logIndex, type NodeId, term } from '../../../runtime/base/ids.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';

@@ -1,10 +1,9 @@
 /**
- * Takes a replica whose state is not that of the others out of the count, until it has a copy of theirs; or for good, when it
- * is no member any more.
+ * Takes a diverged replica out of the quorum until it has installed a snapshot, or permanently if it is no longer a member.
  *
- * Promises: it keeps its term and its vote, gives no vote by a log that it has dropped, and serves nothing meanwhile.
- * Leaves to others: who is right (`cluster/replication/log/state-hashes.ts`), the copy (`cluster/replication/snapshot/snapshot-receiver.ts`; its leader begins it when it hears
- * of the state at the next append).
+ * Guarantees: the replica keeps its term and vote, never votes by a log that it has dropped, and serves nothing meanwhile.
+ * Leaves to others: finding the majority state (`../log/state-hashes.ts`), the snapshot (`../snapshot/snapshot-receiver.ts`),
+ * which the leader offers after its next append.
  */
 import { logIndex, type NodeId } from '../../../runtime/base/ids.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';

@@ -1,12 +1,11 @@
 /**
- * What rotten batches cost, gathered while a restart reads them.
+ * Collects the consequences of corrupt batches while a restart reads them.
  *
- *     heads rotten    logs that were in them end nobody knows where, unless the state is past all of that
- *     data rotten     entries are missing (their heads are known); bodies may be; rows of a copy under way are
+ *     head corrupt    the end of each log in it is unknown, unless the checkpoint is past that batch
+ *     data corrupt    entry payloads and snapshot rows are missing, and bodies may be
  *
- * Promises: a replica that was given up later is not held to what rotted before; what is lost now is lost in all later
- * lives.
- * Leaves to others: what is done about it (`recovery.ts`, `restore-replicas.ts`).
+ * Guarantees: corruption from before a replica was discarded does not affect it. A lost row stays lost after later restarts.
+ * Leaves to others: acting on the damage (`recovery.ts`, `restore-replicas.ts`).
  */
 import { type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';

@@ -1,4 +1,4 @@
-/** The log of one shard while it is put together from the heads of batches, which may come out of order. */
+/** Rebuilds the log of one shard from batch heads, in which entries may be out of order. */
 import type { Position } from '../../raft/protocol.ts';
 import type { KeptEntry } from '../hosted-group.ts';
 

@@ -1,12 +1,12 @@
 /**
- * What a restart makes of the rows on disk: for each shard its log, its state as it was, and what is damaged.
+ * Reads the disk at a restart and returns each shard's log, state and damage.
  *
- *     1. heads of all kept batches          -> which entries each log holds, and where it ends
- *     2. batches that are not in the tree   -> payloads; what was applied before; then the batch's own rows
+ *     1. heads of all retained batches   -> the entries of each log, and where it ends
+ *     2. batches after the checkpoint    -> payloads; what was applied before; then the batch's own rows
  *
- * Promises: tree and layers are exactly what they were when the last batch was made; entries that no batch says to be
- * applied wait for Raft. Damage makes entries missing, never the log shorter; where nobody else has a copy it stops the node.
- * Leaves to others: the core (`cluster/replication/host.ts` restores it from what is returned).
+ * Guarantees: the store and layers are exactly as they were when the last batch was built. Entries that no batch records as
+ * applied wait for Raft. Corruption loses payloads but never shortens a log; without another replica it stops the node.
+ * Leaves to others: restoring the Raft cores (`restore-replicas.ts`).
  */
 import { logIndex, shardId, term, type LogIndex, type ShardId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';

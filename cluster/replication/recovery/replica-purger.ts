@@ -1,13 +1,13 @@
 /**
- * What this node holds of shards that it was taken out of, and how it learns that.
+ * Tells a replica that it was removed from its shard, and deletes its data.
  *
- *     leader applies the removal ── removed ──> the one that is gone: gives up log and state (durable mark)
- *     a replica that should not be here ── memberAsked ──> leader ── removed, or nothing      └─> rows go, one transaction after another
+ *     leader applies the removal ── removed ──> the replica durably discards its log and state, then deletes the rows
+ *     a replica that placement no longer wants ── memberAsked ──> leader ── removed, or no answer
  *
- * Promises: nothing is given up before the removal is committed; nor by who was taken in again since, however late he hears of
- * it: his log goes on behind the removal then. From the mark on the replica gives no vote, since it forgets what it acked: an
- * old voter who lags could otherwise win with its help and undo what the others have committed since. After a restart rows go on going.
- * Leaves to others: who should be a member (`placement/`); copying anew for who is one again (`cluster/replication/snapshot/snapshot-receiver.ts`).
+ * Guarantees: nothing is discarded before the removal is committed, or by a replica that has been added again since. A
+ * discarded replica does not vote: it has forgotten what it acknowledged, and could help a lagging voter undo committed
+ * entries. Deletion resumes after a restart.
+ * Leaves to others: who should be a member (`cluster/placement/`), reinstalling a replica (`../snapshot/snapshot-receiver.ts`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';

@@ -1,8 +1,8 @@
 /**
- * Makes the replicas of a node out of what its disk says.
+ * Creates a node's replicas from what recovery read.
  *
- * Promises: a damaged entry keeps its place in the log; where logs ended nobody knows any more, replicas are copied anew and
- * give no vote until then; a lone voter with either stops the node with the cure.
+ * Guarantees: a damaged entry keeps its position in the log. A replica whose log end is unknown does not vote until it has
+ * installed a snapshot. For a sole voter, either case stops the node with an error.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import { restoreGroup } from '../../raft/group.ts';

@@ -1,8 +1,8 @@
 /**
- * A shard's state as parts that are read one by one, each from where the one before ended: nothing is held between them.
+ * Reads the state of a shard in parts. Each part starts at a cursor, so nothing is held between parts.
  *
- * A cursor is the number of a keyspace and the last key read of it. References of bodies come last, since they lie by hash, among
- * those of all shards: `cluster/replication/bodies/shard-bodies.ts` knows where, and has to be asked first whether it does.
+ * A cursor is a keyspace number and the last key read. Body references come last and are located through
+ * `../bodies/shard-bodies.ts`, which must be ready first.
  */
 import type { ShardId } from '../../../runtime/base/ids.ts';
 import { after, below, type KeyPart, keyParts, keyspace, type RowKey, rowKey } from '../../../runtime/store/keys.ts';

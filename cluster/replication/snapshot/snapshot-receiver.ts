@@ -1,13 +1,13 @@
 /**
- * Takes the state of a shard from its leader, after giving up its own.
+ * Replaces the state of a shard with a snapshot from its leader.
  *
- *   begun (durable mark) -> somebody has one -> cleared, some rows a transaction -> parts: asked for, bodies fetched, written, asked for the next
- *      -> the last one says where the leader's state was -> entries applied up to there -> whole: `installed`
+ *     durably marked incomplete -> a sender is known -> old rows deleted -> each part: request, fetch bodies, write
+ *        -> the last part names the leader's position -> entries applied up to there -> `installed`
  *
- * Promises: after a crash or a broken link it goes on from the last durable part; rows of another shard are refused; acks
- * count only when the state is whole.
- * Leaves to others: how fast it goes (`snapshot-throttle.ts`); entries behind the base, which come by appends meanwhile and wait
- * (`cluster/replication/log/entry-applier.ts`).
+ * Guarantees: after a crash or a broken link it resumes from the last durable part. Rows of another shard are rejected.
+ * Acknowledgements count only when the state is complete.
+ * Leaves to others: the rate (`snapshot-throttle.ts`), entries after the base, which arrive as appends and wait
+ * (`../log/entry-applier.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

@@ -1,10 +1,10 @@
 /**
- * Gives the state of a shard to a follower that needs it, part by part as it asks.
+ * Serves snapshot parts to followers on request.
  *
- * Promises: two copies at once at most; what is read is committed, and each row passes its checksum, unless no other node has a
- * better one: then a rotten row goes as it is, and is found damaged over there as well; the log behind the base is kept
- * meanwhile (`cluster/replication/log/compaction.ts`).
- * Leaves to others: asking again after a broken link (`snapshot-receiver.ts`), so that nothing is remembered here.
+ * Guarantees: at most two snapshots at a time. Only committed state is read. A row that fails its checksum is sent only if no
+ * other node has a better replica, and the receiver then sees it as corrupt too.
+ * Leaves to others: retaining the log after the base (`../log/compaction.ts`), resuming after a broken link
+ * (`snapshot-receiver.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';

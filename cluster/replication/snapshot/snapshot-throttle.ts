@@ -1,11 +1,9 @@
 /**
- * How fast copies of shards may come to this node: what is asked for next waits, so that mail has its turn in between.
+ * Limits the rate of all incoming snapshots together, so that mail delivery is not starved.
  *
- *     asked ── took ──> here ── rest ──> the next may ask
- *
- * Over all copies and all who give them. Each answer counts, some megabytes at most: resting only after some hundred bodies would
- * keep mail waiting for as long as those take. While answers are large there is one at a time: all who rested together would else ask
- * together, and keep each node of the cluster busy at once.
+ * The node pauses after every answer, because one pause after hundreds of bodies would delay mail for as long as those take.
+ * While answers are large, only one request is in flight; otherwise all snapshots would resume together and load every node at
+ * once.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 

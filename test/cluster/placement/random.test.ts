@@ -50,6 +50,7 @@ void test('whatever happens, shards end where the map wants them, and never had 
       const cluster = walked(seed, replicas, events);
       assert.deepEqual(cluster.unsettled(), []);
     }),
+    // `PLACEMENT_RUNS=5000` runs more cases.
     { numRuns: Number(process.env['PLACEMENT_RUNS'] ?? 200) },
   );
 });

@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import type { NodeId } from '../../../../runtime/base/ids.ts';
 import { LivenessWorld } from './liveness-world.ts';
 
+// `LIVENESS_SEEDS=1000 LIVENESS_FROM=1` runs more seeds.
 const seeds = Number(process.env['LIVENESS_SEEDS'] ?? 60);
 const firstSeed = Number(process.env['LIVENESS_FROM'] ?? 1);
 /** A candidate may be in the longest of its waits when the network heals, and a peer may have flapped often. */

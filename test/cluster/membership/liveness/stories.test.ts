@@ -236,7 +236,7 @@ void test('a wall clock more than 5 s off the median leads nothing; the others d
   const told = world.told.filter(({ kind, atMs }) => kind === 'shouldLead' && atMs >= fromMs);
   assert.deepEqual(
     told.map(({ at, about }) => [at, about]),
-    [['n3', "false: the clock is 7.0 s behind the cluster median; synchronize the clock of this node (NTP)."]],
+    [['n3', 'false: the clock is 7.0 s behind the cluster median; synchronize the clock of this node (NTP).']],
   );
 });
 
