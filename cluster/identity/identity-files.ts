@@ -90,7 +90,7 @@ export async function writeMembers(directory: string, members: Members): Promise
   await replaceFile(directory, membersName, `${text}\n`, secretMode);
 }
 
-/** An operator's word that most nodes are gone for good (`../promotion/`): taken up at the next start. */
+/** An order for quorum recovery (`../admin/quorum-recovery/`), carried out at the next start. */
 export interface PromotionOrder {
   /** Of the cluster, from then on. */
   readonly generation: number;

@@ -7,10 +7,10 @@ import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Frame, Lane, Transport, TransportEvents } from './transport.ts';
 
 export const channel = {
-  /** `groups/`: Raft, bodies, copies. */
+  /** `../replication/`: Raft, bodies, snapshots. */
   groups: 0,
   liveness: 1,
-  /** `routing/`: commands, queries, and what is read of other nodes. */
+  /** `../rpc/`: commands, queries and remote reads. */
   calls: 2,
   notices: 3,
   /** `gossip/`: hints only. */

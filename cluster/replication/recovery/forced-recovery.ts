@@ -21,7 +21,7 @@ export interface RecoverySource {
   readonly node: NodeId;
   /** No log of a node that goes on is longer, and none of them knows a later term. */
   readonly behind: Position;
-  /** Nobody has a copy: what the heir has of one is deleted. */
+  /** No node has a replica, so any partial state on the recovery source is deleted. */
   readonly isEmpty: boolean;
 }
 
@@ -63,7 +63,7 @@ export async function inherit(
   await durable();
 }
 
-/** What an heir would apply, in its order. */
+/** Returns the rows that a recovery source would apply, in order. */
 export function waitingRows({ cache }: HostParts, group: HostedGroup): readonly StoreOp[] {
   const end = readableEnd(group.raft).index;
   return group.notApplied
