@@ -1,6 +1,5 @@
 /**
- * The drill: a node of its own under load, killed with SIGKILL again and again; in the end the client's ledger is held
- * against the mailboxes.
+ * The single-node drill: kills a loaded node repeatedly with SIGKILL, then compares the client's ledger with the mailboxes.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

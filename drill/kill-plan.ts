@@ -1,12 +1,10 @@
 /**
- * When each round's kill comes.
+ * Draws the time of each kill.
  *
- * Half of the kills come in the very moment in which the client reads a `250`. What was answered and not yet handed to
- * the kernel is lost then: this is how an output gate that lets answers out too early shows. A SIGKILL never loses what the
- * kernel already has, so a missing fsync cannot show here; `test/process/` looks at that with strace.
- * The others come at a random instant: amid DATA, amid a commit, amid recovery of the round before.
- * Of an outbound drill a third comes in the moment in which the far end has a mail and has not said so yet: then nobody
- * but the far end knows.
+ * Half of the kills happen when the client reads a `250`. That exposes an output gate that replies before the write reaches
+ * the kernel. SIGKILL cannot expose a missing fsync; `test/process/` checks that with strace. The other kills happen at
+ * random times: during DATA, a commit or recovery. In an outbound drill, a third happen when the sink has a message but has
+ * not yet acknowledged it.
  */
 import type { SeededRandom } from './seeded-random.ts';
 

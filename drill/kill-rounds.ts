@@ -1,7 +1,6 @@
 /**
- * The rounds of a drill: under load, the node is killed with SIGKILL at a planned moment and started again.
- *
- * Promises: a kill at an event comes in the very turn in which the event was told (`happened`).
+ * One round of a single-node drill: kill the loaded node at a planned time, and restart it. A kill timed to an event happens
+ * in the same turn as `happened`.
  */
 import { systemClock } from '../runtime/base/clock.ts';
 import { formatExit, type RingpostNode } from './harness/process-node.ts';

@@ -1,8 +1,7 @@
 /**
- * Many sessions that send numbered mails, as clients with a queue do: a mail whose reply was lost is sent again, or
- * given up and left unknown.
+ * SMTP sessions that send numbered messages. A message whose reply was lost is resent, or abandoned with an unknown outcome.
  *
- * Leaves to others: the node (`drill.ts` says when it is down and up), what the counts mean (`./harness/ledger.ts`).
+ * `drill.ts` signals when the node is down or up, and `harness/ledger.ts` evaluates the outcomes.
  */
 import { type Answer, isReply } from './harness/smtp-answers.ts';
 import { SmtpClient } from './harness/smtp-client.ts';

@@ -1,6 +1,6 @@
 /**
- * The numbered mails of a drill. Each follows from the seed and its number alone, so that none has to be kept to be
- * sent again or compared byte for byte.
+ * The numbered messages of a drill. Each derives from the seed and its number, so it can be resent or compared without being
+ * stored.
  */
 import type { LedgerMail } from './harness/ledger.ts';
 import { SeededRandom } from './seeded-random.ts';

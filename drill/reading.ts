@@ -1,4 +1,4 @@
-/** What is in the mailboxes in the end, read through the command line, and a sample of it byte by byte. */
+/** Lists the mailboxes at the end of a drill, and compares a sample of messages byte for byte. */
 import { until } from './harness/wait.ts';
 import type { Ledger, Mailboxes, StoredMail } from './harness/ledger.ts';
 import { isSettled, listMailbox, nodeStatus, prefixOf, showMail } from './harness/process-mailboxes.ts';

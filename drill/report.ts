@@ -1,4 +1,4 @@
-/** A drill's result, for people and for programs. */
+/** The result of a single-node drill, as a table and as JSON. */
 import type { DrillResult } from './drill.ts';
 
 /** Name, count, and what it means. */

@@ -1,4 +1,4 @@
-/** The mailboxes of a drill with several nodes, and the shard of each: whose leader serves it. */
+/** The mailboxes of a cluster drill, and the shard of each. */
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';

@@ -1,6 +1,6 @@
 /**
- * The drill with several nodes: mail goes in and out through all of them, while one fault after the other hits a minority;
- * in the end the clients' ledgers are held against the mailboxes and the far end.
+ * The cluster drill: sends inbound and outbound mail through all nodes while injecting one fault at a time into a minority,
+ * then compares the clients' ledgers with the mailboxes and the sink.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

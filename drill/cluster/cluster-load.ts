@@ -1,8 +1,8 @@
 /**
- * Sessions that send numbered mails to a cluster, each connection to any of its nodes, as clients with a queue do: what
- * was put off or got no reply is sent again, to whichever node comes next, or is given up and left unknown.
+ * SMTP sessions that send numbered messages to random nodes. A message that is deferred or gets no reply is resent to the
+ * next node, or abandoned with an unknown outcome.
  *
- * Leaves to others: which nodes live (a client does not know either), what the counts mean (`drill/harness/ledger.ts`).
+ * Like real clients, the sessions do not know which nodes are up. `drill/harness/ledger.ts` evaluates the outcomes.
  */
 import { pause } from '../harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';

@@ -1,4 +1,4 @@
-/** The numbered mails of a drill with several nodes: those of every drill, and the probes, small and for one recipient each. */
+/** The numbered messages of a cluster drill, including the small single-recipient probes. */
 import { type AddressBook, type DrillMail, MailMaker } from '../mails.ts';
 
 /** Numbers from here on are probes. */

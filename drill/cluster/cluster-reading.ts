@@ -1,7 +1,4 @@
-/**
- * What is in the mailboxes in the end, through two nodes each: what one node took is read through another one as well, and
- * both must show the same.
- */
+/** Reads each mailbox through two nodes at the end of a drill. Both must show the same messages. */
 import { until } from '../harness/wait.ts';
 import type { StoredMail } from '../harness/ledger.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';

@@ -1,4 +1,4 @@
-/** The result of a drill with several nodes, for people and for programs. */
+/** The result of a cluster drill, as a table and as JSON. */
 import type { MailProgramResult } from '../mail-program/mail-program.ts';
 import { percentiles, type Percentiles } from './failover.ts';
 import { type FaultKind, faultKinds } from './fault-plan.ts';

@@ -1,4 +1,4 @@
-/** A disk that becomes slow under a node that runs: strace is attached to it for a while. */
+/** Slows the disk of a running node by attaching strace for a while. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { systemClock } from '../../runtime/base/clock.ts';

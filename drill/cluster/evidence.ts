@@ -1,4 +1,4 @@
-/** What is looked at when the drill fails: what happened when, and to which node each mail was given. */
+/** Diagnostics for a failed drill: the timeline of faults, and which node accepted each message. */
 import type { FaultRecord } from './fault-rounds.ts';
 import type { SendRecords } from './sending.ts';
 

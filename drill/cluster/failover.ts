@@ -1,8 +1,8 @@
 /**
- * How long it takes until a recipient whose leader was hit is served again: from the fault to the first 250.
+ * Measures failover time: from a fault to the first 250 for a recipient whose leader was affected.
  *
- * A probe is a client that has said EHLO to a node that is not hit; at the fault it sends a mail for one recipient, and
- * again, through one node after the other, until it is taken. Its mails are in the ledger like all others.
+ * A probe connects to an unaffected node before the fault. It then sends one message, retrying on each node in turn until it
+ * is accepted. Probe messages are in the ledger like all others.
  */
 import { pause } from '../harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';

@@ -1,7 +1,6 @@
 /**
- * Which fault comes next, and how: drawn from a seed, one after the other.
- *
- * Never more than one node, one pair of nodes, or one node's links at a time: a majority is always whole.
+ * Draws the sequence of faults from a seed. A fault affects one node, one pair of nodes or the links of one node, so a
+ * majority always stays connected.
  */
 import type { Healing } from '../harness/mesh-proxy.ts';
 import type { SeededRandom } from '../seeded-random.ts';

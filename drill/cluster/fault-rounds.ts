@@ -1,9 +1,8 @@
 /**
- * The rounds of the drill: a fault hits a node that leads mailboxes, their recipients are probed, the fault is undone, and
- * when all is served again the next one comes.
+ * One round of the cluster drill: inject a fault into a leader, probe its recipients, undo the fault, and wait for recovery.
  *
- * Promises: a fault at a reply comes in the very turn in which it was told (`happened`); a node that ends by itself is
- * entered with its last words and started again; a cluster that does not come back is entered too.
+ * A fault timed to a reply is injected in the same turn as `happened`. A node that exits unexpectedly is recorded with its
+ * last log lines and restarted. A failed recovery is recorded too.
  */
 import { pause } from '../harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';

@@ -1,4 +1,4 @@
-/** What each kind of fault does to a cluster, and what undoes it. */
+/** Injects and undoes each kind of fault. */
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import type { ProcessCluster } from '../harness/process-cluster.ts';
 import { stallDisk } from './disk-stall.ts';

@@ -1,4 +1,4 @@
-/** What became of all mail of a drill with several nodes: the verdict, its rows in the table, and its part of the JSON. */
+/** The outcome of all mail in a cluster drill: the verdict, its table rows and its JSON fields. */
 import { isClean, type Verdict } from '../harness/ledger.ts';
 import { isOutboundClean, type OutboundVerdict } from '../outbound/outbound-verdict.ts';
 

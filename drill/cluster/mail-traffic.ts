@@ -1,8 +1,6 @@
 /**
- * All mail of a drill with several nodes: clients that send in and out through whichever nodes are open, their books, and in the
- * end what the mailboxes and the far end say to them.
- *
- * Leaves to others: what happens to the nodes meanwhile.
+ * The mail of a cluster drill: the inbound and outbound clients, their records, and the final comparison with the mailboxes
+ * and the sink. The caller injects the faults.
  */
 import { compare, type StoredMail, vanished } from '../harness/ledger.ts';
 import type { ClusterNode } from '../harness/process-cluster-node.ts';

@@ -1,6 +1,6 @@
 /**
- * The outbound half of a drill with several nodes: mail is submitted through any node for remote domains, which all lead
- * to a sink in our process that keeps a ledger. What becomes of each recipient is as in `../outbound/`.
+ * The outbound half of a cluster drill. Remote domains are routed to an in-process sink that keeps a ledger. Recipients are
+ * checked as in `../outbound/`.
  */
 import { join } from 'node:path';
 import { LedgerFile } from '../sink/ledger-file.ts';

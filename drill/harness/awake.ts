@@ -1,6 +1,6 @@
 /**
- * Time in which this machine could work. One that was suspended, or whose processes were stopped all together, has not been slow,
- * so what it slept counts for no limit and in no pause.
+ * A clock that excludes time during which the machine was suspended or all its processes were stopped. That time counts
+ * towards no timeout and no measured pause.
  */
 import { systemClock } from '../../runtime/base/clock.ts';
 

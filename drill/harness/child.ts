@@ -1,7 +1,7 @@
 /**
- * A server as a child process: started, waited for, stopped, and never left behind.
+ * Runs a server as a child process, which is killed when this process exits.
  *
- * Its output goes to a file, so that a chatty one is not slowed by us, and its end is told with the last lines of it.
+ * Output goes to a file, so that this process never slows the server. Errors include the last lines of that file.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';

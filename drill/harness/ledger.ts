@@ -1,9 +1,8 @@
 /**
- * The client's own account of what was sent and what was answered, and the comparison with what is in the mailboxes.
+ * The client's record of messages and replies, and its comparison with the mailboxes.
  *
- * Promises: an answer is never forgotten or softened: `accepted` stays, `unknown` becomes `accepted` by a resend that was
- * accepted and by nothing else. The comparison is pure, and each way in which a server can be wrong has a count of its own.
- * Leaves to others: sending (`smtp-delivery.ts`), reading mailboxes (the CLI).
+ * `accepted` is final. `unknown` becomes `accepted` only through an accepted resend. The comparison is pure, and counts each
+ * kind of server fault separately. Sending and reading mailboxes are left to the caller.
  */
 import { invariant } from '../../runtime/base/invariant.ts';
 import type { Outcome } from './smtp-delivery.ts';

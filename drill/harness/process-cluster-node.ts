@@ -1,7 +1,6 @@
 /**
- * One node of a cluster of processes, through all its lives: its directory and ports stay, its process does not.
- *
- * Leaves to others: how the nodes find each other, and the network between them (`process-cluster.ts`).
+ * One node of a process cluster. Its directory and ports stay the same across restarts. `process-cluster.ts` connects the
+ * nodes.
  */
 import { until } from './wait.ts';
 import { nodeProgram } from './child.ts';

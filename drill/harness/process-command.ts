@@ -1,4 +1,4 @@
-/** A command run to its end: status, what it said, and a bound on how long it may take. */
+/** Runs a command to completion with a timeout, and returns its exit status and output. */
 import { spawn } from 'node:child_process';
 import { afterAwake } from './awake.ts';
 import { repositoryRoot } from './child.ts';

@@ -1,6 +1,6 @@
 /**
- * Mailboxes and accounts of a running node. What tests do often asks its admin API, as the command line does, and spares the
- * process; a stand-in for the program has the command line alone.
+ * Mailboxes and accounts of a running node. Frequent operations call the admin API to avoid starting a process. They fall
+ * back to the CLI for stand-in programs, which have no admin socket.
  */
 import { until } from './wait.ts';
 import { expectDone } from './process-command.ts';

@@ -1,8 +1,8 @@
 /**
- * A real node as a child process: the program itself, a data directory, free ports, and the command line beside it.
+ * A real node as a child process, with a data directory, free ports and its CLI.
  *
- * Promises: a node's end is known with its status and its last words; nothing is left behind when the test process ends.
- * Leaves to others: temp directories (`test/support/process-place.ts`), what is sent to it (`smtp-client.ts`).
+ * Its exit status and last log lines are recorded, and it is killed when this process exits. The caller provides the
+ * directory.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';

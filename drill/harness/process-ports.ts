@@ -1,7 +1,6 @@
 /**
- * Ports that stay free while a node is down: below the range out of which the kernel takes ports for outgoing
- * connections, so that a client's connection never sits on the port of a node that is being restarted; and held for as long as
- * this process lives, so that no other test that runs beside it is given the same one.
+ * Ports that stay free while a node is down. They are below the kernel's ephemeral range, so no outgoing connection takes
+ * one. They are reserved until this process exits, so parallel tests get different ones.
  */
 import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** What an SMTP server said, cut out of the bytes that came: whole replies, and what was left when it hung up. */
+/** Parses SMTP replies from received bytes, and keeps any partial reply left at disconnect. */
 
 /** RFC 5321 §4.2: a reply of one or more lines. */
 export interface Reply {

@@ -1,4 +1,4 @@
-/** Waiting for a condition, with a bound and a reason to show when it is over. */
+/** Waits for a condition. The timeout error names the condition. */
 import { systemClock } from '../../runtime/base/clock.ts';
 import { awakeMs } from './awake.ts';
 

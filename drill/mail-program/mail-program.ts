@@ -1,9 +1,7 @@
 /**
- * A real mail program while nodes die: mbsync keeps a Maildir and an account the same, again and again, each time by whichever node.
- * In between its user writes mails and deletes some.
+ * Runs mbsync repeatedly against any node while faults are injected, and adds and deletes messages between runs.
  *
- * Promises: what it has seen is held against what it sees (`uid-watch.ts`); a run that a fault broke off is no fault, the next one
- * goes on where it ended.
+ * `uid-watch.ts` compares each result with the earlier ones. An interrupted run is not a failure: the next one resumes it.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

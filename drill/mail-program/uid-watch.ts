@@ -1,8 +1,4 @@
-/**
- * What a folder has ever shown to a mail program, and what of it was not allowed to change: RFC 9051 §2.3.1.1.
- *
- * Leaves to others: who looks, and when (`mail-program.ts`).
- */
+/** Records the UIDs that a folder has shown to a mail client, and reports changes that RFC 9051 §2.3.1.1 forbids. */
 export interface SeenFolder {
   readonly uidValidity: number;
   /** UID -> Message-ID. */

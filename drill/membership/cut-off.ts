@@ -1,6 +1,6 @@
 /**
- * An operator's commands, each cut off by the kill -9 of a node and then repeated. The node is started again at once: where another
- * one is dead already, some shards have no majority without it.
+ * Operator commands that are interrupted by killing a node, and then repeated. The node is restarted at once, because some
+ * shards lack a quorum without it if another node is already down.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * The drill of membership: a cluster of real nodes grows, shrinks, is repaired and begins anew by an operator's commands, while
- * mail goes in and out through all of them; in the end the clients' ledgers are held against the mailboxes and the far end.
+ * The membership drill: grows, shrinks, repairs and promotes a real cluster through the CLI under load, then compares the
+ * clients' ledgers with the mailboxes and the sink.
  */
 import { afterAwake, awakeMs, evenAsleep } from '../harness/awake.ts';
 import { ownProcessorTime, type ProcessorTime } from '../harness/processes.ts';

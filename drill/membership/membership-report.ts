@@ -1,4 +1,4 @@
-/** The result of the drill of membership, for people and for programs. */
+/** The result of the membership drill, as a table and as JSON. */
 import { percentiles, type Percentiles } from '../cluster/failover.ts';
 import { formatRows, isMailRight, mailJson, type MailOutcome, mailRows, putOffLines } from '../cluster/mail-outcome.ts';
 

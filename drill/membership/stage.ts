@@ -1,4 +1,4 @@
-/** What the steps of the drill work with: the nodes that are members, where clients go, and the operator's command line. */
+/** The state that membership steps share: the current members, the nodes that clients use, and the CLI. */
 import { awakeMs, evenAsleep } from '../harness/awake.ts';
 import { until } from '../harness/wait.ts';
 import { factsOf } from '../../cluster/admin/status/facts.ts';

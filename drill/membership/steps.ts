@@ -1,7 +1,4 @@
-/**
- * What an operator does with a cluster over its life, one step after the other, while mail goes on. Each begins and ends with
- * all shards served and all copies in their places.
- */
+/** The steps of the membership drill. Each starts and ends with all shards available and fully replicated. */
 import { until } from '../harness/wait.ts';
 import { drainCutOff, joinCutOff, moveCutOff, orderCutOff, promoteCutOff, removeCutOff } from './cut-off.ts';
 import { copiesMsMax, lookMs, type Stage } from './stage.ts';

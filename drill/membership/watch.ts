@@ -1,9 +1,8 @@
 /**
- * How long mail stands still: for each mailbox one client that always has a mail on its way, to any node that is open, and
- * again until it is taken.
+ * Measures delivery pauses. One client per mailbox always has a message in flight, and retries until it is accepted.
  *
- * Promises: its mails are in the books like all others; a pause counts from when the mail was handed in to its 250, also
- * while it lasts.
+ * A pause lasts from the first attempt to the 250, and an ongoing pause counts too. These messages are in the ledger like
+ * all others.
  */
 import { awakeMs } from '../harness/awake.ts';
 import { pause, until } from '../harness/wait.ts';

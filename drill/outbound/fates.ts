@@ -1,6 +1,6 @@
 /**
- * What becomes of a recipient at the far end, by the first word of the address: the sink's rules and the drill's mails
- * both follow from this table.
+ * How the sink treats a recipient, chosen by the first word of the address. The sink's rules and the drill's messages both
+ * derive from this table.
  */
 import type { SinkRule } from '../sink/rules.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The outbound drill: mail is submitted for remote domains, the node is killed again and again, and in the end every
- * recipient of every mail is accounted for: at the far end once, in the queue, in a DSN, or in the in-doubt ledger.
+ * The outbound drill: submits mail for remote domains while the node is killed repeatedly. Afterwards every recipient must
+ * be at the sink once, in the queue, in a DSN or in the in-doubt ledger.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

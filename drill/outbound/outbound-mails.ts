@@ -1,6 +1,6 @@
 /**
- * The numbered mails of an outbound drill. Every recipient is in one mail only, so that its address alone tells the mail:
- * in the far end's ledger, in the queue, in the in-doubt ledger and in a DSN.
+ * The numbered messages of an outbound drill. Each recipient occurs in one message only, so its address identifies the
+ * message everywhere.
  */
 import { SeededRandom } from '../seeded-random.ts';
 import { type DrillMail, textOf, textPool } from '../mails.ts';

@@ -1,4 +1,4 @@
-/** What became of each recipient, from the far end's ledger and from the node's own command line. */
+/** Reads the outcome of each recipient from the sink's ledger and the node's CLI. */
 import { existsSync, readFileSync } from 'node:fs';
 import { readLedger } from '../sink/ledger-file.ts';
 import { until } from '../harness/wait.ts';

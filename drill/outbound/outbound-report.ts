@@ -1,4 +1,4 @@
-/** An outbound drill's result, as rows for people. */
+/** The table rows of an outbound drill's result. */
 import type { ReportRow } from '../report.ts';
 import type { OutboundDrillResult } from './outbound-drill.ts';
 

@@ -1,8 +1,7 @@
 /**
- * The client's ledger against what became of each recipient: at the far end, in the queue, in a DSN, in the in-doubt
- * ledger. Pure; each way to be wrong has a count of its own.
+ * Compares the client's ledger with the outcome of each recipient. It is pure, and counts each kind of fault separately.
  *
- * A copy at the far end is excused by nothing but a line of the in-doubt ledger: `copies <= 1 + lines`.
+ * A duplicate delivery is allowed only if the in-doubt ledger records it: `copies <= 1 + lines`.
  */
 import type { Ledger, LedgerEntry } from '../harness/ledger.ts';
 

@@ -1,7 +1,7 @@
 /**
- * What a sink took, a line of JSON each, appended before the reply to the final dot leaves.
+ * The sink's ledger: one JSON line per message, appended before the reply to the final dot.
  *
- * The sink is not what is killed, so a line that the kernel has is kept; `syncs` is for whoever pulls plugs.
+ * Drills never kill the sink, so no fsync is needed. `syncs` enables it for power-loss tests.
  */
 import { closeSync, existsSync, fdatasyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import type { SinkMail } from './sink-session.ts';

@@ -1,7 +1,4 @@
-/**
- * What a sink answers other than 250, and how late: a table that goes with it as JSON, so that a drill can say by the
- * recipient's name what shall become of a mail.
- */
+/** The sink's delays and non-250 replies, as a JSON table. A drill uses it to choose the outcome by recipient address. */
 
 export type SinkStep = 'greeting' | 'mail' | 'rcpt' | 'dot';
 

@@ -1,4 +1,4 @@
-/** Our own sink: an SMTP server that takes every mail as fast as it comes and keeps what it is told to. */
+/** An SMTP server that accepts mail as fast as it arrives, and can record it. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { type SinkRule, SinkRules } from './rules.ts';
 import { converse, type SinkMail } from './sink-session.ts';
