@@ -46,6 +46,8 @@ export class RefusalLog {
 
   /** Newest last. */
   list(): PeerRefusal[] {
-    return this.#last.values().map(({ loggedMs: _, ...refusal }) => refusal);
+    return this.#last.values().map(({ of, by, code, text, fix, atMs, times }) => {
+      return { of, by, code, text, ...(fix === undefined ? {} : { fix }), atMs, times };
+    });
   }
 }

@@ -359,7 +359,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /has an older disk, and .* lets it in/,
     edits: [
       {
-        file: 'cluster/identity/boot-records.ts',
+        file: 'cluster/mesh/boot-record.ts',
         find: 'let newest = 0;',
         put: 'if (remembered.number > 0) return false;\n  let newest = 0;',
       },
