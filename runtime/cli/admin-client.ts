@@ -5,11 +5,14 @@
  * gives an error with a fix.
  * Leaves to others: what can be asked (the rows), repeating a call that may be repeated.
  */
-import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type ErrorData, OperationError } from '../base/errors.ts';
 import type { AdminRow } from './admin-row.ts';
 import { adminSocketPath, bindableSocketPath } from './admin-socket.ts';
 import { foreignAnswer, nodeWentAway, notPermitted, notRunning } from './codes.ts';
+
+// An `import` reads every export, and reading `WebSocket` loads undici: about a seventh of the CPU time of a short command.
+const { Agent, request } = process.getBuiltinModule('node:http');
 
 /** Calls of one command that run side by side (an export reads ahead). */
 const socketsMax = 8;

@@ -52,6 +52,10 @@ export function importsOf(file: SourceFile): Import[] {
     if (node.type === 'ImportExpression' && node.source.type === 'Literal') {
       add(String(node.source.value), node.start, ['*'], false);
     }
+    if (node.type === 'CallExpression' && dottedName(node.callee) === 'process.getBuiltinModule') {
+      const [name] = node.arguments;
+      if (name?.type === 'Literal') add(String(name.value), node.start, ['*'], false);
+    }
     if (node.type === 'TSImportType') add(node.source.value, node.start, ['*'], true);
   }
   return found;
