@@ -27,6 +27,8 @@ const v8Flags = [
   '--external-memory-accounted-in-global-limit',
   // Otherwise one slow checkpoint makes V8 allocate all later rows in the old generation, where they keep other garbage alive.
   '--no-allocation-site-pretenuring',
+  // Lets an idle thread release its heap (`runtime/threads/resting-heap.ts`).
+  '--expose-gc',
   // The default of four GC and compiler threads competes with the node's own threads on a small machine.
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];

@@ -1,27 +1,29 @@
 /**
- * Gives the free pages of the C library's heap back to the system (malloc_trim(3)): the only importer of koffi.
+ * Returns the free pages of the C heap to the system with malloc_trim(3). This is the only importer of koffi.
  *
- * Why: buffers of mails lie there, between a few things that stay, and by itself glibc gives back the free end alone. A node at rest held
- * 77 MB there, of which it used 24. Node has no call for it.
+ * Message buffers are allocated there between long-lived blocks, and glibc on its own releases only the free end of the heap.
+ * Node has no API for the call. docs/performance.md has the saving.
+ *
+ * If koffi or the function is unavailable, trimming does nothing and an idle node keeps more memory.
  */
 import { createRequire } from 'node:module';
 import type koffi from 'koffi';
 
 let trim: ((padBytes: number) => unknown) | undefined;
 
-/** Of all threads; some milliseconds. Does nothing where the C library is another one. */
+/** Trims the heap of the entire process, which takes a few milliseconds. */
 export function trimMalloc(): void {
   trim ??= findTrim();
   trim(0);
 }
 
-/** Not at the start, which is little else than loading. */
+/** Loads koffi on first use, so that it does not slow down the start. */
 function findTrim(): NonNullable<typeof trim> {
   try {
     const library = createRequire(import.meta.url)('koffi') as typeof koffi;
     return library.load('libc.so.6').func('int malloc_trim(size_t)');
   } catch {
-    // musl has no such call, and gives pages back unasked.
+    // koffi does not load, or the C library is not glibc. musl releases pages on its own.
     return () => 0;
   }
 }

@@ -41,6 +41,7 @@ const v8Flags = [
   '--heap-growing-percent=80',
   '--external-memory-accounted-in-global-limit',
   '--no-allocation-site-pretenuring',
+  '--expose-gc',
   // A thread for each core but one.
   `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
 ];

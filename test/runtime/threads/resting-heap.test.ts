@@ -1,9 +1,9 @@
 /** When a thread's heap is collected, and when it is left alone. */
 // Alone: it looks at the memory of its process.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { getHeapStatistics } from 'node:v8';
-import { Worker } from 'node:worker_threads';
+import { fileURLToPath } from 'node:url';
 import { ownHeap, RestingHeap } from '../../../runtime/threads/resting-heap.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
@@ -12,7 +12,7 @@ const lookMs = 5_000;
 
 function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore = false } = {}) {
   const clock = new FakeClock();
-  const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, trims: 0, growPercent: 0, busy: 0 };
+  const is = { used: 90 * mebibyte, committed: 120 * mebibyte, collections: 0, trims: 0, busy: 0 };
   let collecting = 0;
   const heap = new RestingHeap(clock, {
     workingBytesMax: workingMibMax * mebibyte,
@@ -27,9 +27,6 @@ function world({ liveMib = 20, workingMibMax = Number.POSITIVE_INFINITY, isCore 
         is.committed = (liveMib + 5) * mebibyte;
       },
       trim: () => void is.trims++,
-      growBy(percent) {
-        is.growPercent = percent;
-      },
       busy() {
         const share = is.busy + collecting;
         collecting = 0;
@@ -125,21 +122,6 @@ void test('a heap so large that its pause would be felt is left alone', () => {
   assert.equal(is.collections, 0);
 });
 
-void test('heaps may more than double, and grow by a fifth while the one that decides is large', () => {
-  const { is, pass } = world({ isCore: true });
-  pass(1, 0);
-  assert.equal(is.growPercent, 80);
-  is.used = 170 * mebibyte;
-  pass(1, 0);
-  assert.equal(is.growPercent, 20);
-  is.used = 60 * mebibyte;
-  pass(1, 0);
-  assert.equal(is.growPercent, 80);
-  const other = world();
-  other.pass(1, 0);
-  assert.equal(other.is.growPercent, 0);
-});
-
 void test('nothing is looked at once it is stopped', () => {
   const { heap, is, pass } = world();
   heap.stop();
@@ -147,28 +129,25 @@ void test('nothing is looked at once it is stopped', () => {
   assert.equal(is.collections, 0);
 });
 
-void test("this thread's own heap becomes smaller", () => {
-  const clock = new FakeClock();
-  let garbage: unknown[] = Array.from({ length: 400_000 }, (_, i) => ({ text: `garbage ${i}` }));
-  const heap = new RestingHeap(clock, { heap: { ...ownHeap, busy: () => 0 } });
-  const before = getHeapStatistics();
-  garbage = garbage.slice(0, 1);
-  // The test itself allocates, and V8 may collect young ones between two looks.
-  for (let look = 0; look < 20; look++) clock.advance(lookMs);
-  const after = getHeapStatistics();
-  heap.stop();
-  assert.ok(before.used_heap_size - after.used_heap_size > 15 * mebibyte, 'what nobody needs is gone');
-  assert.ok(before.total_heap_size - after.total_heap_size > 15 * mebibyte, 'and its pages are given back');
-  assert.equal(garbage.length, 1);
+/** Returns the bytes that the main thread and a worker released while idle, in a process with these Node options. */
+function releasedWith(...options: string[]): { used: number; committed: number }[] {
+  const child = fileURLToPath(new URL('./idle-heap.child.ts', import.meta.url));
+  const lines = execFileSync(process.execPath, [...options, child], { encoding: 'utf8' });
+  return lines
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as { used: number; committed: number });
+}
+
+void test('the real heaps of the main thread and of a worker shrink', () => {
+  const threads = releasedWith('--expose-gc');
+  assert.equal(threads.length, 2);
+  for (const { used, committed } of threads) {
+    assert.ok(used > 15 * mebibyte, 'the garbage is collected');
+    assert.ok(committed > 15 * mebibyte, 'its pages are released');
+  }
 });
 
-void test('threads that come to rest in the same moment do not take the collector from each other', async () => {
-  const module = new URL('../../../runtime/threads/resting-heap.ts', import.meta.url).href;
-  // Each thread of a node does it once: here they meet often enough to see it.
-  const again = `import('${module}').then(({ newCollector }) => { for (let i = 0; i < 400; i++) newCollector(); })`;
-  const ends = Array.from({ length: 3 }, () => {
-    const worker = new Worker(again, { eval: true });
-    return new Promise((resolve, reject) => void worker.once('error', reject).once('exit', resolve));
-  });
-  assert.deepEqual(await Promise.all(ends), [0, 0, 0]);
+void test('without --expose-gc and without native addons, idle threads keep running', () => {
+  assert.equal(releasedWith('--no-addons').length, 2);
 });
