@@ -1,7 +1,7 @@
 /**
- * An actor as a table: kind of command or query -> the function that handles it. To add one, add a row and a function.
+ * Defines an actor as a table from the kind of a command or query to its handler. To add one, add a row and a function.
  *
- * Promises: the compiler holds every row to the answer that `protocol.ts` declares for it.
+ * The compiler checks each handler against the answer that `protocol.ts` declares for it.
  */
 import type { Continue } from '../runtime/actor/actor.ts';
 import { refused } from '../runtime/base/errors.ts';

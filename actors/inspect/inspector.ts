@@ -1,10 +1,9 @@
 /**
- * The stage between the final dot and the commit: what looks at a whole mail and may refuse it, put it off, add lines in
- * front of it, or send it to another folder. The list is empty at first.
+ * The hook between the final dot and the commit. An inspector may reject or defer a message, prepend header lines, or choose
+ * its folder. None is installed by default.
  *
- * Promises: inspectors run one after another in the order of the list; the first that does not accept decides; lines
- * that could break the header are a bug of the inspector and never reach a mailbox.
- * Leaves to others: the reply (`edge/smtp/`), the mail's storage.
+ * Inspectors run in order, and the first that does not accept decides. A malformed header line is a bug of the inspector and
+ * never reaches a mailbox. `edge/smtp/` sends the reply and commits the message.
  */
 import type { Envelope, HeaderFacts } from '../mail/message.ts';
 

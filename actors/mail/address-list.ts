@@ -1,10 +1,9 @@
 /**
- * The addresses of a From or Sender field (RFC 5322 §3.4, RFC 6532).
+ * Parses the addresses of a From or Sender field strictly (RFC 5322 §3.4, RFC 6532).
  *
- * Promises: what it answers is what any reader of mail can see in the field, or null: a field that could be read in two
- * ways is not read at all, since permissions hang on it. A group (RFC 6854) is not either: what readers show of it is its
- * name, which may be another's address.
- * Leaves to others: the obsolete forms with routes (RFC 5322 §4.4), display names, and repairs (`mailbox-repair.ts`).
+ * Permissions depend on the result, so an ambiguous field returns null. So does a group (RFC 6854), because clients display
+ * its name, which could be another user's address. Obsolete routes (RFC 5322 §4.4) and display names are not handled here.
+ * `mailbox-repair.ts` repairs malformed fields.
  */
 
 /** Of a field; more is nobody's list of authors. */

@@ -1,11 +1,12 @@
 /**
- * What an e-mail address is, and which spellings name the same one.
+ * Parses and normalises e-mail addresses.
  *
- * Promises: a normalised address is a fixed point (parsed again it stays itself), holds no control characters, and is
- * equal for all spellings of one mailbox here: letter case, quotes that are not needed, NFC or NFD, U-labels or A-labels.
- * `parseAddress` is for addresses that we host: they are well-formed and fit an actor key (320 bytes). `parseSender` is
- * for any sender or recipient: it accepts up to 900 bytes, so check `isHostable` before using its result as a key.
- * Leaves to others: what an address leads to (`address/`), `<` and `>` of a path, and the bare `postmaster` of RCPT.
+ * Normalising is idempotent, and its result has no control characters. It is the same for all spellings of a mailbox: letter
+ * case, unnecessary quotes, NFC or NFD, U-labels or A-labels.
+ *
+ * `parseAddress` is for hosted addresses, which are well-formed and fit an actor key (320 bytes). `parseSender` is for any
+ * sender or recipient. It accepts up to 900 bytes, so check `isHostable` before using its result as a key. Callers handle the
+ * `<` and `>` of a path and the bare `postmaster` of RCPT.
  */
 import { domainToASCII } from 'node:url';
 import type { OperationError } from '../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** Who a mail says it is from (RFC 5322 §3.6.2): what a submission must be allowed to say, and whose domain signs it. */
+/** The authors of a message (RFC 5322 §3.6.2). They decide whether an account may submit it, and which domain signs it. */
 import { addressList } from './address-list.ts';
 import { headerFields } from './header-fields.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What a submission server does to the header of a mail (RFC 6409 §8): a missing Date and Message-ID are added, Bcc is
- * taken out (RFC 5322 §3.6.3), nothing else is touched.
+ * Completes the header of a submitted message (RFC 6409 §8): adds a missing Date and Message-ID, and removes Bcc (RFC 5322
+ * §3.6.3). Nothing else changes.
  */
 import { headerFields } from './header-fields.ts';
 import { formatDate } from './received.ts';

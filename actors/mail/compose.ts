@@ -1,9 +1,9 @@
 /**
- * A mail of its parts: nodemailer's composer, with nothing left to chance.
+ * Builds a message from its parts with nodemailer's composer, deterministically.
  *
- * Promises: the same parts, id and time give the same bytes, so that a repeated request is known by them; nothing is
- * read from files or fetched; Bcc is nowhere in it; lines end with CRLF; text that looks like an encoded word (RFC 2047) is
- * encoded, so that a reader shows it as it was given.
+ * The same parts, id and time give the same bytes, so that a retried request is recognised. Nothing is read from files or
+ * URLs. The output has CRLF line ends and no Bcc. Text that looks like an encoded word (RFC 2047) is encoded, so that it
+ * displays as given.
  */
 import MailComposer from 'nodemailer/lib/mail-composer';
 import { OperationError } from '../../runtime/base/errors.ts';

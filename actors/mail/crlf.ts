@@ -1,7 +1,4 @@
-/**
- * Line ends as SMTP has them (RFC 5321 §2.3.8). A CR or LF by itself is where one server sees the end of a mail and the
- * next one does not.
- */
+/** Converts line ends to CRLF (RFC 5321 §2.3.8). Servers can disagree on where a message with a bare CR or LF ends. */
 
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;

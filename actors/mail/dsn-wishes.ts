@@ -1,4 +1,4 @@
-/** What a sender asks to hear of a mail, wherever it goes (RFC 3461 §4). */
+/** The DSN options that a sender requested (RFC 3461 §4). */
 
 /** When he wants to hear of a recipient (§4.1). */
 export type NotifyOn = 'never' | 'success' | 'failure' | 'delay';

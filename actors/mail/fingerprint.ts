@@ -1,8 +1,8 @@
 /**
  * Fingerprints identify a message that a client resends because it did not receive the reply.
  *
- * Promises: equal only for the same sender, recipient, Message-ID and bytes. A mail without Message-ID has no
- * fingerprint: two equal ones may well be meant (a watchdog's `still down`), so each is delivered.
+ * Two fingerprints are equal only for the same sender, recipient, Message-ID and bytes. A message without a Message-ID has
+ * none, because identical messages may be intentional, such as a monitor's repeated `still down`.
  */
 import { hash } from 'node:crypto';
 

@@ -1,9 +1,7 @@
 /**
- * The few facts of a header that are wanted before a mail is accepted, found in one pass over its bytes.
+ * Extracts the header values that are needed before a message is accepted, in one pass.
  *
- * Promises: never throws, whatever the bytes are; time linear in the header, of which at most 256 KiB are looked at;
- * no MIME is parsed.
- * Leaves to others: everything behind the header, and whether the header is legal.
+ * It never throws, runs in linear time and reads at most 256 KiB. It does not parse MIME or validate the header.
  */
 import { isAscii } from 'node:buffer';
 import { decodeEncodedWords, decodeFieldBytes } from './encoded-words.ts';

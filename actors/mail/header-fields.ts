@@ -1,9 +1,7 @@
 /**
- * The fields of a header, as bytes: where each begins and ends (RFC 5322 §2.2).
+ * Finds the byte range of each header field in one pass (RFC 5322 §2.2). It never throws.
  *
- * Promises: never throws, whatever the bytes are; one pass.
- * Leaves to others: what a field means; bounds on a header that a stranger wrote (`submitted-header.ts`), since each
- * field makes an object.
+ * Each field allocates an object, so callers must bound untrusted headers first (`submitted-header.ts`).
  */
 
 /** Of a header, its empty line included; more is nobody's, and no pass over one goes on behind it. */

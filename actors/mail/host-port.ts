@@ -1,4 +1,4 @@
-/** Where a server is, as operators write it: `mx.example.net:25`, `127.0.0.1:2526`, `[2001:db8::1]:25`. */
+/** Parses and formats server addresses: `mx.example.net:25`, `127.0.0.1:2526`, `[2001:db8::1]:25`. */
 import { isIPv4, isIPv6 } from 'node:net';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseDomain } from './address.ts';

@@ -1,8 +1,8 @@
 /**
- * Line ends of a mail, found 16 bytes at a time: every byte that comes in is looked at for them twice.
+ * Finds line ends 16 bytes at a time, because every incoming byte is scanned for them twice.
  *
- * JavaScript has no such instructions, so two loops are WebAssembly (`line-ends.wat`). Bytes are copied into its memory first, which
- * costs less than looking at them. Without WebAssembly SIMD (x64 before SSE4.1) the results are the same, but slower.
+ * JavaScript has no SIMD, so two loops are WebAssembly (`line-ends.wat`). Copying the bytes into its memory costs less than
+ * scanning them in JavaScript. Without WebAssembly SIMD (x64 before SSE4.1), a slower fallback gives the same results.
  */
 
 /** What `line-ends.wat` compiles to. */

@@ -1,8 +1,8 @@
 /**
- * The shapes of a mail on its way from an edge into mailboxes.
+ * The types of a message between an edge and the mailboxes.
  *
- * A stored message is `prefix` (bytes of one recipient: Return-Path, Received) followed by the shared body, which is
- * exactly what the client sent, so that one copy on disk serves all recipients.
+ * A stored message is a per-recipient `prefix` (Return-Path, Received) followed by the shared body. The body is exactly what
+ * the client sent, so one copy on disk serves all recipients.
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { DsnWishes } from './dsn-wishes.ts';

@@ -1,4 +1,4 @@
-/** The shapes of a mail that leaves for other servers. The remote end gets `prefix` followed by the shared body. */
+/** The types of an outbound message. The remote server receives `prefix` followed by the shared body. */
 import type { DsnRequest, NotifyOn } from './dsn-wishes.ts';
 import type { IncomingMessage } from './message.ts';
 

@@ -1,8 +1,8 @@
 /**
- * A mail as its sender wrote it: bytes of `message/rfc822`.
+ * Reads a submitted `message/rfc822` body.
  *
- * Promises: line ends are CRLF and nothing else, so that no later server can see an end of the mail inside it.
- * Leaves to others: what is added where it is missing (`complete-header.ts`), who may be its author.
+ * All line ends become CRLF, so that no later server can see the end of DATA inside it. `complete-header.ts` adds missing
+ * fields, and callers check the authors.
  */
 import { withCrlf } from './crlf.ts';
 import { headerFacts } from './header-facts.ts';

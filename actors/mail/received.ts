@@ -1,7 +1,7 @@
 /**
- * The trace lines that a final delivery puts in front of a message (RFC 5321 §4.4). Each text ends with CRLF.
+ * The trace lines that final delivery prepends to a message (RFC 5321 §4.4). Each ends with CRLF.
  *
- * Promises: no line can be broken or a field be added by what a client said: controls and brackets are taken out.
+ * Control characters and brackets are removed from client input, so a client cannot break a line or add a field.
  */
 import { isIPv6 } from 'node:net';
 

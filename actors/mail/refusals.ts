@@ -1,4 +1,4 @@
-/** Every refusal of an address or a mail, by code. The texts are ASCII and fit behind an SMTP reply code as they are. */
+/** The errors for invalid addresses and messages. The texts are ASCII, so they can be used in SMTP replies. */
 import { type OperationError, refused } from '../../runtime/base/errors.ts';
 
 /** RFC 3463 X.1.3, SMTP 501 or 553: what was given is no address. */

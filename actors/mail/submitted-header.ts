@@ -1,9 +1,8 @@
 /**
- * Whether the header of a mail that somebody hands in may be looked at closely: it is small enough, and holds nothing but
- * fields, so that no two readers can see different fields in it.
+ * Checks that a submitted header is within its limits and consists only of fields, so that all parsers see the same fields.
  *
- * Promises: linear in what it takes, keeps nothing of it, and stops at the bound, so it comes before all other passes.
- * Leaves to others: what the fields say; a header that the mail ends with is one here.
+ * It runs in linear time, retains nothing and stops at the limit, so it comes before all other passes. It does not check field
+ * values. A message may end with its header.
  */
 import { endOfLine, endOfName, headerBytesMax, isEmptyLine } from './header-fields.ts';
 import { duplicateField, headerTooLarge, notAField } from './refusals.ts';

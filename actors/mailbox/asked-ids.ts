@@ -1,6 +1,6 @@
 /**
- * The numbers by which whoever asks names folders, messages and changes. Looked at once, at the door: they become parts
- * of keys, and one that has no place in an order there (NaN, -0) would break an invariant and stop the node.
+ * Validates the folder ids, UIDs and MODSEQs of a request on entry. They become parts of keys, where a value such as NaN or -0
+ * would break an invariant and stop the node.
  */
 import { isKeyNumber } from '../../runtime/store/keys.ts';
 import type { FolderId, ModSeq, Uid, UidRange } from './protocol.ts';

@@ -1,7 +1,7 @@
 /**
  * Splits work on many messages into several turns, because a long turn would delay heartbeats.
  *
- * Promises: a turn of bulk work does at least one item and stays inside the budget of reads and writes.
+ * Guarantees: a turn of bulk work does at least one item and stays inside the budget of reads and writes.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import type { Uid } from './protocol.ts';

@@ -1,4 +1,4 @@
-/** Removing messages for good: EXPUNGE, UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9) and the destroy of other protocols. */
+/** Removes messages permanently: EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9), and deletion by other protocols. */
 import { Continue, type Turn } from '../../runtime/actor/actor.ts';
 import { distinct, messagesPerTurnMax, rowBytes, runBulk } from './bulk.ts';
 import { removeMessage } from './messages.ts';

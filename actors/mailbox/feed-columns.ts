@@ -1,8 +1,8 @@
 /**
- * The change feed as mirrors of the mailbox are fed with it: in columns, with flags, in pages that keep a turn short.
+ * The change feed for mailbox mirrors: in columns, with flags, and in pages that keep each turn short.
  *
- * A mirror that begins knows no message, so it needs no tombstone of before. It says so by `removedSince`, which is null at
- * its first page and then where the mailbox stood at that.
+ * A new mirror knows no messages and needs no older tombstones. It sends `removedSince` as null for the first page, and
+ * afterwards as the mailbox's position at that page.
  */
 import type { View } from '../../runtime/actor/actor.ts';
 import { rowsAsked } from './bulk.ts';

@@ -1,8 +1,8 @@
 /**
- * The change feed (RFC 7162): what has happened since a MODSEQ, over all folders.
+ * The change feed (RFC 7162): the changes since a MODSEQ, across all folders.
  *
- * Of a live message it has the last change alone. So a reader that meets `flags` of a message it does not know takes it
- * as `added`. Tombstones are kept for 30 days; who comes back later is told that the list is not complete.
+ * It keeps only the last change of each message, so a reader treats `flags` for an unknown message as `added`. Tombstones are
+ * kept for 30 days. A reader that returns later is told that the list is incomplete.
  */
 import type { Turn, View } from '../../runtime/actor/actor.ts';
 import { findMailbox, type OpenMailbox } from './open-mailbox.ts';

@@ -1,8 +1,8 @@
 /**
- * Names of folders: which are legal, and how one leads to a folder.
+ * Validates and resolves folder names.
  *
- * A name is a path of parts joined by `/`. INBOX is the same in any case (RFC 9051 §5.1); so are all others here, but
- * each is shown as it was written, since `Sent` beside `sent` helps nobody.
+ * A name is a path with `/` as the separator. INBOX is case-insensitive (RFC 9051 §5.1). Here all other names are too, to
+ * avoid `Sent` beside `sent`, but each is displayed as it was written.
  */
 import type { View } from '../../runtime/actor/actor.ts';
 import type { FolderId } from './protocol.ts';

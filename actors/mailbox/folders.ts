@@ -1,9 +1,9 @@
 /**
- * Making, renaming and deleting folders (RFC 9051 §6.3.4 to §6.3.6).
+ * Creates, renames and deletes folders (RFC 9051 §6.3.4 to §6.3.6).
  *
- * Promises: UIDVALIDITY strictly grows from folder to folder, so that a name that is made anew never brings back old
- * UIDs. A rename changes one folder, whatever is below it. Deleting takes the name away at once and the messages in
- * bounded turns on a timer, which a takeover does not lose.
+ * UIDVALIDITY strictly increases from folder to folder, so a recreated name never revives old UIDs. A rename changes one
+ * folder, however many subfolders it has. A deletion removes the name at once, and the messages in bounded turns on a timer
+ * that survives failover.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { messagesPerTurnMax, rowBytes, rowsKept, runBulk } from './bulk.ts';

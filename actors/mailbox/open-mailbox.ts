@@ -1,7 +1,7 @@
 /**
- * A mailbox as one turn has it in hand: head and folders are read once, changed in memory and written once.
+ * A mailbox during one turn. Its head and folders are read once, changed in memory and written once.
  *
- * Promises: `save` writes exactly what was changed, and tells the addresses when the quota was crossed.
+ * `save` writes only what changed, and notifies the addresses when usage crosses the quota.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import type { FolderId, ModSeq } from './protocol.ts';

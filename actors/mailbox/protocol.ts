@@ -1,4 +1,4 @@
-/** All that a mailbox can be asked, and what it answers. Key: the mailbox id, which never changes. */
+/** The commands, queries and answers of a mailbox. The key is the mailbox id, which never changes. */
 import { type BodyRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { HeaderFacts, IncomingMessage, Recipient } from '../mail/message.ts';
 import type { PackedStructure } from '../mail/mime/packed.ts';

@@ -1,4 +1,4 @@
-/** A mailbox as the account commands see it: made with its folders, given a quota and addresses, and removed whole. */
+/** Provisions a mailbox for the account commands: creation with default folders, quota, addresses and removal. */
 import { Continue, type Turn } from '../../runtime/actor/actor.ts';
 import { parseAddress } from '../mail/address.ts';
 import { tombstoneTimer } from './feed.ts';

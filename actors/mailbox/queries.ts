@@ -1,4 +1,4 @@
-/** What a mailbox shows. Nothing here looks at more rows than it answers. */
+/** The queries of a mailbox. None reads more rows than it returns. */
 import type { ActorRow, View } from '../../runtime/actor/actor.ts';
 import { rowBytes, rowsAsked } from './bulk.ts';
 import { findFolder, fullNames } from './folder-names.ts';

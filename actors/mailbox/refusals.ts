@@ -1,4 +1,4 @@
-/** Every refusal of a mailbox, by code. */
+/** The errors of a mailbox, by code. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 
 export const noSuchMailbox = (): OperationError => refused('noSuchMailbox', 'The mailbox does not exist.');

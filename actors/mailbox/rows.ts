@@ -1,8 +1,8 @@
 /**
- * What a mailbox keeps: the keys of its rows, and what is in each.
+ * The keys and contents of a mailbox's rows.
  *
- * A delivery writes five of them (head, folder, message, feed, fingerprint) and up to three thread index rows, whatever the
- * size of the mailbox. The small ones that exist once a message are tuples, since their names would be most of their bytes.
+ * A delivery writes five rows (head, folder, message, feed, fingerprint) and up to three thread index rows, regardless of the
+ * mailbox's size. Small per-message rows are tuples, because field names would be most of their bytes.
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../runtime/store/keys.ts';

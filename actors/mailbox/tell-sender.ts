@@ -2,7 +2,7 @@
  * Requests a DSN for a message that was accepted for this mailbox (RFC 3461 §5.2, §6): a failure report if the mailbox
  * has since been removed, or a success report if the sender asked for one.
  *
- * Promises: nothing is said of a mail with a null reverse-path (RFC 5321 §4.5.5), or of a sender's own copy.
+ * Guarantees: nothing is said of a mail with a null reverse-path (RFC 5321 §4.5.5), or of a sender's own copy.
  * Leaves to others: keeping the report until a mail says it (the delivery domain of the reverse-path, `courier/`).
  */
 import type { Turn } from '../../runtime/actor/actor.ts';

@@ -1,7 +1,7 @@
 /**
- * COPY (RFC 9051 §6.4.7) and MOVE (RFC 6851): from one folder to another of this mailbox.
+ * COPY (RFC 9051 §6.4.7) and MOVE (RFC 6851) between folders of this mailbox.
  *
- * Promises: what a new leader broke off goes on where it was when it is asked for again, and answers for all of it.
+ * A command interrupted by a failover resumes where it stopped when it is retried, and returns the complete result.
  */
 import { Continue, type Turn } from '../../runtime/actor/actor.ts';
 import { distinct, rowBytes, runBulk } from './bulk.ts';

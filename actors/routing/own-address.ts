@@ -1,11 +1,9 @@
 /**
- * Whose an address is, for all edges: one may send as every address that leads to one's own mailbox, also together with
- * others (an alias), also with a detail (`ann+lists@`).
+ * Decides which addresses an account may send as, for all edges.
  *
- * Whoever has the catch-all of a domain may send as each address of it that nobody has: he gets its mail, and answers it
- * under the name that it came to. As an address that somebody has he may not.
- *
- * Leaves to others: which addresses of a mail must be the own (From, Sender, the reverse-path), and the refusal's words.
+ * An account owns every address that delivers to its mailbox, including shared aliases and details (`ann+lists@`). The owner
+ * of a catch-all may also send as any unassigned address of the domain, in order to reply from it. Callers choose which
+ * addresses of a message to check, and word the refusal.
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseSender } from '../mail/address.ts';

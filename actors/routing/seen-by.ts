@@ -1,18 +1,17 @@
 /**
- * How a mail that an address here sent on is known when it comes back: `ann@` sends on to another server, which sends on
- * to `ann@`. What leaves has a line in front with marks, each of which says: whoever this leads to was given the mail.
+ * Recognises a forwarded message that loops back, for example when `ann@` forwards to a server that forwards to `ann@`. The
+ * outgoing message gets a header line with digests, each naming a recipient that already has it.
  *
- * Promises: a mailbox that has the mail gets no second copy, and its author no report of a failure that was none; what
- * never reached a mailbox here is never dropped, but refused, so that its author hears of it.
+ * A mailbox that has the message gets no second copy, and the author gets no false bounce. A message that never reached a
+ * local mailbox is rejected instead of dropped, so that its author is notified.
  *
- * A mark tells nobody to whom else a mail went, and no stranger can make one: it is a digest with the ids of the
- * mailboxes, which are chance and stay here, and it leaves only after the commit to just these. Who copies it must have
- * been sent that mail, and it counts only beside the same Message-ID. So all that he can keep from a mailbox is a mail of
- * his own, or one that goes through his hands anyway.
- * An address without a mailbox has no such secret, so it is marked only where the Received line names it too. A forged
- * mark of this kind has the mail refused that it stands in, and no other.
+ * A digest reveals no recipient and cannot be forged: it includes the mailbox ids, which are random and private, and is sent
+ * only after the commit to those mailboxes. Copying one requires having received the message, and it is valid only with the
+ * same Message-ID. An attacker can therefore suppress only a message that they wrote or relay anyway. An address without a
+ * mailbox has no such secret, so it is listed only if the Received line names it too. Forging that kind of digest only causes
+ * the message that carries it to be rejected.
  *
- * Leaves to others: mail without Message-ID, and servers that take the line out. The limit on hops ends those.
+ * The hop limit ends loops of messages without a Message-ID, and loops through servers that remove the line.
  */
 import { digest } from '../mail/fingerprint.ts';
 import { type ScannedHeader, seenByName } from '../mail/header-facts.ts';

@@ -1,9 +1,8 @@
 /**
- * A mail that one of us writes, whoever that is: a client at the submission port or the HTTP API, a DSN. Resolved,
- * signed, and taken in one commit.
+ * Resolves, signs and commits a message that originates here: from SMTP submission, the HTTP API, or as a DSN.
  *
- * Promises: all recipients or none; a mail that is sent again (same sender, Message-ID and bytes) is taken once.
- * Leaves to others: who may send as whom, a whole header (`mail/complete-header.ts`), bounds of their own protocol.
+ * Either all recipients get it or none does. A resend with the same sender, Message-ID and bytes is accepted once. Callers
+ * check the sender's rights, complete the header (`mail/complete-header.ts`) and apply their protocol's limits.
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';

@@ -1,9 +1,9 @@
 /**
- * The admin API of a node: POST /admin/<row>, JSON or raw bytes, over a unix socket in the data directory.
+ * The admin API of a node: POST /admin/<command> with JSON or raw bytes, over a Unix socket in the data directory.
  *
- * Promises: nobody but the owner of the data directory can connect (mode 0600 from the first moment on); an error comes
- * as `ErrorData` with 400, 404, 409 or 503; nothing is answered without the row's permission.
- * Leaves to others: what the rows do (`actors/admin/`), the client (`runtime/cli/admin-client.ts`).
+ * Only the owner of the data directory can connect (mode 0600). Each request is checked against the command's permission.
+ * Errors are `ErrorData` with status 400, 404, 409 or 503. The commands are in `actors/admin/`, and the client is
+ * `runtime/cli/admin-client.ts`.
  */
 import type { Server } from 'node:http';
 import { createAdaptorServer } from '@hono/node-server';

@@ -1,8 +1,8 @@
 /**
- * Who may connect to a listener: so many in all and so many from one client, so that a flood from one place leaves room
- * for the rest, and some more for this machine alone, so that its probes get through whatever comes from elsewhere.
+ * Limits the connections of an HTTP listener, in total and per client, so that one client cannot exhaust it. Extra slots are
+ * reserved for loopback, so that local health checks get through during a flood.
  *
- * Leaves to others: bounding what comes through a proxy on this machine, whose clients all look like loopback.
+ * Clients behind a proxy on this host all count as loopback. The proxy has to limit them.
  */
 import { clientOf } from '../../../runtime/base/client-network.ts';
 import { isLoopback } from './loopback.ts';

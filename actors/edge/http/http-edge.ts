@@ -1,12 +1,14 @@
 /**
- * The HTTP listeners of a node: /healthz, /readyz and /metrics for probes and Prometheus, and beside them the API.
+ * The HTTP listeners of a node. They serve /healthz, /readyz, /metrics and the API.
  *
- * Promises: /healthz answers as long as this thread lives; /readyz says 200 only while the core says that it serves, and
- * else 503 with the reasons; neither they nor /metrics change anything or show mail; a listener of `implicit` TLS says no
- * byte in clear; a client that sends or takes nothing is cut off; whatever one client elsewhere does, probes on this
- * machine get through.
- * Leaves to others: the values (`core.inspect('health')`: a `HealthReport`, `core.inspect('metrics')`: a `MetricsReport`), and
- * all of the API (`v1/api.ts`), which looks after log-ins, limits of its requests and TLS itself.
+ * Guarantees:
+ * - /healthz responds as long as this thread runs.
+ * - /readyz returns 200 only while the core reports ready, and otherwise 503 with the reasons.
+ * - These endpoints and /metrics change nothing and expose no mail.
+ * - A listener with implicit TLS sends nothing unencrypted.
+ * - Stalled clients are disconnected, and remote clients cannot block local probes.
+ *
+ * The core provides the health and metrics reports. `v1/api.ts` checks logins, request limits and TLS for the API.
  */
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';

@@ -1,4 +1,4 @@
-/** Waits for an answer, but not for ever. */
+/** Waits for a promise with a timeout. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { OperationError } from '../../../runtime/base/errors.ts';
 

@@ -1,8 +1,8 @@
 /**
- * Code that nobody needs in the first moment, so that a node which comes back serves mail before it is compiled.
+ * Defers loading a module, so that a restarting node serves mail before that code is compiled.
  *
- * Promises: it is loaded once, when it is asked for first or a little behind the start, whichever comes sooner: a program whose
- * files are replaced while it runs must not find parts of the new one in the next hour.
+ * The module is loaded once, on first use or shortly after startup. Waiting longer could mix two versions if an upgrade
+ * replaces the files while the node runs.
  */
 import { flushCompileCache } from 'node:module';
 import type { Clock } from '../../../runtime/base/clock.ts';

@@ -1,4 +1,4 @@
-/** Addresses that only this machine has. */
+/** Recognises loopback addresses. */
 import { BlockList, isIPv4 } from 'node:net';
 
 const loopback = new BlockList();

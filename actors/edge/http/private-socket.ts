@@ -1,8 +1,8 @@
 /**
- * A unix socket that nobody else can ever connect to, not even for the moment between its birth and its `chmod`.
+ * Creates a Unix socket that only its owner can connect to, with no window between `bind` and `chmod`.
  *
- * It is born in a directory of mode 0700, gets its mode, and is then moved to its name, over what a crashed node left
- * there. (`umask` would be the other way, but a worker thread may not set it.)
+ * The socket is created in a directory of mode 0700, restricted, and then renamed over any socket left by a crash. `umask` is
+ * not an option, because a worker thread cannot set it.
  */
 import { promises as files } from 'node:fs';
 import type { Server } from 'node:http';

@@ -1,4 +1,4 @@
-/** The bytes of a request under a limit: whoever sends more is refused before it is in memory. */
+/** Reads a request body up to a limit. A larger body is refused before it is buffered. */
 import { refused } from '../../../runtime/base/errors.ts';
 
 /**

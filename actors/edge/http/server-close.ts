@@ -1,4 +1,4 @@
-/** Ends an HTTP server in an orderly way, with TLS or without. */
+/** Shuts down an HTTP or HTTPS server gracefully. */
 import type { Server } from 'node:http';
 import type { Server as TlsServer } from 'node:https';
 import type { Socket } from 'node:net';

@@ -1,7 +1,7 @@
 /**
- * What this thread serves beside its probes: the API, the set-up of mail programs, and the commands of the admin API.
+ * The services of the HTTP thread other than probes: the API, mail client setup and the admin commands.
  *
- * Apart from `worker.ts`, since it is most of the thread's code: a node is ready before that is loaded (`loaded-later.ts`).
+ * They are separate from `worker.ts` so that a node can become ready before they are loaded (`loaded-later.ts`).
  */
 import { Hono } from 'hono';
 import { systemClock } from '../../../runtime/base/clock.ts';

@@ -1,4 +1,4 @@
-/** Entry of the worker thread that serves everything but SMTP: probes, metrics, the HTTP API and the admin API. */
+/** Entry point of the HTTP worker thread: probes, metrics, the HTTP API and the admin API. */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';

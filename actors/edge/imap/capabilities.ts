@@ -1,4 +1,4 @@
-/** What a client is told that it may use, by the state of its session (RFC 9051 §6.1.1). */
+/** The capabilities advertised in each session state (RFC 9051 §6.1.1). */
 import type { Dialogue } from './dialogue.ts';
 
 const always = ['IMAP4rev2', 'IMAP4rev1', 'LITERAL+', 'SASL-IR', 'ID', 'ENABLE'];

@@ -1,4 +1,4 @@
-/** Which messages of the selected folder a command names, as ranges of sequence numbers. */
+/** Resolves the message set of a command to ranges of sequence numbers. */
 import { type Dialogue, requireSelection, type Selection } from './dialogue.ts';
 import type { NumberRange } from './mirror/selected-folder.ts';
 import type { Uid } from '../../mailbox/protocol.ts';

@@ -1,4 +1,4 @@
-/** What went wrong, in the words of IMAP: `NO [CODE] text` or `BAD text` (RFC 9051 §7.1). */
+/** Converts errors to `NO [CODE] text` or `BAD text` (RFC 9051 §7.1). */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { Refusal } from './dialogue.ts';
 import { BadCharset, BadMailboxName, BadSyntax } from './syntax/bad-syntax.ts';

@@ -1,4 +1,4 @@
-/** From the name of a folder, as a client says it, to the folder. */
+/** Resolves a folder name from a client to the folder. */
 import { type Folder, mailboxes } from '../../mailbox/protocol.ts';
 import { type Dialogue, Refusal, requireAccount } from './dialogue.ts';
 

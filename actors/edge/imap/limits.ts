@@ -1,4 +1,4 @@
-/** Every bound of the IMAP edge. All hold for one worker thread, not for the cluster. */
+/** The limits of the IMAP edge. They apply per worker thread. */
 import { invariant } from '../../../runtime/base/invariant.ts';
 
 export interface ImapLimits {

@@ -1,8 +1,8 @@
 /**
- * What FETCH tells of messages beyond their flags: facts of their rows, and pieces of them.
+ * Writes the FETCH responses that need more than flags: message attributes and content.
  *
- * Promises: answers come in the order of the messages; some are read ahead while one is sent, within a bound; one that cannot
- * be read keeps no other from being told, unless that is found out in the middle of it: then the connection is cut.
+ * Responses are in message order, with bounded read-ahead. An unreadable message does not affect the others, unless the
+ * failure occurs in the middle of its response. The connection is then closed.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { bodyStructureText, envelopeText, type PackedStructure, unpackStructure } from '../../mail/mime/packed.ts';

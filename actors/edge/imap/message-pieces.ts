@@ -1,9 +1,8 @@
 /**
- * The contents of a message that FETCH asks for: BODY[…], BINARY[…] and their sizes (RFC 9051 §6.4.5).
+ * Reads the content items of FETCH: BODY[…], BINARY[…] and their sizes (RFC 9051 §6.4.5).
  *
- * Promises: only what is asked for is read; a piece is read whole when it is small, and otherwise as fast as the client
- * takes it; whatever cannot be read is known before the first byte of an answer has left.
- * Leaves to others: where a part lies in a mail (`mail/mime/sections.ts`).
+ * Only the requested bytes are read: at once if they are few, and otherwise at the client's pace. Content that cannot be
+ * served is detected before the response starts. `mail/mime/sections.ts` locates the parts.
  */
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { contentDecoder } from '../../mail/mime/content-decoder.ts';

@@ -1,4 +1,4 @@
-/** The IMAP edge: opens its listeners, keeps what all sessions share, stops in good order. */
+/** The IMAP edge. It opens the listeners, holds the state that sessions share, and shuts down gracefully. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';

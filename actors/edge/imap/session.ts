@@ -1,12 +1,15 @@
 /**
- * One IMAP connection: bytes in, one command after another, answers out (RFC 9051 §3, §5.5).
+ * One IMAP connection. It runs commands in sequence (RFC 9051 §3, §5.5).
  *
- * Promises: bounded memory, whatever comes: while a command runs no more is read than the beginning of the next; who does
- * not read answers is not read from, and cut off after a while; a command that fails leaves the session as it was; numbers
- * of messages change only where the client is told so; an answer that is broken off is followed by nothing; a session that is
- * over has no connection.
- * Leaves to others: what a command does (`commands/`), the bytes on the socket (`actors/edge/listener/connection.ts`), cutting the input
- * into commands (`syntax/command-stream.ts`).
+ * Guarantees:
+ * - Memory is bounded: while a command runs, only the start of the next one is read.
+ * - A client that does not read its responses is paused, and later disconnected.
+ * - A failed command leaves the session unchanged.
+ * - Sequence numbers change only when the client is notified.
+ * - Nothing is sent after an incomplete response, and an ended session has no connection.
+ *
+ * `commands/` implements the commands, `syntax/command-stream.ts` splits the input, and `../listener/connection.ts` does the
+ * I/O.
  */
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** What the edge counts, and how that crosses a thread. */
+/** The counters of the IMAP edge, and their conversion to metrics. */
 import { flatCounts } from '../../../runtime/observe/flat-counts.ts';
 import type { EdgeStats } from '../../../runtime/threads/control-channel.ts';
 import type { edgeMetrics } from '../metrics.ts';

@@ -1,8 +1,4 @@
-/**
- * Structures of messages whose rows have none, or one that is not usable: read once, kept for a while.
- *
- * Promises: bounded memory; the same answer as from a row.
- */
+/** Caches the MIME structure of messages whose row has no usable one. Memory is bounded, and results equal those from a row. */
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { isUsable, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';

@@ -1,4 +1,4 @@
-/** Entry of the IMAP worker thread: what the core hands in at start becomes a running edge. */
+/** Entry point of the IMAP worker thread. */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';

@@ -1,6 +1,6 @@
 /**
- * Who may connect: at most so many in all, and so many from one client, so that a flood from one place leaves room for
- * the rest. A refusal costs a line and no session; each protocol has its own words for it.
+ * Limits connections in total and per client, so that one client cannot exhaust them. A rejection creates no session. Each
+ * protocol words its own reply.
  */
 import { clientOf } from '../../../runtime/base/client-network.ts';
 

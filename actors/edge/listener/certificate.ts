@@ -1,4 +1,4 @@
-/** The certificate of the edge: checked before it is used, so that a bad new one never replaces a good old one. */
+/** Validates a certificate before use, so that an invalid one never replaces a working one. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';

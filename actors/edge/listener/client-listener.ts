@@ -1,9 +1,9 @@
 /**
- * One listening address for the programs that people read mail with: lets clients in and makes a connection of each.
+ * One listening address for IMAP or POP3. It admits clients and creates their connections.
  *
- * Promises: who has no room is told so in the protocol's words; a PROXY line is believed from trusted proxies only; what
- * listens with implicit TLS says nothing before the handshake.
- * Leaves to others: sessions, and their end (`imap/server.ts`, `pop3/`). SMTP has smtp-server's door (`smtp/listener.ts`).
+ * A rejected client gets a reply in its protocol. PROXY headers are accepted only from trusted proxies. With implicit TLS,
+ * nothing is sent before the handshake. Sessions belong to `imap/server.ts` and `pop3/server.ts`. SMTP uses
+ * `smtp/listener.ts`.
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';

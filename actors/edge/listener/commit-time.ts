@@ -1,6 +1,6 @@
 /**
- * How long an edge waits until a mail is on the disks of a majority. A large one crosses the network twice, to the leader and to its
- * followers; who gives up too early has the client send all of it again, and again.
+ * The commit timeout of an edge, by message size. A large message crosses the network twice, to the leader and to its
+ * followers. With too short a timeout, the client would resend it indefinitely.
  */
 import { slowLinkMs } from '../../../runtime/base/slow-link.ts';
 

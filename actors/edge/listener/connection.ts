@@ -1,10 +1,13 @@
 /**
- * One client's connection: bytes in, bytes out, whatever lies between them and the socket (TLS, deflate).
+ * One client connection, including its TLS and deflate layers.
  *
- * Promises: what is written in one turn of the loop leaves together; `drained` bounds what waits for a client that reads
- * slowly, and cuts off one that does not read; nothing that came in clear is left when TLS begins; what was written before
- * `end` arrives, and then the connection is gone, whatever the client does.
- * Leaves to others: what the bytes mean (`imap/`, `pop3/`); who may enter (`client-listener.ts`).
+ * Guarantees:
+ * - Output written in one event loop turn is sent together.
+ * - `drained` bounds the output buffered for a slow client, and disconnects one that does not read.
+ * - Unencrypted input is discarded when TLS starts.
+ * - `end` sends the pending output and then closes, whatever the client does.
+ *
+ * `imap/` and `pop3/` interpret the bytes. `client-listener.ts` admits clients.
  */
 import type { Socket } from 'node:net';
 import type { Duplex, Readable, Writable } from 'node:stream';

@@ -1,4 +1,4 @@
-/** All listening addresses of an edge together: open, or none is; and closed in good order. */
+/** Opens all listeners of an edge or none, and closes them gracefully. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ClientListener } from './client-listener.ts';
 

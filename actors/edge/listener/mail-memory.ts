@@ -1,6 +1,6 @@
 /**
- * The memory that all mails on their way in share: bounded for all of them, and for those of one holder (a client, an account), so
- * that one who fills it leaves room for the rest.
+ * The memory budget for incoming messages, limited in total and per holder (a client or an account), so that one holder cannot
+ * exhaust it.
  */
 export class MailMemory {
   usedBytes = 0;

@@ -1,6 +1,6 @@
 /**
- * Cuts off who sends a mail slower than any honest program does, and so holds memory for hours. What came fast before counts for
- * nothing: each stretch of time is looked at alone.
+ * Disconnects a client that uploads too slowly and would hold memory for hours. Each interval is measured on its own, so a
+ * fast start earns no credit.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 

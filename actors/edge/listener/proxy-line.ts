@@ -1,7 +1,6 @@
 /**
- * The line that a proxy sends in front of a session (PROXY protocol, version 1): who the client behind it is.
- *
- * Leaves to others: from whom such a line is believed (`client-listener.ts`).
+ * Parses the PROXY protocol v1 header, which names the client behind a proxy. `client-listener.ts` decides which proxies to
+ * trust.
  */
 import { isIP, type Socket } from 'node:net';
 

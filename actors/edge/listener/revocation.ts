@@ -1,8 +1,8 @@
 /**
- * Sessions last for days: one whose password was taken away since, or whose account was disabled, is ended within seconds; also
- * one whose token has expired, and one whose change nobody has told of, within a minute.
+ * Ends long-lived sessions whose credential is no longer valid.
  *
- * Leaves to others: telling of changed accounts (the core's topic).
+ * A revoked password or a disabled account takes effect within seconds, through the core's topic for changed accounts. An
+ * expired token or a missed notification takes effect within a minute.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** SASL PLAIN (RFC 4616) as all edges take it. */
+/** Parses SASL PLAIN (RFC 4616) for all edges. */
 
 export interface PlainNames {
   readonly login: string;

@@ -1,8 +1,8 @@
 /**
- * Logging in: USER and PASS (RFC 1939 §7), AUTH PLAIN (RFC 5034).
+ * POP3 login: USER and PASS (RFC 1939 §7), and AUTH PLAIN (RFC 5034).
  *
- * Promises: no password is asked for, or taken, where it can be overheard; a failure says nothing of why.
- * Leaves to others: the password (`account/authenticate.ts`).
+ * Passwords are requested and accepted only over TLS. A failure does not reveal its cause. `account/authenticate.ts` verifies
+ * them.
  */
 import { authenticate } from '../../account/authenticate.ts';
 import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';

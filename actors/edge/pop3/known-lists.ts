@@ -1,9 +1,9 @@
 /**
- * UIDs and sizes of INBOX, as they were at the last log-in: a program asks every few minutes, and most of what it is told then it was
- * told before.
+ * Caches the UIDs and sizes of INBOX between logins, because clients poll every few minutes and little changes.
  *
- * Promises: a list equals that of a reading from the start. A message never changes its size, new ones come behind the last, and the
- * mailbox knows which ones have gone; where it does not any more, all is read anew. Memory for `messagesMax` messages, lists counted.
+ * A cached list always equals a full read: sizes never change, new messages are appended, and the mailbox reports removals. If
+ * its tombstones have expired, the list is read again. Memory is bounded by `messagesMax`, including the overhead of the
+ * lists.
  */
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';

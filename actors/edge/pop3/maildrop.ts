@@ -1,10 +1,9 @@
 /**
- * INBOX as one session sees it: the mails that were there at the log-in, by number (RFC 1939 §4).
+ * One session's view of INBOX: the messages that existed at login, by number (RFC 1939 §4).
  *
- * Promises: numbers stay for the session, whatever others do; unique-ids stay for ever, on whichever node one asks, since
- * they are made of UIDVALIDITY and UID; what is marked as deleted goes at QUIT and not before, and by UID, so that a
- * repetition takes nothing else away.
- * Leaves to others: locking. There is none: mails that another session has removed are refused by name.
+ * Numbers are fixed for the session. Unique ids are made of UIDVALIDITY and UID, so they are permanent and equal on all nodes.
+ * Marked messages are removed at QUIT, by UID, so a retry removes nothing else. There is no lock: a message that another
+ * session has removed gets an error.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';

@@ -1,8 +1,7 @@
 /**
- * A mail as POP3 sends it (RFC 1939 §3): lines that end with CRLF, a dot before those that begin with one, and a line with
- * a dot alone behind the last.
+ * Encodes a message for POP3 (RFC 1939 §3): CRLF line ends, dot-stuffing, and a terminating dot.
  *
- * Promises: nothing within a mail looks like its end, to a program that takes a bare LF for a line end neither.
+ * No content can look like the terminator, even to a client that treats a bare LF as a line end.
  */
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;

@@ -1,4 +1,4 @@
-/** The POP3 edge: opens its listeners, keeps what all sessions share, stops in good order. */
+/** The POP3 edge. It opens the listeners, holds the state that sessions share, and shuts down gracefully. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';

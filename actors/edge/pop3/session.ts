@@ -1,9 +1,9 @@
 /**
- * One POP3 connection: lines in, one command after another, answers out.
+ * One POP3 connection. It runs commands in sequence.
  *
- * Promises: bounded memory, whatever comes: a line that is too long ends the session, and no more is read while a command
- * runs; who is silent is cut off; a command has one answer, and one that is broken off is followed by nothing.
- * Leaves to others: what a command does (`commands.ts`), the bytes on the socket (`actors/edge/listener/connection.ts`).
+ * Memory is bounded: an over-long line ends the session, and input is paused while a command runs. Idle clients are
+ * disconnected. Each command gets one response, and nothing is sent after an incomplete one. `commands.ts` implements the
+ * commands, and `../listener/connection.ts` does the I/O.
  */
 import type { SecureContext } from 'node:tls';
 import { OperationError } from '../../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** Entry of the POP3 worker thread: what the core hands in at start becomes a running edge. */
+/** Entry point of the POP3 worker thread. */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';

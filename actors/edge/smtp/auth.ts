@@ -1,8 +1,8 @@
 /**
- * AUTH (RFC 4954) with PLAIN (RFC 4616) and LOGIN, which some programs know only: who speaks, before MAIL.
+ * AUTH (RFC 4954) with PLAIN (RFC 4616), and LOGIN for clients that support nothing else.
  *
- * Promises: no password is asked for, or taken, where it can be overheard; a failure says nothing of why.
- * Leaves to others: the password (`account/authenticate.ts`).
+ * Passwords are requested and accepted only over TLS, or on a loopback listener that allows clear text. A failure does not
+ * reveal its cause. `account/authenticate.ts` verifies them.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';

@@ -1,4 +1,4 @@
-/** A command line as text: which verb, with what (RFC 5321 §4.1.1). */
+/** Splits a command line into its verb and argument (RFC 5321 §4.1.1). */
 import { isUtf8 } from 'node:buffer';
 import { type Reply, replies } from './replies.ts';
 

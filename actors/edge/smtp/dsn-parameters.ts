@@ -1,7 +1,7 @@
 /**
- * What a sender asks to hear of his mail: RET and ENVID on MAIL, NOTIFY and ORCPT on RCPT (RFC 3461 §4).
+ * Parses the DSN parameters: RET and ENVID on MAIL, NOTIFY and ORCPT on RCPT (RFC 3461 §4).
  *
- * Leaves to others: splitting the line (`parameters.ts`); telling him (`courier/`).
+ * `parameters.ts` splits the line, and `courier/` sends the reports.
  */
 import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
 

@@ -1,4 +1,4 @@
-/** How often a mail has been through this host (RFC 5321 §6.3). Read only when it has several Received lines. */
+/** Detects mail loops by counting hops (RFC 5321 §6.3). The header is read only if it has several Received fields. */
 import { headerBytesMax } from '../../mail/header-fields.ts';
 import type { Edge } from './dialogue.ts';
 

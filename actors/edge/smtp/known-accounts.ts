@@ -1,9 +1,8 @@
 /**
- * Accounts that were allowed to send a moment ago, so that one which sends many mails is not asked for with each.
+ * Briefly caches accounts that may send, so that a busy account does not cost a query per message.
  *
- * Promises: an account that changed (disabled, removed, a credential taken away) is forgotten once the core has said so,
- * and that is said before whoever changed it has his answer; what no word came of is believed for `keptMs` and no longer;
- * a credential never outlives its own end. Never holds a refusal.
+ * The core invalidates an entry before it acknowledges a change to the account. Without a notification, an entry lasts at most
+ * `keptMs`, and never past the expiry of its credential. Refusals are not cached.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';

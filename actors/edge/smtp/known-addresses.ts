@@ -1,12 +1,10 @@
 /**
- * Addresses that led straight to a mailbox a moment ago, and domains that were not ours, so that a busy one is not asked
- * for again with each mail.
+ * Briefly caches addresses that point directly to a mailbox, and domains that are not hosted here, so that a busy address does
+ * not cost a query per message.
  *
- * Promises: an address that changed is forgotten once the core has said so, and that is said before whoever changed it
- * has his answer, and so is a domain; what no word came of is believed for `keptMs` and no longer. Never holds a refusal.
- *
- * Those that are in use are asked for again before their time is over, all together: a question alone costs six frames between
- * nodes, and a hundred at once cost no more.
+ * The core invalidates an entry before it acknowledges a change. Without a notification, an entry lasts at most `keptMs`.
+ * Refusals are not cached. Entries in use are refreshed together before they expire, because a hundred queries in one batch
+ * cost the same six frames between nodes as a single one.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';

@@ -1,6 +1,6 @@
 /**
- * The only importer of smtp-server. What is taken from it: listening, PROXY headers, the TLS upgrade with everything that
- * must be thrown away around it (RFC 3207 §4.2), closing sockets with a deadline. What is ours: lines, verbs, replies.
+ * The only importer of smtp-server. The library provides listening, PROXY headers, the TLS upgrade with its state reset (RFC
+ * 3207 §4.2), and closing with a deadline. Line parsing, commands and replies are ours.
  */
 export { SMTPServer } from 'smtp-server';
 export { SMTPConnection, type SMTPConnectionOptions } from 'smtp-server/lib/smtp-connection.js';

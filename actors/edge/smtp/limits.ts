@@ -1,8 +1,4 @@
-/**
- * Every bound of the SMTP edge, and the few settings that say how it behaves. Relations are asserted at start.
- *
- * Turning a limit up costs what its line says; all of them hold per edge worker, not per cluster.
- */
+/** The limits and settings of the SMTP edge. Limits apply per worker thread, and their relations are asserted at startup. */
 import { limits as coreLimits } from '../../../runtime/base/limits.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 

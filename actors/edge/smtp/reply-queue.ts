@@ -1,8 +1,4 @@
-/**
- * Keeps replies in the order of their commands while some are still being asked for.
- *
- * Leaves to others: writing them out (`session.ts`).
- */
+/** Keeps replies in the order of their commands while some are pending. `session.ts` writes them. */
 import type { Reply } from './replies.ts';
 
 /** A reply that has its place in the row and may not be known yet. */

@@ -1,8 +1,4 @@
-/**
- * What an account that has logged in may do: send, while it is enabled, as its own addresses.
- *
- * Leaves to others: whose an address is (`routing/own-address.ts`).
- */
+/** Checks that an authenticated account is still enabled and owns its sender addresses (`routing/own-address.ts`). */
 import { accounts } from '../../account/protocol.ts';
 import { type Authors, resendersOf } from '../../mail/authors.ts';
 import { foreignAddress } from '../../routing/own-address.ts';

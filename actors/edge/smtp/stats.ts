@@ -1,4 +1,4 @@
-/** What the edge counts, and how that crosses a thread. */
+/** The counters of the SMTP edge, and their conversion to metrics. */
 import { Histogram } from '../../../runtime/observe/counters.ts';
 import { flatCounts } from '../../../runtime/observe/flat-counts.ts';
 import { edgeMetrics } from '../metrics.ts';

@@ -1,8 +1,8 @@
 /**
- * From a whole mail of an account to one commit: its authors, its header, its signature (RFC 6409).
+ * Commits a message submitted by an account: checks its authors, completes its header and has it signed (RFC 6409).
  *
- * Promises: what `250` names is what was committed; its author, or who redirects it, is an address of the account.
- * Leaves to others: destinations and the command (`routing/`).
+ * The author, or the resender of a redirect, must be an address of the account. The 250 reply reports the id that was
+ * committed. `routing/` builds the copies and chooses the command.
  */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { authorsOf } from '../../mail/authors.ts';

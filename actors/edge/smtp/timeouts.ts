@@ -1,7 +1,7 @@
 /**
- * Cuts off clients that hold a session without using it: silence, commands that never end, mail in drips, replies that
- * are not read; and, when no memory is left, those that hold much of it and send little. One timer for all sessions, since a timer
- * each would cost more than the sessions do.
+ * Disconnects clients that hold a session without using it: idle clients, unterminated commands, slow DATA and unread replies.
+ * When memory is exhausted, it also disconnects slow clients that hold much of it. One timer serves all sessions, because a
+ * timer per session would cost more than the session itself.
  */
 import type { Edge } from './dialogue.ts';
 import { replies } from './replies.ts';

@@ -1,4 +1,4 @@
-/** Entry of an SMTP worker thread: what the core hands in at start becomes a running edge. */
+/** Entry point of an SMTP worker thread. */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';

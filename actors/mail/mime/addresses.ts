@@ -1,8 +1,8 @@
 /**
- * The addresses of a header field, for ENVELOPE (RFC 5322 §3.4, RFC 9051 §7.5.2).
+ * Parses the addresses of a header field leniently, for ENVELOPE (RFC 5322 §3.4, RFC 9051 §7.5.2).
  *
- * Promises: every text gives a list, in time linear in its length; names and mailboxes come without their quoting.
- * Leaves to others: whether an address is one that may send (`../address-list.ts` reads strictly).
+ * Any text yields a list, in linear time. Names and mailboxes are unquoted. Permission checks use the strict
+ * `../address-list.ts`.
  */
 import { trimmed } from './entity-header.ts';
 import type { AddressEntry } from './structure.ts';

@@ -1,7 +1,7 @@
 /**
- * Content-Transfer-Encoding undone piece by piece, for BINARY[…] (RFC 3516) and for searches.
+ * Decodes Content-Transfer-Encoding incrementally, for BINARY[…] (RFC 3516) and search.
  *
- * Promises: the same bytes however the content is cut; never throws; holds back about a kilobyte at most.
+ * The output does not depend on chunk boundaries. It never throws and buffers about a kilobyte at most.
  */
 
 export interface ContentDecoder {

@@ -1,7 +1,6 @@
 /**
- * The header of a mail or of one of its parts: the fields that its structure is made of.
- *
- * Promises: never throws; time linear in the header, of which at most 256 KiB are looked at.
+ * Reads the header fields that determine the structure of a message or part. It never throws, runs in linear time and reads at
+ * most 256 KiB.
  */
 import { headerBytesMax } from '../header-fields.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Values of the form `word; name=value; name="value"` (RFC 2045 §5.1, RFC 2183): Content-Type, Content-Disposition.
  *
- * Promises: every text gives an answer, in time linear in its length. The pieces of a continued parameter (RFC 2231 §3) are
+ * Guarantees: every text gives an answer, in time linear in its length. The pieces of a continued parameter (RFC 2231 §3) are
  * joined, as RFC 9051 §7.5.2 asks. Encoded values stay encoded, under a name that ends in `*`.
  */
 import { decodeText } from '../charsets.ts';

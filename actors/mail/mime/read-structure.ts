@@ -1,8 +1,7 @@
 /**
- * From the bytes of a mail to its structure, in one pass.
+ * Parses the MIME structure of a message in one linear pass. It never throws.
  *
- * Promises: never throws, whatever the bytes are; a bounded number of parts within a bounded number of levels (what is
- * beyond them is content of the part that it stands in); time linear in the mail.
+ * The number of parts and the nesting depth are bounded. Anything beyond them is treated as content of the enclosing part.
  */
 import { countLines } from '../line-ends.ts';
 import { addressesOf } from './addresses.ts';

@@ -1,8 +1,7 @@
 /**
- * Which bytes of a mail answer BODY[…] (RFC 9051 §6.4.5).
+ * Finds the byte ranges of BODY[…] (RFC 9051 §6.4.5).
  *
- * A mail is its prefix (lines of its recipient's own) and its body, one behind the other: ranges count from the prefix's
- * first byte.
+ * A message is its per-recipient prefix followed by its body. Offsets count from the start of the prefix.
  */
 import { headerFields } from '../header-fields.ts';
 import type { Part, Structure } from './structure.ts';

@@ -1,4 +1,4 @@
-/** Reads back what `structure-text.ts` wrote. Of a text that another wrote it makes something, and never hangs. */
+/** Parses the output of `structure-text.ts`. On any other text the result is unspecified, but it terminates. */
 import type { AddressEntry, EnvelopeFields, Parameters, Part, Structure } from './structure.ts';
 
 /** A text, a list of values, or NIL. Numbers are texts. */

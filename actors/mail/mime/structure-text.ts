@@ -1,7 +1,7 @@
 /**
- * ENVELOPE and BODYSTRUCTURE as a client is told them (RFC 9051 §7.5.2). One character is one byte.
+ * Formats ENVELOPE and BODYSTRUCTURE (RFC 9051 §7.5.2), with one character per byte.
  *
- * They are written once, at delivery, for clients of any kind: what is not plain ASCII is a literal, which all of them take.
+ * They are written once, at delivery. Non-ASCII text becomes a literal, which every client accepts.
  */
 import type { AddressEntry, EnvelopeFields, Parameters, Part, Structure } from './structure.ts';
 

@@ -1,9 +1,8 @@
 /**
- * What IMAP tells of a mail without showing it: ENVELOPE and the tree of its parts (RFC 9051 §7.5.2), with the place of each.
+ * The types of a message's ENVELOPE and MIME tree (RFC 9051 §7.5.2), with the position of each part.
  *
- * All texts are bytes as they stand in the mail, one character a byte (latin1), unfolded: a client decodes encoded words
- * itself, and what has to be shown here goes through `text.ts`.
- * Places are offsets in the body, which all recipients share; the lines in front of it are each recipient's own.
+ * Texts are the unfolded bytes of the message, in Latin-1. Clients decode encoded words themselves, and `text.ts` does so for
+ * the server. Positions are offsets in the shared body, without the per-recipient prefix.
  */
 
 /** An address, or a mark: `host` null begins the group `mailbox`, and with `mailbox` null too ends it. */

@@ -1,7 +1,7 @@
 /**
- * What Thunderbird, and programs that learned it from there, ask for: `/mail/config-v1.1.xml`.
+ * The autoconfig document (`/mail/config-v1.1.xml`) for Thunderbird and compatible clients.
  *
- * The format: https://www.bucksch.org/1/projects/thunderbird/autoconfiguration/config-file-format.html
+ * Format: https://www.bucksch.org/1/projects/thunderbird/autoconfiguration/config-file-format.html
  */
 import type { ClientService } from '../../../../runtime/config/client-services.ts';
 import { element, xml } from './xml.ts';

@@ -1,7 +1,7 @@
 /**
- * What Outlook asks for: POST `/autodiscover/autodiscover.xml`, with the address in it.
+ * The Autodiscover response for Outlook, which posts an address to `/autodiscover/autodiscover.xml`.
  *
- * The format: [MS-OXDSCLI] §2.2.3 (request), §2.2.4 (response).
+ * Format: [MS-OXDSCLI] §2.2.3 (request), §2.2.4 (response).
  */
 import type { ClientService } from '../../../../runtime/config/client-services.ts';
 import { element, textOf, xml } from './xml.ts';

@@ -1,8 +1,8 @@
 /**
- * How mail programs find out everything from an address alone: what Thunderbird and Outlook ask a domain's web server for.
+ * Serves automatic setup for Thunderbird and Outlook.
  *
- * Promises: what is told is what this node listens for; it tells of local domains only, and nothing of who has an account.
- * Leaves to others: the names in the DNS by which programs come here (`ringpost dns`).
+ * It advertises this node's listeners, answers only for hosted domains, and does not reveal which accounts exist. `ringpost
+ * dns` prints the DNS records that lead clients here.
  */
 import { type Context, Hono } from 'hono';
 import { OperationError } from '../../../../runtime/base/errors.ts';

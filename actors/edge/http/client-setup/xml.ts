@@ -1,4 +1,4 @@
-/** The little XML that setting up a mail program takes. */
+/** XML helpers for mail client setup. */
 
 export const xml = (root: string): string => `<?xml version="1.0" encoding="UTF-8"?>\n${root}\n`;
 

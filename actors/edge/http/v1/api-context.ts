@@ -1,4 +1,4 @@
-/** What the handlers of the API have at hand, and what is known of who asks. */
+/** The dependencies of the API handlers, and the authenticated caller. */
 import type { HttpBindings } from '@hono/node-server';
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';

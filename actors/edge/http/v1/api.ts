@@ -1,9 +1,8 @@
 /**
- * The HTTP API, version 1: its routes as a table, their description, and how their errors are said.
+ * Version 1 of the HTTP API: its routes, OpenAPI description and error handling.
  *
- * Promises: every route is in `/openapi.json`; every error is problem+json; no answer is kept by a cache; no other site's
- * page can use it (no CORS, and a mail is posted as a media type that no form can send).
- * Leaves to others: where it listens (`../http-edge.ts`), what a route does (one file each).
+ * Every route is in `/openapi.json`, every error is problem+json, and no response is cacheable. Pages on other origins cannot
+ * use the API: there is no CORS, and HTML forms cannot send the required media types. `../http-edge.ts` listens.
  */
 import { createRoute, OpenAPIHono, z } from '@hono/zod-openapi';
 import { OperationError } from '../../../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** Memory that requests under way may take together: whoever comes when it is spent is told to wait. */
+/** The memory budget shared by requests in progress. A request that exceeds it gets a transient error. */
 import { busyWithUploads } from './codes.ts';
 
 export class ByteBudget {

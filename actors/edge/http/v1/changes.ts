@@ -1,8 +1,7 @@
 /**
- * Changing the own mailbox: flags, moves, removal, by the same commands as mail programs use.
+ * Changes flags, moves and deletes messages, with the same mailbox commands as IMAP.
  *
- * Promises: a request that is repeated since its answer was lost changes nothing more; UIDs that are not there are passed
- * over.
+ * Missing UIDs are ignored, so repeating a request after a lost response changes nothing more.
  */
 import { z } from '@hono/zod-openapi';
 import { type MailboxAnswers, type MailboxCommand, mailboxes } from '../../../mailbox/protocol.ts';

@@ -1,8 +1,7 @@
 /**
- * A mail as it was posted, checked, before it has an id and a time: of JSON, or as it is.
+ * A validated message from a JSON or raw request, before it has an id and a time.
  *
- * Promises: with the same seed it makes the same bytes.
- * Leaves to others: whether its sender may say so (`send.ts`), and whether its recipients are there (`routing/`).
+ * The same seed always produces the same bytes. `send.ts` checks the sender, and `routing/` resolves the recipients.
  */
 import { hash } from 'node:crypto';
 import { conformantAddress, hasNonAsciiLocalPart, parseSender } from '../../../mail/address.ts';

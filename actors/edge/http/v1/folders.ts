@@ -1,8 +1,8 @@
 /**
- * The caller's own mailbox: its folders, the mails of one, and a mail as it lies there.
+ * Reads the caller's mailbox: folders, pages of messages, and raw messages.
  *
- * Promises: a page costs what it shows; a cursor stays right while mails come and go (UIDs only grow); a mail is read
- * from the store as fast as the client takes it.
+ * The cost of a page depends only on its size. A cursor stays valid while messages are added and removed, because UIDs only
+ * increase. A raw message is streamed at the client's pace.
  */
 import { z } from '@hono/zod-openapi';
 import type { Context } from 'hono';

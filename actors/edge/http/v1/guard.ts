@@ -1,8 +1,8 @@
 /**
- * Who may come in: TLS or loopback, a password or a token, and the scope that the resource needs.
+ * Authenticates a request: requires TLS or loopback, a password or token, and the scope of the endpoint.
  *
- * Promises: nothing of a request's body is read before this; a secret that came in clear from elsewhere is not looked
- * at; 401 is the same for whatever is wrong with a log-in.
+ * It runs before the body is read. Credentials sent unencrypted from another host are not evaluated. All invalid credentials
+ * get the same 401.
  */
 import type { TLSSocket } from 'node:tls';
 import type { Context, MiddlewareHandler } from 'hono';

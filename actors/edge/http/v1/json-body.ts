@@ -1,8 +1,7 @@
 /**
- * A request's JSON, read within bounds and checked against a schema, after the log-in.
+ * Reads the JSON body of an authenticated request within limits, and validates it against a schema.
  *
- * Promises: a body that a form of a web page could send is not taken for JSON, so that no page of a stranger can use a
- * browser's stored log-in.
+ * Media types that an HTML form can send are refused, so that another site cannot use a browser's stored login (CSRF).
  */
 import type { z } from '@hono/zod-openapi';
 import type { Context } from 'hono';

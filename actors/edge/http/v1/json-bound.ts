@@ -1,9 +1,8 @@
 /**
- * How intricate a JSON text may be before it is parsed: bytes alone do not bound it, since `{},{},…` becomes twenty times
+ * Limits the complexity of a JSON text before it is parsed. A size limit is not enough, because `{},{},…` takes twenty times
  * its size as objects.
  *
- * Promises: one pass over the bytes and no memory, whatever they are; a string costs nothing, however long it is.
- * Leaves to others: whether it is JSON at all.
+ * The check is one pass without allocation, and strings do not count. It does not validate the JSON.
  */
 import { tooIntricate } from './codes.ts';
 

@@ -1,4 +1,4 @@
-/** The routes of the own mailbox, with what OpenAPI says of them: folders, mails, search, changes. */
+/** The mailbox routes and their OpenAPI descriptions: folders, messages, search and changes. */
 import { createRoute, type OpenAPIHono, z } from '@hono/zod-openapi';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { changes } from './changes.ts';

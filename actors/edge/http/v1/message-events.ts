@@ -1,9 +1,8 @@
 /**
- * GET /v1/messages/{id}: what happened to a mail, from its history, as `ringpost trace` tells it.
+ * GET /v1/messages/{id}: the history of a message, as in `ringpost trace` but filtered for the caller.
  *
- * Promises: whoever sent it sees all that became of it, but not where in others' mailboxes it lies, nor to whom elsewhere
- * an address here sends it on; whoever got it sees his own copy only, so a Bcc stays one; for everybody else it is not
- * there.
+ * The sender sees every event, without the folders of other mailboxes or the targets of forwards. A recipient sees only their
+ * own copy, so Bcc recipients stay hidden. Other accounts get 404.
  */
 import { z } from '@hono/zod-openapi';
 import { formatTime } from '../../../../runtime/cli/units.ts';

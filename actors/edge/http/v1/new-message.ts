@@ -1,8 +1,8 @@
 /**
- * A mail as JSON describes it: the schema, and what it says, checked.
+ * The schema of a message in JSON.
  *
- * Promises: no text in it can break a header line or add one; every list and text has a bound; addresses are ones that
- * `parseSender` takes, in the form in which they are sent.
+ * No value can break or add a header line, and every list and header value is bounded. Addresses are validated by
+ * `parseSender` and converted to the form in which they are sent.
  */
 import { z } from '@hono/zod-openapi';
 import { OperationError } from '../../../../runtime/base/errors.ts';

@@ -1,8 +1,7 @@
 /**
- * An error as RFC 9457 says it: `application/problem+json` with the operation's own code and text.
+ * Formats errors as `application/problem+json` (RFC 9457), with their code, text and fix.
  *
- * Promises: what is transient is 503 with Retry-After, whatever its code, and 429 has it too; what is refused is 4xx; a bug tells nothing of
- * itself.
+ * Transient errors are 503 and refusals are normally 4xx. 503 and 429 carry Retry-After. Internal errors reveal no details.
  */
 import { STATUS_CODES } from 'node:http';
 import { z } from '@hono/zod-openapi';

@@ -1,8 +1,7 @@
 /**
- * Takes in the body of a request: within a size, within the memory that all requests share, and not for ever.
+ * Reads a request body within limits on size, shared memory and time.
  *
- * Promises: a client that sends too slowly is cut off; what was taken of the memory is given back
- * when `use` has ended, however it ends.
+ * A client that sends too slowly is disconnected. The memory is released when `use` returns or throws.
  */
 import type { IncomingMessage } from 'node:http';
 import { OperationError } from '../../../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** What all routes say of themselves in the same words. */
+/** OpenAPI fragments shared by all routes. */
 import type { z } from '@hono/zod-openapi';
 
 export const json = <Schema extends z.ZodType>(schema: Schema) => ({ content: { 'application/json': { schema } } });

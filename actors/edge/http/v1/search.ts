@@ -1,8 +1,8 @@
 /**
- * Finding mails of the own mailbox: by what is known of them without opening them, and of those that are left by their text.
+ * Searches the caller's mailbox, first by metadata and then by the text of the remaining candidates.
  *
- * Promises: a request looks at `scannedMax` mails and reads `readBytesMax` of them at most, and one mail more, however large the
- * mailbox is, and says where to go on; a text is found where IMAP's SEARCH finds it.
+ * A request examines at most `scannedMax` messages, reads at most `readBytesMax` plus one message, and returns a cursor. Text
+ * matches as in IMAP SEARCH.
  */
 import { z } from '@hono/zod-openapi';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';

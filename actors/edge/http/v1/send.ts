@@ -1,9 +1,8 @@
 /**
- * POST /v1/messages: a mail as JSON or as it is, taken in one commit for all recipients.
+ * POST /v1/messages: accepts a JSON or raw message in one commit for all recipients.
  *
- * Promises: 202 only when the mail is committed; the sender owns each address that the mail says it is from; an answer
- * within `answerMsMax`.
- * Leaves to others: what was posted (`draft.ts`), repetitions (`idempotency.ts`), the commit (`routing/submit.ts`).
+ * It returns 202 only after the commit, requires the caller to own every sender address, and responds within `answerMsMax`.
+ * `draft.ts` parses the request, `idempotency.ts` handles retries, and `routing/submit.ts` commits.
  */
 import type { Context } from 'hono';
 import { errorData } from '../../../../runtime/base/errors.ts';

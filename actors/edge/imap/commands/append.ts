@@ -1,7 +1,7 @@
 /**
  * APPEND (RFC 9051 §6.3.12) and MULTIAPPEND (RFC 3502): messages from the client, each with its flags and date.
  *
- * Promises: all messages of a command are stored or none is. A message that is too large is refused before it is sent, if the
+ * Guarantees: all messages of a command are stored or none is. A message that is too large is refused before it is sent, if the
  * client waits. Bytes count against the shared upload memory as they arrive, and a client that sends too slowly is cut off. OK
  * is sent when the messages are on the disks of a majority.
  */

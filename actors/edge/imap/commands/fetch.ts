@@ -1,9 +1,8 @@
 /**
  * FETCH and UID FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, §3.2.6).
  *
- * Promises: flags, UIDs and mod-sequences are told from memory; of all others the row of a message is read, and its body
- * only where a piece of it is asked for.
- * Leaves to others: what is told of a message (`../message-answers.ts`).
+ * Flags, UIDs and mod-sequences come from memory. Other items read the message's row, and only content items read its body.
+ * `../message-answers.ts` formats the responses.
  */
 import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf } from '../chosen-messages.ts';

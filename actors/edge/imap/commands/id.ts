@@ -1,4 +1,4 @@
-/** ID (RFC 2971): which program speaks. It is read and forgotten: names of programs are nobody's business. */
+/** ID (RFC 2971). The client's identification is parsed and discarded, for privacy. */
 import { command } from '../dialogue.ts';
 import { formatString } from '../syntax/response.ts';
 

@@ -1,4 +1,4 @@
-/** IDLE (RFC 9051 §6.3.13): what happens is told at once, until the client says DONE. */
+/** IDLE (RFC 9051 §6.3.13): sends updates as they happen, until the client sends DONE. */
 import { command, type Dialogue, SessionOver } from '../dialogue.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
 

@@ -1,8 +1,4 @@
-/**
- * What LOGIN and AUTHENTICATE share: who speaks.
- *
- * Leaves to others: the password, and counting wrong ones (`account/authenticate.ts`).
- */
+/** The login step shared by LOGIN and AUTHENTICATE. `account/authenticate.ts` verifies the password and throttles failures. */
 import { authenticate } from '../../../account/authenticate.ts';
 import { capabilitiesOf } from '../capabilities.ts';
 import { type Dialogue, Refusal } from '../dialogue.ts';

@@ -1,4 +1,4 @@
-/** NAMESPACE (RFC 9051 §6.3.10): one's own folders, and nobody else's. */
+/** NAMESPACE (RFC 9051 §6.3.10): there is only the personal namespace. */
 import { command } from '../dialogue.ts';
 
 export const namespace = command({

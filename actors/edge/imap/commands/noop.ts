@@ -1,4 +1,4 @@
-/** NOOP and CHECK (RFC 9051 §6.1.2, RFC 3501 §6.4.1): what has happened is asked for, and told at the end. */
+/** NOOP and CHECK (RFC 9051 §6.1.2, RFC 3501 §6.4.1): poll the mailbox for updates. */
 import { command } from '../dialogue.ts';
 
 export const noop = command({

@@ -1,7 +1,7 @@
 /**
- * Which flags a message has, as a number: most messages of a mailbox share a few sets.
+ * Interns sets of flags as numbers, because most messages of a mailbox share a few sets.
  *
- * Promises: the same flags are the same list, so that who writes lists may remember what he wrote by them.
+ * Equal sets are the same array, so callers can cache their formatted text by identity.
  */
 export class FlagSets {
   readonly #sets: (readonly string[])[] = [];

@@ -1,13 +1,11 @@
 /**
- * What one worker knows of one mailbox: UIDs, MODSEQs and flags of all its messages, fed by the change feed.
+ * A worker's copy of the UIDs, MODSEQs and flags of one mailbox, kept current by the change feed.
  *
- *     sessions ── sync ──┐                      ┌── applied at once, when the last page is there
- *                        v                      │
- *     news ──────────> [one pull at a time] ── feed pages ──> core ──> mailbox actor (wherever it lives)
+ *     sync or notification ─> one pull at a time ─> feed pages from the mailbox actor ─> applied after the last page
  *
- * Promises: after `sync` it holds all that was committed when `sync` was called, and never half of what one moment held. A
- * pull that fails leaves it as it was; the next goes on where that one ended.
- * Leaves to others: what a session is told (`selected-folder.ts`), how long a mirror lives (`mirrors.ts`).
+ * After `sync`, the mirror includes everything committed before the call, and it never shows a partial state. A failed pull
+ * leaves it unchanged, and the next pull resumes from there. `selected-folder.ts` is a session's view of it, and `mirrors.ts`
+ * manages its lifetime.
  */
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';

@@ -1,8 +1,7 @@
 /**
- * Messages that were read lately, without their bodies: a program asks for the same ones again and again, and nothing of them
- * ever changes.
+ * Caches recently read messages without their bodies. Clients request the same ones repeatedly, and they never change.
  *
- * Promises: bounded memory; the folder that was read longest ago is forgotten first.
+ * Memory is bounded. The least recently read folder is evicted first.
  */
 import { LruCache } from '../../../../runtime/base/lru-cache.ts';
 import type { FolderId, Uid } from '../../../mailbox/protocol.ts';

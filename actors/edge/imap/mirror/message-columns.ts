@@ -1,8 +1,8 @@
 /**
- * The messages of a folder by UID, 16 bytes each: UID, MODSEQ, flags.
+ * The messages of a folder in UID order, at 16 bytes each: UID, MODSEQ and flags.
  *
- * Promises: who holds on to one sees no message move in it. New messages come behind the last, and changed flags are changed in
- * place; when one has gone, there is another object with the rest.
+ * Positions in an instance never change. New messages are appended and flags are updated in place. A removal creates a new
+ * instance.
  */
 import type { ModSeq, Uid } from '../../../mailbox/protocol.ts';
 import type { FlagSets } from './flag-sets.ts';

@@ -1,9 +1,8 @@
 /**
- * The mailboxes that are open in this worker: one mirror each, shared by its sessions, and forgotten a while after the last.
+ * The open mailboxes of a worker. Sessions share one mirror per mailbox, which is kept for a while after the last one closes.
  *
- * Promises: memory for mailboxes that nobody has open is bounded. What happens elsewhere reaches whoever follows a mailbox
- * within a second; however much happens, it is asked for a few times a second.
- * Leaves to others: who may open which mailbox.
+ * Memory for unused mirrors is bounded. Changes reach a listening session within a second, at a cost of at most a few queries
+ * per second. Callers check access to the mailbox.
  */
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';

@@ -1,12 +1,11 @@
 /**
- * A folder as one session sees it (RFC 9051 §7.5.1): messages have numbers from 1 up, which change only when the session is
- * told so.
+ * One session's view of a folder (RFC 9051 §7.5.1). Sequence numbers change only when the client is notified.
  *
- *     mailbox ── feed ──> MailboxMirror (one a worker) ──> SelectedFolder (one a session) ── refresh ──> untagged answers
+ *     mailbox ── feed ──> MailboxMirror (per worker) ──> SelectedFolder (per session) ── refresh ──> untagged responses
  *
- * Promises: numbers, and what they stand for, change in `refresh` alone; what `refresh` tells, told to the client in its
- * order, makes the client's view equal to this one. A message that has gone and is not told of yet keeps its number.
- * Leaves to others: what is said on the wire; when a session may be told of what is gone.
+ * Only `refresh` changes sequence numbers. Sending its result in order brings the client's view in line with this one. An
+ * expunged message keeps its number until it is reported. The session formats the responses and decides when expunges may be
+ * sent.
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../mailbox/protocol.ts';

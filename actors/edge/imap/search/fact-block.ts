@@ -1,8 +1,7 @@
 /**
- * What is searched of some neighbouring messages without opening them: dates, sizes, the usual header fields, and marks of
- * their texts.
+ * The searchable attributes of messages with neighbouring UIDs: dates, sizes, common header fields and n-gram filters.
  *
- * The values of a field are one long string, so that ten thousand messages are searched in some twenty steps.
+ * The values of a field are joined into one string, so that searching ten thousand messages takes about twenty steps.
  */
 import type { Uid } from '../../../mailbox/protocol.ts';
 import type { AddressEntry, EnvelopeFields } from '../../../mail/mime/structure.ts';

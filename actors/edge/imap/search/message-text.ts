@@ -1,8 +1,7 @@
 /**
- * The text of a message, folded, for keys that no list of facts answers: BODY, TEXT, and HEADER of a rare field.
+ * The normalised text of a message, for BODY, TEXT and HEADER with an uncommon field.
  *
- * Promises: of a long message only its texts and headers are read, not its files; a bounded piece of each, and of
- * all together, whatever a stranger has put into it.
+ * Of a large message, only headers and text parts are read. The bytes read per part and in total are bounded.
  */
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { headerBytesMax, headerFields } from '../../../mail/header-fields.ts';

@@ -1,12 +1,12 @@
 /**
- * SEARCH over the selected folder.
+ * SEARCH over the selected folder. Keys are evaluated cheapest first:
  *
- *     key ── cheap ones first ──> flags, UIDs        the mirror
- *                                 dates, From, …     facts of the messages, remembered (`search-cache.ts`)
- *                                 BODY, TEXT         marks name candidates, which are then read
+ *     flags, UIDs        the mirror
+ *     dates, From, …     cached attributes (`search-cache.ts`)
+ *     BODY, TEXT         n-gram filters select candidates, which are then read
  *
- * Promises: the answer is that of reading every message; flags, dates, sizes and the usual header fields open no body; other
- * sessions have their turns meanwhile.
+ * The result equals that of reading every message. Flags, dates, sizes and common header fields need no body. A search yields
+ * regularly to other sessions.
  */
 import type { Uid } from '../../../mailbox/protocol.ts';
 import type { MessageFacts, NumberRange } from '../mirror/selected-folder.ts';

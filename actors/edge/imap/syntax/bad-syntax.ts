@@ -1,4 +1,4 @@
-/** What a client sent is no IMAP. The session answers `BAD` with the text; the connection lives on. */
+/** A syntax error in a command. The session responds with `BAD` and the text, and stays open. */
 export class BadSyntax extends Error {
   override readonly name: string = 'BadSyntax';
 }

@@ -1,15 +1,11 @@
 /**
- * Cuts what a client sends into commands. Pure: bytes are pushed in, inputs are taken out one after another.
+ * Splits client input into commands, without I/O.
  *
- * Promises: any bytes in any cuts give the same inputs, never an error; memory is bounded by `CommandLimits` and what was
- * pushed.
- * Leaves to others: what a command means (`argument-reader.ts` and the files of commands), holding the socket back
- * while an input is dealt with, and writing answers.
- *
- * The session's loop:
+ * The result does not depend on chunk boundaries, and no input throws. Memory is bounded by `CommandLimits` plus the pushed
+ * bytes. The session applies back-pressure and writes responses, and `argument-reader.ts` parses arguments. Usage:
  *
  *     stream.push(chunk)
- *     for (let input = stream.next(); input !== null; input = stream.next()) await deal(input)
+ *     for (let input = stream.next(); input !== null; input = stream.next()) await handle(input)
  */
 
 import { invariant } from '../../../../runtime/base/invariant.ts';

@@ -1,4 +1,4 @@
-/** What STORE is told to do (RFC 9051 §6.4.6, RFC 7162 §3.1.3). */
+/** The arguments of STORE (RFC 9051 §6.4.6, RFC 7162 §3.1.3). */
 import type { ArgumentReader } from './argument-reader.ts';
 import { BadSyntax, shown } from './bad-syntax.ts';
 
