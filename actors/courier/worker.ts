@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { randomText } from '../../runtime/base/ids.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
-import type { SourceAddress } from '../../runtime/config/sources.ts';
+import type { SourceAddress } from './config.ts';
 import { threadLogger } from '../../runtime/observe/logger.ts';
 import { runEdgeWorker } from '../../runtime/threads/worker-main.ts';
 import { submit } from '../routing/submit.ts';

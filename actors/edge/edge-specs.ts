@@ -6,13 +6,13 @@
  *     pop3       port 110, 995, where they are wanted
  */
 import { clientServicesOf } from '../../runtime/config/client-services.ts';
-import { isOpenToMail, type Listener } from '../../runtime/config/listeners.ts';
+import type { Listener } from '../../runtime/config/listeners.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
-import type { Config } from '../../runtime/config/schema.ts';
 import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificatePem } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../courier/worker.ts';
+import { isOpenToMail, type MailConfig } from './config.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
 import type { Pop3WorkerConfig } from './pop3/worker.ts';
@@ -20,7 +20,7 @@ import type { SmtpListener } from './smtp/listener.ts';
 import type { SmtpWorkerConfig } from './smtp/worker.ts';
 
 export interface EdgeFacts {
-  readonly config: Config;
+  readonly config: MailConfig;
   readonly certificate: () => CertificatePem;
   readonly dataPath: string;
   readonly version: string;
@@ -32,21 +32,24 @@ export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
   const { smtp } = facts.config;
   const listeners = smtpListeners(facts.config);
   const smtpThreads = listeners.length === 0 ? 0 : smtp.threads;
-  const smtpSpec = { entry: new URL('smtp/worker.ts', import.meta.url), config: () => smtpConfig(facts, listeners) };
+  const smtpSpec = {
+    entry: new URL('smtp/worker.ts', import.meta.url),
+    config: () => smtpWorkerConfig(facts, listeners),
+  };
   return [
     ...Array.from({ length: smtpThreads }, (_, i) => ({ name: `smtp-${i + 1}`, ...smtpSpec })),
     ...imapSpecs(facts),
     ...pop3Specs(facts),
-    { name: 'http', entry: new URL('http/worker.ts', import.meta.url), config: () => httpConfig(facts) },
+    { name: 'http', entry: new URL('http/worker.ts', import.meta.url), config: () => httpWorkerConfig(facts) },
     {
       name: 'courier',
       entry: new URL('../courier/worker.ts', import.meta.url),
-      config: () => courierConfig(facts.config),
+      config: () => courierWorkerConfig(facts.config),
     },
   ];
 }
 
-function smtpListeners({ smtp, submission, submissions }: Config): readonly SmtpListener[] {
+function smtpListeners({ smtp, submission, submissions }: MailConfig): readonly SmtpListener[] {
   const reusePort = smtp.threads > 1;
   const of = ({ host, port, tls, proxyProtocol, trusted }: Listener): SmtpListener => {
     return { host, port, tls, proxiesTrusted: proxyProtocol ? trusted : [], reusePort };
@@ -59,7 +62,7 @@ function smtpListeners({ smtp, submission, submissions }: Config): readonly Smtp
   ];
 }
 
-function smtpConfig({ config, certificate }: EdgeFacts, listeners: readonly SmtpListener[]): SmtpWorkerConfig {
+function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonly SmtpListener[]): SmtpWorkerConfig {
   const { hostname, smtp, limits } = config;
   return {
     listeners,
@@ -111,7 +114,13 @@ function pop3Specs({ config, certificate }: EdgeFacts): EdgeSpec[] {
     : [{ name: 'pop3', entry: new URL('pop3/worker.ts', import.meta.url), config: own }];
 }
 
-function httpConfig({ config, certificate, dataPath, version, endpointModules = [] }: EdgeFacts): HttpWorkerConfig {
+function httpWorkerConfig({
+  config,
+  certificate,
+  dataPath,
+  version,
+  endpointModules = [],
+}: EdgeFacts): HttpWorkerConfig {
   const { http, hostname, limits } = config;
   return {
     listeners: http.listen.map(({ host, port, tls }) => ({ host, port, tls: tls === 'none' ? tls : 'implicit' })),
@@ -128,7 +137,7 @@ function httpConfig({ config, certificate, dataPath, version, endpointModules = 
   };
 }
 
-function courierConfig(config: Config): CourierWorkerConfig {
+function courierWorkerConfig(config: MailConfig): CourierWorkerConfig {
   const { node, hostname, courier, smtp, log } = config;
   return {
     nodeId: node.id,

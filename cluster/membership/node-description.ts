@@ -1,6 +1,6 @@
 /** The description that a node reports at each start, from its configuration and version. */
-import { meshAddress } from '../../runtime/config/mesh-address.ts';
-import type { Config } from '../../runtime/config/schema.ts';
+import { meshAddress } from '../mesh/advertised-address.ts';
+import type { ClusterConfig } from './config.ts';
 import type { Duties } from './metadata/duties.ts';
 
 export interface AboutNode {
@@ -15,7 +15,7 @@ export interface AboutNode {
 }
 
 export function aboutNode(
-  { node, mesh, smtp, hostname }: Pick<Config, 'mesh' | 'node' | 'smtp' | 'hostname'>,
+  { node, mesh, smtp, hostname }: Pick<ClusterConfig, 'mesh' | 'node' | 'smtp' | 'hostname'>,
   program: Pick<AboutNode, 'version' | 'features'>,
   ownAddress?: () => string,
 ): AboutNode {

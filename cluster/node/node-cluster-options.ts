@@ -1,10 +1,10 @@
 /** What a running node's cluster is made of, and what of it can be set while it runs. */
 import type { ActorKind } from '../../runtime/actor/actor.ts';
-import type { Config } from '../../runtime/config/schema.ts';
+import type { ClusterConfig } from '../membership/config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 
 export interface NodeClusterOptions {
-  readonly config: Pick<Config, 'mesh' | 'node' | 'dns' | 'smtp' | 'hostname'>;
+  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'dns' | 'smtp' | 'hostname'>;
   /** Nobody chose `mesh.listen`: a port that is taken is no reason to stop. */
   readonly isDefaultListen: boolean;
   readonly version: string;

@@ -12,7 +12,7 @@
 import { type Explanation, explained, OperationError } from '../../runtime/base/errors.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
-import { meshAddress } from '../../runtime/config/mesh-address.ts';
+import { meshAddress } from '../mesh/advertised-address.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Inspection } from '../../runtime/node/core-target.ts';
 import type { Readings } from '../../runtime/observe/metric-table.ts';

@@ -1,12 +1,12 @@
 /** Where a node may be: what the operator says, else what the map, gossip and the last life say of it. */
-import type { Config } from '../../runtime/config/schema.ts';
+import type { ClusterConfig } from '../membership/config.ts';
 import type { MemberAddress } from '../identity/identity-files.ts';
 import type { PeerPlaces } from '../mesh/peer.ts';
 
 /** @param told by gossip */
 export function dialled(
   { id, address }: MemberAddress,
-  { dial, seeds }: Pick<Config['mesh'], 'dial' | 'seeds'>,
+  { dial, seeds }: Pick<ClusterConfig['mesh'], 'dial' | 'seeds'>,
   told: readonly string[],
 ): PeerPlaces {
   const fixed = dial.filter(({ node }) => node === id).map((each) => each.address);

@@ -6,6 +6,8 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
+import type { ConfigSchema } from '../config/load.ts';
+import type { RuntimeConfig } from '../node/config.ts';
 import type { AdminClient } from './admin-client.ts';
 import type { Permission } from './admin-row.ts';
 import type { Input } from './input.ts';
@@ -48,6 +50,7 @@ export interface Cli {
   readonly io: CliIo;
   readonly clock: Clock;
   readonly random: Random;
+  readonly configSchema: ConfigSchema<RuntimeConfig>;
   readonly isJson: boolean;
   readonly dataDirectory: string;
   /** The admin API of the node that runs on `dataDirectory`; connects when it is used first. */

@@ -3,7 +3,7 @@
  * supplies the implementation of the first two.
  */
 import { describeConfig, describeConfigJson } from '../config/describe.ts';
-import { type ConfigSources, formatConfigValues, loadConfig } from '../config/load.ts';
+import { type ConfigSources, formatConfigValues } from '../config/load.ts';
 import type { CliRow, OptionSpec } from './cli-row.ts';
 import type { Input } from './input.ts';
 
@@ -35,7 +35,7 @@ export const dataOption: OptionSpec = {
 };
 
 /**
- * What `loadConfig` takes. `--data` is the setting `data`, and goes before all other sources of it. Without `--config`, the
+ * Returns the configuration sources of a command line. `--data` is the setting `data`, and goes before all other sources of it. Without `--config`, the
  * `ringpost.toml` in the data directory is read.
  */
 export function sourcesOf(input: Input, environment: ConfigSources['env'] & object): ConfigSources {
@@ -97,11 +97,11 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       async run(cli, input) {
         const given = sourcesOf(input, cli.io.environment);
         const split = commands.splitSets?.(given.sets ?? []) ?? { node: given.sets ?? [], warnings: [] };
-        const loaded = loadConfig({ ...given, sets: split.node, alsoKnown: commands.settingNames ?? [] });
+        const loaded = cli.configSchema.load({ ...given, sets: split.node, alsoKnown: commands.settingNames ?? [] });
         const { config, sources } = loaded;
         const warnings = [...loaded.warnings, ...split.warnings];
         for (const warning of warnings) cli.note(`warning: ${warning}`);
-        const values = formatConfigValues(config);
+        const values = formatConfigValues(cli.configSchema.keys(), config);
         const from = [...sources].map(([key, source]) => `  ${key} from ${source}: ${values.get(key)}`).join('\n');
         await cli.print(
           { config, sources: Object.fromEntries(sources), warnings },
@@ -117,7 +117,8 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       options: [{ flags: '--json', summary: 'print JSON for scripts' }],
       examples: ['ringpost config describe', 'ringpost config describe --json'],
       needs: 'nothing',
-      run: (cli) => cli.io.out(`${(cli.isJson ? describeConfigJson() : describeConfig()).trimEnd()}\n`),
+      run: (cli) =>
+        cli.io.out(`${(cli.isJson ? describeConfigJson : describeConfig)(cli.configSchema.keys()).trimEnd()}\n`),
     },
   ];
 }

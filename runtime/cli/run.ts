@@ -6,7 +6,6 @@
  * An error goes to standard error with its fix and code, as JSON with `--json`. Standard output carries only the result.
  */
 import type { Clock } from '../base/clock.ts';
-import { loadConfig } from '../config/load.ts';
 import { errorData, OperationError } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import { nearest } from '../base/suggest.ts';
@@ -23,6 +22,7 @@ export interface CliSpec {
   readonly rows: readonly CliRow[];
   readonly nouns: ReadonlyMap<string, string>;
   readonly version: string;
+  readonly configSchema: Cli['configSchema'];
   readonly io: CliIo;
   readonly clock: Clock;
   readonly random: Random;
@@ -65,25 +65,26 @@ function suggestion(words: readonly string[], rows: readonly CliRow[]): string |
 }
 
 /** `--data`, else what the file of `--config` says, else RINGPOST_DATA, else the default. */
-function dataDirectoryOf(input: Input, environment: CliIo['environment']): string {
+function dataDirectoryOf(input: Input, { io: { environment }, configSchema }: CliSpec): string {
   const data = input.option('data');
   if (data !== null) return data;
   const file = input.option('config');
   // Without a file the rest of the environment is not looked at: a slip in it is the node's business, not ours.
   if (file === null) return environment.RINGPOST_DATA || defaultDataDirectory;
-  return loadConfig({ file, env: environment }).config.data;
+  return configSchema.load({ file, env: environment }).config.data;
 }
 
 const defaultDataDirectory = './data';
 
 function cliOf(spec: CliSpec, input: Input, opened: AdminClient[]): Cli {
-  const { io, clock, random } = spec;
+  const { io, clock, random, configSchema } = spec;
   const isJson = input.flag('json');
-  const dataDirectory = (): string => dataDirectoryOf(input, io.environment);
+  const dataDirectory = (): string => dataDirectoryOf(input, spec);
   return {
     io,
     clock,
     random,
+    configSchema,
     isJson,
     get dataDirectory() {
       return dataDirectory();

@@ -1,16 +1,15 @@
 /** The reference of all keys, printed from the schema: `ringpost config describe`. */
-import { type ConfigKey, configKeys } from './keys.ts';
-import { thisMachine } from './load.ts';
+import type { ConfigKey } from './schema.ts';
 
 const widthMax = 100;
 
 /** For people. */
-export function describeConfig(keys: readonly ConfigKey[] = configKeys(thisMachine())): string {
+export function describeConfig(keys: readonly ConfigKey[]): string {
   return keys.map(describeKey).join('\n');
 }
 
 /** For programs: a JSON array, one object a key. */
-export function describeConfigJson(keys: readonly ConfigKey[] = configKeys(thisMachine())): string {
+export function describeConfigJson(keys: readonly ConfigKey[]): string {
   const rows = keys.map(({ key, variable, defaultText, form, does }) => ({
     key,
     environment: variable,

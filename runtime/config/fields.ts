@@ -6,9 +6,13 @@ import { z } from 'zod';
 import { durationQuantity, type Quantity, sizeQuantity, unitWarning } from '../base/quantities.ts';
 import { formatSize } from '../base/sizes.ts';
 
-/** What the reference prints of a key. */
+export const kibibyte = 1024;
+export const mebibyte = 1024 * kibibyte;
+export const gibibyte = 1024 * mebibyte;
+
+/** What the reference prints for a key. */
 export interface FieldFacts {
-  /** What it does, why one would change it, and what turning it up costs. Whole sentences. */
+  /** What it does, when to change it, and the cost of raising it, in complete sentences. */
   readonly does: string;
   /** What is allowed, to complete "it must be …". */
   readonly form: string;
@@ -36,7 +40,7 @@ export interface FieldOptions<T> {
   readonly unit?: FieldUnit;
 }
 
-/** Throws of a reading carry a text that says more than `form` does. */
+/** Thrown by a reading to explain more than `form` does. */
 export class InvalidValueError extends Error {}
 
 export function field<T>(options: FieldOptions<T>): z.ZodType<T> {
@@ -117,7 +121,7 @@ export function count(o: Common & Range): z.ZodType<number> {
   const { min, max } = o;
   return field({
     ...o,
-    form: `a whole number from ${min} to ${max}`,
+    form: `an integer from ${min} to ${max}`,
     read: (value) => within(o, typeof value === 'string' && /^\d{1,15}$/.test(value.trim()) ? Number(value) : value),
   });
 }

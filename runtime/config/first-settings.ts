@@ -25,7 +25,7 @@ export function readFirstSettings(dataDirectory: string): readonly string[] {
     const sets: unknown = JSON.parse(readFileSync(path, 'utf8'));
     if (Array.isArray(sets) && sets.every((set) => typeof set === 'string')) return sets;
   } catch {
-    // It is no JSON: said below.
+    // Invalid JSON is reported below.
   }
   throw firstSettingsDamaged(path);
 }

@@ -62,7 +62,7 @@ export function seedPlaces(o: Facts): z.ZodType<readonly string[]> {
     ...o,
     default: '',
     form:
-      'HOST:PORT, the name of SRV records such as _ringpost._tcp.example.net, or file:/PATH, several of them with commas or as ' +
+      'HOST:PORT, an SRV name such as _ringpost._tcp.example.net, or file:/PATH, several separated by commas or as ' +
       'a list, or empty',
     read: (value) => entriesOf(value)?.map(usualSeed),
   });
@@ -85,10 +85,7 @@ export function parseSeed(text: string): Seed | null {
 /** @throws InvalidValueError */
 function usualSeed(text: string): string {
   const seed = parseSeed(text.trim());
-  if (seed === null)
-    throw new InvalidValueError(
-      `${JSON.stringify(text)} is no host with a port, no name of SRV records and no file:/PATH`,
-    );
+  if (seed === null) throw new InvalidValueError(`${JSON.stringify(text)} is not HOST:PORT, an SRV name or file:/PATH`);
   return seed.kind === 'host' ? formatHostPort(seed) : text.trim();
 }
 
@@ -97,7 +94,7 @@ export function nodeAddresses(o: Facts): z.ZodType<readonly NodeAddress[]> {
   return field({
     ...o,
     default: '',
-    form: 'NODE=HOST:PORT such as n2=192.0.2.2:2580, several of them with commas or as a list, or empty',
+    form: 'NODE=HOST:PORT such as n2=192.0.2.2:2580, several separated by commas or as a list, or empty',
     read: (value) => entriesOf(value)?.map(nodeAddress),
   });
 }
@@ -106,14 +103,14 @@ function nodeAddress(entry: string): NodeAddress {
   const equals = entry.indexOf('=');
   const node = entry.slice(0, Math.max(0, equals)).trim();
   if (!nodePattern.test(node))
-    throw new InvalidValueError(`${JSON.stringify(entry)} does not begin with the name of a node and "="`);
+    throw new InvalidValueError(`${JSON.stringify(entry)} does not begin with a node name and "="`);
   return { node, address: usual(entry.slice(equals + 1)) };
 }
 
 /** @throws InvalidValueError */
 function usual(text: string): string {
   const found = parseHostPort(text);
-  if (found === null) throw new InvalidValueError(`${JSON.stringify(text)} is no host with a port`);
+  if (found === null) throw new InvalidValueError(`${JSON.stringify(text)} is not a host with a port`);
   return formatHostPort(found);
 }
 
@@ -121,7 +118,8 @@ function usual(text: string): string {
 export function entriesOf(value: unknown): readonly string[] | undefined {
   const entries = typeof value === 'string' ? value.split(/[\s,]+/).filter((each) => each !== '') : value;
   if (!Array.isArray(entries) || !entries.every((each) => typeof each === 'string')) return undefined;
-  if (entries.length > entriesMax) throw new InvalidValueError(`${entries.length} are more than ${entriesMax}`);
+  if (entries.length > entriesMax)
+    throw new InvalidValueError(`the list has ${entries.length} entries, and the limit is ${entriesMax}`);
   return entries;
 }
 

@@ -1,21 +1,18 @@
 /**
- * A node's configuration from its four sources. The later wins:
+ * Loads the configuration of a node from four sources. A later source overrides an earlier one:
  *
- *     default  <  TOML file  <  environment (RINGPOST_SMTP_LISTEN)  <  --set smtp.listen=…
+ *     default  <  TOML file  <  environment (RINGPOST_LOG_LEVEL)  <  --set log.level=…
  *
- * The file is the one that is named, else (where it is asked for) the `ringpost.toml` in the data directory.
- *
- * Promises: a key that does not exist is an error that names the nearest one, and a bad value is an error that names the
- * key, where the value came from and what is allowed. All bad values are named at once.
+ * The file is the one that is named or, on request, `ringpost.toml` in the data directory. An unknown key is an error that suggests
+ * the nearest one. An invalid value is an error that names the key, its source and the allowed values, and all invalid values are
+ * reported together.
  */
 import { availableParallelism, hostname } from 'node:os';
 import { unitWarning } from '../base/quantities.ts';
 import { nearest } from '../base/suggest.ts';
 import { badConfigSet, badConfigValue, dataInNodeFile, settingInConfigFile, unknownConfigKey } from './codes.ts';
-import { type ConfigKey, configKeys, variablePrefix } from './keys.ts';
-import { isLoopback } from './loopback.ts';
 import { findNodeFile } from './node-file.ts';
-import { type Config, configSchema, type Machine } from './schema.ts';
+import { type ConfigKey, type ConfigOf, type ConfigPart, keysOfParts, type Machine, variablePrefix } from './schema.ts';
 import { readTomlFile } from './toml-file.ts';
 
 export interface ConfigSources {
@@ -26,14 +23,14 @@ export interface ConfigSources {
   /** `key=value`, from --set. */
   readonly sets?: readonly string[];
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** What `--set` knows beside the node's keys, and whoever calls has taken out: for suggestions only. */
+  /** Names of cluster-wide settings, which the caller has removed from `sets`. They are used only in error messages. */
   readonly alsoKnown?: readonly string[];
-  /** Other defaults than the schema's, by key: what a subcommand such as `quickstart` means by its name. */
+  /** Overrides of the declared defaults by key, for a command such as `quickstart`. */
   readonly defaults?: Readonly<Record<string, string | number>>;
   readonly machine?: Machine;
 }
 
-export interface LoadedConfig {
+export interface LoadedConfig<Config = unknown> {
   readonly config: Config;
   /** Key -> where its value came from, for `ringpost config check`. */
   readonly sources: ReadonlyMap<string, string>;
@@ -52,10 +49,23 @@ interface Given {
   readonly source: string;
 }
 
-/** @throws {OperationError} any code of `codes.ts` */
-export function loadConfig(from: ConfigSources = {}): LoadedConfig {
-  const machine = from.machine ?? thisMachine();
-  const keys = configKeys(machine);
+/** The keys of all subsystems. */
+export interface ConfigSchema<Config> {
+  /** Lists the keys in the order of their declaration. */
+  keys(machine?: Machine): ConfigKey[];
+  /** @throws {OperationError} any code of `codes.ts` */
+  load(from?: ConfigSources): LoadedConfig<Config>;
+}
+
+export function schemaOfParts<const Parts extends readonly ConfigPart[]>(parts: Parts): ConfigSchema<ConfigOf<Parts>> {
+  return {
+    keys: (machine = thisMachine()) => keysOfParts(parts, machine),
+    load: (from = {}) => loadConfig(parts, from) as LoadedConfig<ConfigOf<Parts>>,
+  };
+}
+
+function loadConfig(parts: readonly ConfigPart[], from: ConfigSources): LoadedConfig {
+  const keys = keysOfParts(parts, from.machine ?? thisMachine());
   const names = { keys, settings: from.alsoKnown ?? [] };
   const given = new Map<string, Given>();
   const warnings: string[] = [];
@@ -65,17 +75,17 @@ export function loadConfig(from: ConfigSources = {}): LoadedConfig {
   if (from.file !== undefined) takeFile(from.file, names, given);
   takeEnvironment(from.env ?? {}, keys, given, warnings);
   for (const set of from.sets ?? []) takeSet(set, keys, given, names.settings);
-  if (from.file === undefined && from.withNodeFile === true) takeNodeFile(names, beforeFile, given, machine);
-  const config = parsed(given, machine);
-  checkRelations(config);
-  warnings.push(...doubts(config), ...unitWarnings(keys, given));
+  if (from.file === undefined && from.withNodeFile === true) takeNodeFile(names, beforeFile, given);
+  const config = parsed(keys, given);
+  for (const part of parts) part.check?.(config);
+  warnings.push(...parts.flatMap((part) => part.warnings?.(config) ?? []), ...unitWarnings(keys, given));
   return { config, warnings, sources: new Map([...given].map(([key, { source }]) => [key, source])) };
 }
 
 /** Returns the value of each key as text, with its unit where it has one. */
-export function formatConfigValues(config: Config, machine: Machine = thisMachine()): ReadonlyMap<string, string> {
+export function formatConfigValues(keys: readonly ConfigKey[], config: unknown): ReadonlyMap<string, string> {
   return new Map(
-    configKeys(machine).map(({ key, unit }) => {
+    keys.map(({ key, unit }) => {
       const value = key
         .split('.')
         .reduce<unknown>((section, name) => (section as Record<string, unknown>)[name], config);
@@ -109,13 +119,8 @@ function takeFile(path: string, names: KnownNames, given: Map<string, Given>): v
 }
 
 /** The data directory is known only when the other sources are; then the file goes below them, as any file does. */
-function takeNodeFile(
-  names: KnownNames,
-  beforeFile: ReadonlyMap<string, Given>,
-  given: Map<string, Given>,
-  machine: Machine,
-): void {
-  const data = given.get('data')?.value ?? configSchema(machine).shape.data.parse(undefined);
+function takeNodeFile(names: KnownNames, beforeFile: ReadonlyMap<string, Given>, given: Map<string, Given>): void {
+  const data = given.get('data')?.value ?? names.keys.find(({ key }) => key === 'data')?.field.parse(undefined);
   const path = typeof data === 'string' ? findNodeFile(data) : undefined;
   if (path === undefined) return;
   const inFile = new Map<string, Given>();
@@ -150,8 +155,8 @@ function takeTable(
 }
 
 /**
- * An unknown variable is only a warning: whoever starts us may set some of that name for purposes of his own
- * (Kubernetes sets RINGPOST_PORT_25_TCP for a service called ringpost).
+ * An unknown variable is only a warning, because other software sets variables with this prefix: Kubernetes sets
+ * RINGPOST_PORT_25_TCP for a service called ringpost.
  */
 function takeEnvironment(
   env: Readonly<Record<string, string | undefined>>,
@@ -170,9 +175,7 @@ function takeEnvironment(
       variable,
       keys.map((each) => each.variable),
     );
-    warnings.push(
-      `the variable ${variable} is none of ours and is ignored${near === null ? '' : `; did you mean ${near}?`}`,
-    );
+    warnings.push(`Ignoring unknown environment variable ${variable}.${near === null ? '' : ` Did you mean ${near}?`}`);
   }
 }
 
@@ -188,39 +191,22 @@ function takeSet(
   given.set(key, { value: set.slice(equals + 1).trim(), source: '--set' });
 }
 
-function parsed(given: ReadonlyMap<string, Given>, machine: Machine): Config {
-  const schema = configSchema(machine);
-  // Every section is there, so that the keys in it get their defaults.
-  const tree: Record<string, unknown> = {};
-  for (const { key } of configKeys(machine)) put(tree, key.split('.'), given.get(key));
-  const result = schema.safeParse(tree);
-  if (result.success) return result.data;
-  const lines = result.error.issues.map(({ path, message }) => {
-    const key = path.join('.');
+function parsed(keys: readonly ConfigKey[], given: ReadonlyMap<string, Given>): unknown {
+  const config: Record<string, unknown> = {};
+  const problems: string[] = [];
+  for (const { key, field } of keys) {
     const { value, source } = given.get(key) ?? { value: undefined, source: 'default' };
-    return `${source}: ${key} cannot be ${JSON.stringify(value)}: ${message}`;
-  });
-  throw badConfigValue(lines.join('\n'));
+    const result = field.safeParse(value);
+    if (result.success) put(config, key.split('.'), result.data);
+    else problems.push(`${source}: ${key} cannot be ${JSON.stringify(value)}: ${result.error.issues[0]?.message}.`);
+  }
+  if (problems.length > 0) throw badConfigValue(problems.join('\n'));
+  return config;
 }
 
-function put(tree: Record<string, unknown>, [name, ...rest]: readonly string[], given: Given | undefined): void {
-  if (name === undefined) return;
-  if (rest.length > 0) put((tree[name] ??= {}) as Record<string, unknown>, rest, given);
-  else if (given !== undefined) tree[name] = given.value;
-}
-
-function checkRelations({ limits, smtp, tls }: Config): void {
-  if (limits.messageBytesMax > limits.dataBufferBytesMax) {
-    throw badConfigValue('limits.messageBytesMax is above limits.dataBufferBytesMax: no such mail could be received');
-  }
-  if (smtp.connectionsPerClientMax > smtp.connectionsMax) {
-    throw badConfigValue(
-      'smtp.connectionsPerClientMax is above smtp.connectionsMax: raise the second or lower the first',
-    );
-  }
-  if ((tls.certificate === '') !== (tls.key === '')) {
-    throw badConfigValue('tls.certificate and tls.key belong together: set both, or none for a certificate of our own');
-  }
+function put(tree: Record<string, unknown>, [name = '', ...rest]: readonly string[], value: unknown): void {
+  if (rest.length > 0) put((tree[name] ??= {}) as Record<string, unknown>, rest, value);
+  else tree[name] = value;
 }
 
 function unitWarnings(keys: readonly ConfigKey[], given: ReadonlyMap<string, Given>): string[] {
@@ -230,18 +216,4 @@ function unitWarnings(keys: readonly ConfigKey[], given: ReadonlyMap<string, Giv
     const warning = unitWarning(unit.quantity, String(value), unit.max);
     return warning === null ? [] : [`${key}: ${warning}`];
   });
-}
-
-function doubts({ hostname: name, http }: Config): string[] {
-  const found: string[] = [];
-  if (!name.includes('.')) {
-    found.push(
-      `hostname "${name}" is not fully qualified: other servers may refuse our mail; set hostname = "mail.example.org"`,
-    );
-  }
-  for (const { host, port, tls } of http.listen) {
-    if (tls === 'none' && !isLoopback(host))
-      found.push(`http.listen ${host}:${port} is in clear: passwords cross the network readable`);
-  }
-  return found;
 }

@@ -1,9 +1,8 @@
 /**
- * `ringpost.toml` in a data directory: what its node was given with `--set` when it was made, so that `ringpost start --data DIR`
- * needs no more words. An operator may edit it, or write it before the node is made.
+ * `ringpost.toml` in a data directory. It keeps the keys that were given with `--set` when the node was created, so that
+ * `ringpost start --data DIR` needs no other options. An operator may edit it, or write it before the node is created.
  *
- * Promises: it is replaced as a whole; keys that are in it and not given stay.
- * Leaves to others: reading it as a configuration (`load.ts`), what keys mean (`schema.ts`).
+ * The file is replaced atomically, and keys that are not given again are kept. `load.ts` reads it as a configuration.
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,11 +19,11 @@ export function findNodeFile(dataDirectory: string): string | undefined {
 }
 
 /**
- * @param sets `key=value`, checked already by `loadConfig`; `data` is not kept, since the file is where the data are
+ * @param sets `key=value`, checked already by loading them; `data` is not kept, since the file is where the data are
  * @returns the path of the file, or null when there was nothing to keep
  * @throws {OperationError} `badConfigFile`, `badConfigSet`
  */
-export function keepInNodeFile(dataDirectory: string, sets: readonly string[], program = 'ringpost'): string | null {
+export function keepInNodeFile(dataDirectory: string, sets: readonly string[]): string | null {
   const path = join(dataDirectory, nodeFileName);
   const before = existsSync(path) ? readTomlFile(path) : {};
   const after = structuredClone(before);
@@ -35,7 +34,7 @@ export function keepInNodeFile(dataDirectory: string, sets: readonly string[], p
     if (key !== 'data') put(after, key.split('.'), set.slice(equals + 1).trim());
   }
   if (Object.keys(after).length === 0) return null;
-  const text = `${header(program)}\n${stringify(after)}`;
+  const text = `${header}\n${stringify(after)}`;
   if (JSON.stringify(after) === JSON.stringify(before)) return path;
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 });
   writeFileSync(`${path}.new`, text.endsWith('\n') ? text : `${text}\n`, { mode: 0o600, flush: true });
@@ -43,21 +42,23 @@ export function keepInNodeFile(dataDirectory: string, sets: readonly string[], p
   return path;
 }
 
-/** Whether nobody has edited the file since it was written here: then nothing is lost when it is written anew. */
-export function isNodeFileOwn(dataDirectory: string, program = 'ringpost'): boolean {
+/** Whether the file is absent or unedited since it was generated, so that rewriting it loses nothing. */
+export function isNodeFileOwn(dataDirectory: string): boolean {
   const path = join(dataDirectory, nodeFileName);
-  return (
-    !existsSync(path) ||
-    readFileSync(path, 'utf8').trim() === `${header(program)}\n${stringify(readTomlFile(path))}`.trim()
-  );
+  if (!existsSync(path)) return true;
+  const text = readFileSync(path, 'utf8').trim();
+  const keys = stringify(readTomlFile(path));
+  return [header, firstReleaseHeader].some((each) => text === `${each}\n${keys}`.trim());
 }
 
-const header = (program: string): string =>
-  [
-    '# What belongs to the node of this directory. Read by `start --data` when no --config is given; edit it freely.',
-    `# \`${program} config describe\` lists all keys. What holds for the whole cluster is in \`${program} settings\`.`,
-    '',
-  ].join('\n');
+const header =
+  '# Configuration of the node in this directory. `start --data` reads it unless --config is given. You can edit it.\n' +
+  '# `ringpost config describe` lists all keys. `ringpost settings` lists the cluster-wide settings.\n';
+
+/** Files that the first release generated begin with this text. */
+const firstReleaseHeader =
+  '# What belongs to the node of this directory. Read by `start --data` when no --config is given; edit it freely.\n' +
+  '# `ringpost config describe` lists all keys. What holds for the whole cluster is in `ringpost settings`.\n';
 
 /** A key that was written in the middle of a table goes there, else tables are made. */
 function put(table: TomlTable, [name = '', ...rest]: readonly string[], value: string): void {

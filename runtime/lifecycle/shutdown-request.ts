@@ -1,18 +1,18 @@
-/** An end that the node comes to by itself, without a signal. */
+/** A request from inside the node to stop or restart, as opposed to a signal. */
 export class ShutdownRequest {
-  readonly #come = Promise.withResolvers<void>();
-  isToBeginAgain = false;
+  readonly #requested = Promise.withResolvers<void>();
+  isRestart = false;
 
-  get has(): Promise<void> {
-    return this.#come.promise;
+  get requested(): Promise<void> {
+    return this.#requested.promise;
   }
 
-  forGood(): void {
-    this.#come.resolve();
+  stop(): void {
+    this.#requested.resolve();
   }
 
-  toBeginAgain(): void {
-    this.isToBeginAgain = true;
-    this.#come.resolve();
+  restart(): void {
+    this.isRestart = true;
+    this.#requested.resolve();
   }
 }

@@ -1,28 +1,19 @@
 /**
- * Whether the configured addresses can be listened on, asked before the workers are started.
+ * Checks that the configured addresses are free before the workers start.
  *
- * Promises: an address that is taken, or not ours to take, is refused with its key and its cure; so is one that another
- * node holds with several SMTP threads, which would otherwise share its connections with us (SO_REUSEPORT).
- * Leaves to others: listening. Whoever takes the address between our look and theirs makes them fail instead.
+ * An address that is in use or not permitted is rejected with its key and a fix. This includes an address that another node holds
+ * with SO_REUSEPORT, where both nodes would otherwise share the connections. A program that takes the address after this check makes
+ * the worker fail instead.
  */
 import { createServer } from 'node:net';
 import type { OperationError } from '../base/errors.ts';
 import type { Listener } from '../config/listeners.ts';
-import type { Config } from '../config/schema.ts';
 import { addressNotHere, addressNotPermitted, addressTaken, addressUnusable } from './codes.ts';
 
-const sections = ['smtp', 'submission', 'submissions', 'imap', 'imaps', 'pop3', 'pop3s', 'http'] as const;
-
-/** For a node that takes no mail and hands out none; what is left is the admin socket. */
-export function withoutAddresses(config: Config): Config {
-  const closed = sections.map((section) => [section, { ...config[section], listen: [] }] as const);
-  return { ...config, ...Object.fromEntries(closed) };
-}
-
 /** @throws {OperationError} `addressTaken`, `addressNotPermitted`, `addressNotHere`, `addressUnusable` */
-export async function requireFreeAddresses(config: Pick<Config, (typeof sections)[number]>): Promise<void> {
-  for (const section of sections) {
-    for (const listener of config[section].listen) await requireFree(`${section}.listen`, listener);
+export async function requireFreeAddresses(listenersByKey: ReadonlyMap<string, readonly Listener[]>): Promise<void> {
+  for (const [key, listeners] of listenersByKey) {
+    for (const listener of listeners) await requireFree(key, listener);
   }
 }
 

@@ -11,7 +11,7 @@ import { invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
 import { systemRandom } from '../base/random.ts';
 import { CorruptRowError } from '../codec/row.ts';
-import type { Config } from '../config/schema.ts';
+import type { Listener } from '../config/listeners.ts';
 import { type NodeCertificate, openCertificate } from '../lifecycle/certificate.ts';
 import { Stages } from '../lifecycle/stages.ts';
 import { type LoopDelay, watchLoopDelay } from '../observe/event-loop.ts';
@@ -22,6 +22,7 @@ import type { CertificatePem } from '../threads/control-channel.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
 import { LocalCore } from '../threads/local-core.ts';
+import type { RuntimeConfig } from './config.ts';
 import { type Core, type CoreOptions, openCore } from './core.ts';
 import { coreTarget, type Inspection, type Topic } from './core-target.ts';
 import type { Edges } from './edges.ts';
@@ -38,7 +39,9 @@ export interface ReadingSource {
 }
 
 export interface NodeOptions {
-  readonly config: Config;
+  readonly config: RuntimeConfig;
+  /** The addresses that the edges will listen on, by configuration key. */
+  readonly listeners: ReadonlyMap<string, readonly Listener[]>;
   readonly version: string;
   readonly kinds: ReadonlyMap<string, ActorKind>;
   /** The metrics of all subsystems, which include those of the runtime. */
@@ -254,7 +257,7 @@ export class Node {
   }
 
   async #startEdges(): Promise<void> {
-    await requireFreeAddresses(this.#o.config);
+    await requireFreeAddresses(this.#o.listeners);
     await this.#o.beforeEdges?.();
     const crashes = this.#counts.counter('ringpost_worker_crashes_total', 'edge');
     await this.#o.edges.start({ target: this.#target!, onCrash: () => crashes.add() });

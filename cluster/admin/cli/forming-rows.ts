@@ -3,11 +3,14 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readSecret } from '../../../runtime/cli/io.ts';
 import { configOptions, dataOption, sourcesOf } from '../../../runtime/cli/node-rows.ts';
+import type { ConfigSchema } from '../../../runtime/config/load.ts';
+import type { ClusterConfig } from '../../membership/config.ts';
 import { nodeNameMissing, settingAtJoin, tokenMissing } from './codes.ts';
 import type { Formed, JoinOrder } from './forming.ts';
 import { dryRun, notePlan } from './member-rows.ts';
 
 export interface FormingCommands {
+  readonly configSchema: ConfigSchema<ClusterConfig>;
   /** Of the program. */
   readonly version: string;
   readonly features: () => Promise<readonly string[]>;
@@ -48,6 +51,7 @@ function initRow(commands: FormingCommands): CliRow {
       // What makes a node is loaded by those two commands alone: most of the others are over before it would be read.
       const { formCluster } = await import('./forming.ts');
       const formed = await formCluster({
+        configSchema: commands.configSchema,
         sources: { ...sources, sets: node, alsoKnown: commands.settingNames },
         node: input.option('node'),
         clock: cli.clock,
@@ -98,6 +102,7 @@ function joinRow(commands: FormingCommands): CliRow {
       const token = await tokenIn(cli, input);
       const { joinCluster, planJoining } = await import('./forming.ts');
       const order: JoinOrder = {
+        configSchema: commands.configSchema,
         sources: { ...sources, sets: node, alsoKnown: commands.settingNames },
         node: name,
         address: input.argument('host:port'),

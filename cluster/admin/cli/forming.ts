@@ -12,11 +12,11 @@ import { nodeId, randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { parseHostPort } from '../../../runtime/config/host-ports.ts';
-import { type ConfigSources, loadConfig } from '../../../runtime/config/load.ts';
+import type { ConfigSchema, ConfigSources } from '../../../runtime/config/load.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
-import { meshAddress } from '../../../runtime/config/mesh-address.ts';
+import { meshAddress } from '../../mesh/advertised-address.ts';
 import { keepInNodeFile } from '../../../runtime/config/node-file.ts';
-import type { Config } from '../../../runtime/config/schema.ts';
+import type { ClusterConfig } from '../../membership/config.ts';
 import { shardCountOfNewCluster } from '../../../runtime/node/core.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
 import { prepareFounding } from '../../identity/founding.ts';
@@ -37,6 +37,7 @@ import {
 } from './codes.ts';
 
 export interface FormingOrder {
+  readonly configSchema: ConfigSchema<ClusterConfig>;
   /** Those of the node alone; settings of the cluster are taken out. */
   readonly sources: ConfigSources;
   /** Null: what the configuration says. */
@@ -107,7 +108,7 @@ export async function planJoining(order: JoinOrder): Promise<{ readonly node: st
 }
 
 /** All that can be refused without a member, before anything is written. */
-function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: Config) {
+function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: ClusterConfig) {
   const { id: node, zone, host, keepsMail } = config.node;
   const options: JoinOptions = {
     address,
@@ -136,19 +137,19 @@ function againstRoom(plan: MemberPlan, roomBytes: number): MemberPlan {
 }
 
 /** `--node` is the key `node.id` by a shorter name. */
-function configOf({ sources, node }: FormingOrder): Config {
-  const { config } = loadConfig({
+function configOf({ configSchema, sources, node }: FormingOrder): ClusterConfig {
+  const { config } = configSchema.load({
     ...sources,
     sets: [...(sources.sets ?? []), ...(node === null ? [] : [`node.id=${node}`])],
   });
   if (sources.file === undefined) return config;
-  const atStart = loadConfig({ ...sources, sets: [] }).config.node.id;
+  const atStart = configSchema.load({ ...sources, sets: [] }).config.node.id;
   if (atStart !== config.node.id) throw nodeIdNotInFile(sources.file, config.node.id);
   return config;
 }
 
 /** Where a file is named, the node will start by that file. */
-function keep({ sources }: FormingOrder, { data, node }: Config): string | null {
+function keep({ sources }: FormingOrder, { data, node }: ClusterConfig): string | null {
   if (sources.file !== undefined) return null;
   return keepInNodeFile(data, [...(sources.sets ?? []), `node.id=${node.id}`]);
 }
@@ -164,7 +165,7 @@ async function requireNoNode(path: string, clock: Clock): Promise<void> {
 const localhostNames = ['localhost', '127.0.0.1'];
 
 /** The others have to reach it, and where they are told to must not be somebody else. */
-function requireReachable(config: Config, joined: string): string {
+function requireReachable(config: ClusterConfig, joined: string): string {
   const member = parseHostPort(joined);
   if (member === null) throw badJoinTarget(joined);
   const address = meshAddress(config);

@@ -7,9 +7,10 @@ import { joinTokenCreate } from '../endpoints.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
+import type { ConfigSchema } from '../../../runtime/config/load.ts';
 import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
-import { meshAddress } from '../../../runtime/config/mesh-address.ts';
+import type { ClusterConfig } from '../../membership/config.ts';
+import { meshAddress } from '../../mesh/advertised-address.ts';
 import type { MadeToken } from '../status/report.ts';
 
 const rowName = 'token create';
@@ -17,11 +18,11 @@ const expiresMsDefault = 3_600_000;
 const expiresMsMax = 30 * 24 * 3_600_000;
 
 /** The same rows, but for the one that also makes tokens for nodes. */
-export function withJoinTokens(rows: readonly CliRow[]): readonly CliRow[] {
-  return rows.map((row) => (row.name === rowName ? withJoinToken(row) : row));
+export function withJoinTokens(rows: readonly CliRow[], configSchema: ConfigSchema<ClusterConfig>): readonly CliRow[] {
+  return rows.map((row) => (row.name === rowName ? withJoinToken(row, configSchema) : row));
 }
 
-function withJoinToken(row: CliRow): CliRow {
+function withJoinToken(row: CliRow, configSchema: ConfigSchema<ClusterConfig>): CliRow {
   const [address] = row.args ?? [];
   return {
     ...row,
@@ -33,16 +34,17 @@ function withJoinToken(row: CliRow): CliRow {
       { name: '[address]', summary: `${address?.summary ?? 'address of the account'}; omit it to create a join token` },
     ],
     examples: [...row.examples, 'ringpost token create --expires 1h'],
-    run: (cli, input) => (input.argumentOr('address', null) === null ? create(cli, input) : row.run(cli, input)),
+    run: (cli, input) =>
+      input.argumentOr('address', null) === null ? create(cli, input, configSchema) : row.run(cli, input),
   };
 }
 
-async function create(cli: Cli, input: Input): Promise<void> {
+async function create(cli: Cli, input: Input, configSchema: ConfigSchema<ClusterConfig>): Promise<void> {
   for (const name of ['scope', 'label']) {
     if (input.option(name) !== null)
       throw wrongUsage(`--${name} applies only to account tokens and requires an address.`);
   }
-  const made = await tokenOf(cli, expiryOf(cli, input));
+  const made = await tokenOf(cli, expiryOf(cli, input), configSchema);
   if (cli.isJson)
     return cli.print({ token: made.token, expiresAt: formatTime(made.expiresMs), address: made.address }, () => '');
   await cli.io.out(`${made.token}\n`);
@@ -59,14 +61,14 @@ async function create(cli: Cli, input: Input): Promise<void> {
 }
 
 /** From the node that runs; where none does, in its directory, and the node takes it over when it starts. */
-async function tokenOf(cli: Cli, expiresInMs: number): Promise<MadeToken> {
+async function tokenOf(cli: Cli, expiresInMs: number, configSchema: ConfigSchema<ClusterConfig>): Promise<MadeToken> {
   try {
     return await cli.node.call(joinTokenCreate, { expiresInMs });
   } catch (error) {
     if (!(error instanceof OperationError) || error.code !== 'notRunning') throw error;
     const { makePendingToken } = await import('../pending-tokens.ts');
     const { dataDirectory: directory, clock, random } = cli;
-    const { config } = loadConfig({ sets: [`data=${directory}`], withNodeFile: true });
+    const { config } = configSchema.load({ sets: [`data=${directory}`], withNodeFile: true });
     const made = await makePendingToken({ directory, expiresInMs, clock, random });
     cli.note('This node is not running. The token becomes valid when the node starts.');
     return { ...made, address: meshAddress(config) };

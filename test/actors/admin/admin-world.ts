@@ -27,6 +27,7 @@ import { openCore } from '../../../runtime/node/core.ts';
 import { readBody } from '../../../runtime/store/body-rows.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
 export type Inspection = (argument: unknown) => unknown;
 
@@ -162,6 +163,7 @@ export async function say(
   };
   const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
   const status = await runCli(words, {
+    configSchema,
     rows: [...node, ...mailCliRows],
     nouns: new Map([...nodeNouns, ...mailNouns]),
     version: '1.2.3',

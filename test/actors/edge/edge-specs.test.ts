@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { edgeSpecs } from '../../../actors/edge/edge-specs.ts';
 import type { SmtpWorkerConfig } from '../../../actors/edge/smtp/worker.ts';
 import { clientServicesOf } from '../../../runtime/config/client-services.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
 function doors(...sets: string[]): string[] {
-  const { config } = loadConfig({ sets: ['smtp.threads=1', ...sets] });
+  const { config } = configSchema.load({ sets: ['smtp.threads=1', ...sets] });
   const certificate = { key: '', certificate: '' };
   const specs = edgeSpecs({ config, certificate: () => certificate, dataPath: '', version: '' });
   const smtp = specs.filter(({ name }) => name.startsWith('smtp-'));
@@ -42,15 +42,15 @@ void test('doors: passwords in clear are for submission.listen alone', () => {
 void test('doors: submission has no other TLS than its port stands for', () => {
   const listen = (key: string, tls: string): (() => void) => {
     const value = JSON.stringify([{ address: ':1587', tls }]);
-    return () => void loadConfig({ sets: [`${key}.listen=${value}`] });
+    return () => void configSchema.load({ sets: [`${key}.listen=${value}`] });
   };
   assert.throws(listen('submission', 'none'), /tls "none" is not one of starttls/);
   assert.throws(listen('submissions', 'starttls'), /tls "starttls" is not one of implicit/);
-  assert.throws(() => loadConfig({ sets: ['submission.allowClearAuth=yes'] }), /it must be true or false/);
+  assert.throws(() => configSchema.load({ sets: ['submission.allowClearAuth=yes'] }), /it must be true or false/);
 });
 
 function services(...sets: string[]): string[] {
-  const { config } = loadConfig({ sets: ['hostname=Mail.example.org', ...sets] });
+  const { config } = configSchema.load({ sets: ['hostname=Mail.example.org', ...sets] });
   return clientServicesOf(config).map(({ protocol, host, port, tls }) => `${protocol} ${host}:${port} ${tls}`);
 }
 
@@ -76,7 +76,7 @@ void test('doors: mail programs are told of what only this machine reaches where
 
 void test('doors: IMAP and POP3 have a thread only where they are wanted', () => {
   const threads = (...sets: string[]): string[] => {
-    const { config } = loadConfig({ sets });
+    const { config } = configSchema.load({ sets });
     const certificate = { key: '', certificate: '' };
     const specs = edgeSpecs({ config, certificate: () => certificate, dataPath: '', version: '' });
     return specs.map(({ name }) => name).filter((name) => name === 'imap' || name === 'pop3');

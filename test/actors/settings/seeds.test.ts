@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../../../actors/settings/seeds.ts';
 import { settings } from '../../../actors/settings/settings.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
-import { configKeys } from '../../../runtime/config/keys.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 import { ActorBench } from '../../support/actor-bench.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
@@ -44,9 +43,9 @@ void test('--set of a node that runs on: a secret would be in the list of proces
 });
 
 void test('no key is both a node’s and the cluster’s, and a slip in one of the cluster is found', () => {
-  const nodeKeys = new Set(configKeys(machine).map(({ key }) => key));
+  const nodeKeys = new Set(configSchema.keys(machine).map(({ key }) => key));
   for (const name of settingNames) assert.ok(!nodeKeys.has(name), name);
-  const load = () => loadConfig({ machine, sets: ['relai=127.0.0.1:2526'], alsoKnown: settingNames });
+  const load = () => configSchema.load({ machine, sets: ['relai=127.0.0.1:2526'], alsoKnown: settingNames });
   assert.throws(load, { code: 'unknownConfigKey', message: /relay/ });
 });
 

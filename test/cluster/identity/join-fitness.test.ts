@@ -9,6 +9,7 @@ import type { JoinAnswer, JoinRequest } from '../../../cluster/identity/join-pro
 import { requireRoom } from '../../../cluster/identity/join-free-space.ts';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { say } from '../admin/cli/cli-world.ts';
 import { identityWorld, n1, openDoor, planOf, started } from './identity-world.ts';
@@ -48,6 +49,7 @@ void test('a full disk is refused before anything is written or sent', async (t)
   if (fullAtBytes > 2 ** 40) return;
   const door = await openDoor(t, of);
   const order: JoinOrder = {
+    configSchema,
     ...door.options('n2', await door.token()),
     random: systemRandom,
     role: 'full',

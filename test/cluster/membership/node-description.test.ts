@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { aboutNode } from '../../../cluster/membership/node-description.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
 void test('a node whose machine gets another address says the new one, also while it runs', () => {
   const machine = { hostname: 'mail.example.org', cores: 4 };
   let address = '192.0.2.7';
   const aboutOf = (...sets: string[]) =>
-    aboutNode(loadConfig({ machine, sets }).config, { version: '1', features: [] }, () => address);
+    aboutNode(configSchema.load({ machine, sets }).config, { version: '1', features: [] }, () => address);
   const [all, one] = [aboutOf('mesh.listen=:2580'), aboutOf('mesh.listen=192.0.2.1:2580')];
   assert.deepEqual([all.address, one.address], ['192.0.2.7:2580', '192.0.2.1:2580']);
   address = '198.51.100.3';

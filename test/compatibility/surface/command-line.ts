@@ -8,13 +8,14 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { type NodeCommands, nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 import type { CliResult } from '../../../drill/harness/process-command.ts';
 
 /** Commands that need the whole program (`start`, `init`, `config check` …) are listed here, but must run as a process. */
 export const commandRows: readonly CliRow[] = [
   ...nodeRows({} as NodeCommands),
   ...clusterCliRows({} as ClusterCommands),
-  ...withJoinTokens(mailCliRows),
+  ...withJoinTokens(mailCliRows, configSchema),
 ];
 
 export async function runInProcess(words: readonly string[], input = ''): Promise<CliResult> {
@@ -33,7 +34,15 @@ export async function runInProcess(words: readonly string[], input = ''): Promis
     isInTerminal: false,
     environment: {},
   };
-  const spec = { rows: commandRows, nouns: new Map(), version: '0.0.0', io, clock: systemClock, random: systemRandom };
+  const spec = {
+    configSchema,
+    rows: commandRows,
+    nouns: new Map(),
+    version: '0.0.0',
+    io,
+    clock: systemClock,
+    random: systemRandom,
+  };
   const status = await runCli(words, spec);
   return { status, stdout: Buffer.concat(stdout), stderr };
 }

@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidValueError } from '../../../runtime/config/fields.ts';
-import { parseListeners } from '../../../runtime/config/listeners.ts';
+import { type ListenerRules, parseListeners } from '../../../runtime/config/listeners.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
-const short = (value: unknown, protocol: 'smtp' | 'http' = 'smtp'): string[] =>
-  parseListeners(value, protocol).map(({ host, port, tls }) => `${host} ${port} ${tls}`);
+const smtp: ListenerRules = { tls: ['starttls', 'none', 'implicit'] };
+const http = (value: string): string[] =>
+  configSchema
+    .load({ sets: [`http.listen=${value}`] })
+    .config.http.listen.map(({ host, port, tls }) => `${host} ${port} ${tls}`);
+
+const short = (value: unknown): string[] =>
+  parseListeners(value, smtp).map(({ host, port, tls }) => `${host} ${port} ${tls}`);
 
 void test('the short form is an address, several with commas, or off', () => {
   assert.deepEqual(short('127.0.0.1:2525'), ['127.0.0.1 2525 starttls']);
@@ -17,16 +24,16 @@ void test('the short form is an address, several with commas, or off', () => {
 });
 
 void test('HTTP is in clear on loopback and in TLS elsewhere, unless told', () => {
-  assert.deepEqual(short('127.0.0.1:80', 'http'), ['127.0.0.1 80 none']);
-  assert.deepEqual(short(':443', 'http'), [':: 443 implicit']);
-  assert.deepEqual(short([{ address: ':80', tls: 'none' }], 'http'), [':: 80 none']);
+  assert.deepEqual(http('127.0.0.1:80'), ['127.0.0.1 80 none']);
+  assert.deepEqual(http(':443'), [':: 443 implicit']);
+  assert.deepEqual(http('[{"address": ":80", "tls": "none"}]'), [':: 80 none']);
 });
 
 void test('the long form has TLS and trusted proxies, as TOML or as JSON', () => {
   const long = [{ address: '10.0.0.1:25', tls: 'none', proxyProtocol: true, trusted: ['10.0.0.7'] }];
   const expected = [{ host: '10.0.0.1', port: 25, tls: 'none', proxyProtocol: true, trusted: ['10.0.0.7'] }];
-  assert.deepEqual(parseListeners(long, 'smtp'), expected);
-  assert.deepEqual(parseListeners(JSON.stringify(long), 'smtp'), expected);
+  assert.deepEqual(parseListeners(long, smtp), expected);
+  assert.deepEqual(parseListeners(JSON.stringify(long), smtp), expected);
 });
 
 void test('what is no listener is refused, and so is a proxy that nobody vouches for', () => {
@@ -36,13 +43,13 @@ void test('what is no listener is refused, and so is a proxy that nobody vouches
     [{ address: ':25', proxyProtocol: true, trusted: ['everybody'] }],
   ];
   for (const value of refused) {
-    assert.throws(() => parseListeners(value, 'smtp'), InvalidValueError, JSON.stringify(value));
+    assert.throws(() => parseListeners(value, smtp), InvalidValueError, JSON.stringify(value));
   }
-  assert.throws(() => parseListeners([{ address: ':443', tls: 'starttls' }], 'http'), InvalidValueError);
+  assert.throws(() => http('[{"address": ":443", "tls": "starttls"}]'), { code: 'badConfigValue' });
 });
 
 void test('a trusted proxy is known however its address is spelt', () => {
   const trusted = ['2001:DB8:0:0::07', '::FFFF:10.0.0.7', 'FE80::01%eth0', '10.0.0.8'];
-  const [listener] = parseListeners([{ address: ':993', proxyProtocol: true, trusted }], 'imaps');
+  const [listener] = parseListeners([{ address: ':993', proxyProtocol: true, trusted }], smtp);
   assert.deepEqual(listener?.trusted, ['2001:db8::7', '10.0.0.7', 'fe80::1%eth0', '10.0.0.8']);
 });

@@ -3,10 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type ConfigSources, type LoadedConfig, loadConfig, thisMachine } from '../../../runtime/config/load.ts';
+import { type ConfigSources, type LoadedConfig, thisMachine } from '../../../runtime/config/load.ts';
+import { type Config, configSchema } from '../../../runtime/composition/config.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };
-const load = (from: ConfigSources = {}): LoadedConfig => loadConfig({ machine, ...from });
+const load = (from: ConfigSources = {}): LoadedConfig<Config> => configSchema.load({ machine, ...from });
 
 function withFile<T>(toml: string, run: (file: string) => T): T {
   const directory = mkdtempSync(join(tmpdir(), 'ringpost-config-'));
@@ -30,7 +31,7 @@ void test('without any source everything has its default, and the defaults are a
 });
 
 void test('the defaults of this very machine are allowed', () => {
-  loadConfig();
+  configSchema.load();
   assert.match(thisMachine().hostname, /^[a-z0-9]/);
 });
 
@@ -56,7 +57,8 @@ void test('an unknown key is refused with the nearest one, from the file and fro
   withFile('[smtp]\nlisten_on = 25\n', (file) => {
     assert.throws(() => load({ file }), {
       code: 'unknownConfigKey',
-      message: /smtp\.listen_on; did you mean smtp\.listen\?/,
+      message: /smtp\.listen_on\b/,
+      fix: 'did you mean smtp.listen?',
     });
   });
   withFile('listen = ":25"\n', (file) => {
@@ -65,14 +67,14 @@ void test('an unknown key is refused with the nearest one, from the file and fro
   assert.throws(() => load({ sets: ['smtp.greetingDelay=1'] }), {
     message: /--set: .*did you mean smtp\.greetingDelayMs\?/,
   });
-  assert.throws(() => load({ sets: ['zzz=1'] }), { message: /`ringpost config describe` lists them/ });
+  assert.throws(() => load({ sets: ['zzz=1'] }), { fix: /ringpost config describe/ });
   assert.throws(() => load({ sets: ['smtp=1'] }), { code: 'unknownConfigKey' });
 });
 
 void test('an unknown variable is a warning, since others may set it', () => {
   const { warnings } = load({ env: { RINGPOST_SMTP_LISTN: ':25', RINGPOST_PORT_25_TCP_PROTO: 'tcp' } });
   assert.equal(warnings.length, 2);
-  assert.match(warnings[0] ?? '', /did you mean RINGPOST_SMTP_LISTEN\?/);
+  assert.match(warnings[0] ?? '', /Did you mean RINGPOST_SMTP_LISTEN\?/);
 });
 
 void test('a bad value says its key, where it came from and what is allowed; all are named at once', () => {
@@ -80,8 +82,8 @@ void test('a bad value says its key, where it came from and what is allowed; all
     code: 'badConfigValue',
     transient: false,
     message:
-      'RINGPOST_SMTP_THREADS: smtp.threads cannot be "many": it must be a whole number from 1 to 64\n' +
-      '--set: log.level cannot be "loud": it must be one of trace, debug, info, warn, error, fatal, silent',
+      'RINGPOST_SMTP_THREADS: smtp.threads cannot be "many": it must be an integer from 1 to 64.\n' +
+      '--set: log.level cannot be "loud": it must be one of trace, debug, info, warn, error, fatal, silent.',
   });
 });
 
@@ -112,15 +114,15 @@ void test('sources are addresses by name, several of one name are a pool', () =>
     { name: 'bulk', address: '2001:db8::7' },
   ]);
   assert.throws(() => sources('192.0.2.7'), { message: /does not begin with a name/ });
-  assert.throws(() => sources('bulk=mail.example.org'), { message: /"mail\.example\.org" is no IP address/ });
+  assert.throws(() => sources('bulk=mail.example.org'), { message: /"mail\.example\.org" is not an IP address/ });
 });
 
 void test('values that contradict each other are refused', () => {
   const refusedFor = (sets: string[], words: RegExp): void =>
     assert.throws(() => load({ sets }), { code: 'badConfigValue', message: words });
   refusedFor(['limits.messageBytesMax=512MB'], /above limits\.dataBufferBytesMax/);
-  refusedFor(['smtp.connectionsMax=10'], /connectionsPerClientMax is above/);
-  refusedFor(['tls.certificate=/x.pem'], /belong together/);
+  refusedFor(['smtp.connectionsMax=10'], /connectionsPerClientMax \(1000\) is above/);
+  refusedFor(['tls.certificate=/x.pem'], /Only one of tls\.certificate and tls\.key/);
 });
 
 void test('a file that is not there, or no TOML, says which', () => {
@@ -138,5 +140,5 @@ void test('what is probably not meant is a warning', () => {
   const clear = '[{"address":":8080","tls":"none"}]';
   const { warnings } = load({ sets: ['hostname=laptop', `http.listen=${clear}`] });
   assert.match(warnings[0] ?? '', /"laptop" is not fully qualified/);
-  assert.match(warnings[1] ?? '', /:::8080 is in clear/);
+  assert.match(warnings[1] ?? '', /:::8080 does not use TLS/);
 });

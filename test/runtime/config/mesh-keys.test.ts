@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatHostPort, parseHostPort } from '../../../runtime/config/host-ports.ts';
-import { type LoadedConfig, loadConfig } from '../../../runtime/config/load.ts';
-import { isDefaultMeshListen, meshAddress } from '../../../runtime/config/mesh-address.ts';
+import type { LoadedConfig } from '../../../runtime/config/load.ts';
+import { type Config, configSchema } from '../../../runtime/composition/config.ts';
+import { isDefaultMeshListen, meshAddress } from '../../../cluster/mesh/advertised-address.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };
-const load = (...sets: string[]): LoadedConfig => loadConfig({ machine, sets });
+const load = (...sets: string[]): LoadedConfig<Config> => configSchema.load({ machine, sets });
 const addressOf = (...sets: string[]): string | null => meshAddress(load(...sets).config, () => '192.0.2.7');
 
 void test('a host with a port: names, both families of addresses, and nothing that only looks like one', () => {

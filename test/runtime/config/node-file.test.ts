@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { dropFirstSettings, keepFirstSettings, readFirstSettings } from '../../../runtime/config/first-settings.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 import { findNodeFile, isNodeFileOwn, keepInNodeFile } from '../../../runtime/config/node-file.ts';
-import { quickstartAddresses, quickstartDefaults } from '../../../runtime/config/quickstart-defaults.ts';
+import { quickstartAddresses, quickstartDefaults } from '../../../actors/admin/startup/quickstart-defaults.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };
 
@@ -20,7 +20,7 @@ const load = (
   data: string,
   more: { sets?: string[]; env?: Record<string, string>; defaults?: Record<string, string> } = {},
 ) =>
-  loadConfig({
+  configSchema.load({
     machine,
     withNodeFile: true,
     env: more.env ?? {},
@@ -78,9 +78,9 @@ void test('a file that is named is read in its place; nobody who does not ask fo
   keepInNodeFile(data, ['node.id=n2', 'smtp.threads=7']);
   const file = join(data, 'other.toml');
   writeFileSync(file, '[node]\nid = "n3"\n');
-  const { config } = loadConfig({ machine, file, withNodeFile: true, sets: [`data=${data}`] });
+  const { config } = configSchema.load({ machine, file, withNodeFile: true, sets: [`data=${data}`] });
   assert.deepEqual([config.node.id, config.smtp.threads], ['n3', 2]);
-  assert.equal(loadConfig({ machine, sets: [`data=${data}`] }).config.node.id, 'n1');
+  assert.equal(configSchema.load({ machine, sets: [`data=${data}`] }).config.node.id, 'n1');
 });
 
 void test('keys that an operator wrote stay, and the later word for one key holds', (t) => {

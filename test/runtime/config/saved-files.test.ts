@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { loadConfig } from '../../../runtime/config/load.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'ringpost-saved-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -12,7 +12,11 @@ after(() => rmSync(directory, { recursive: true }));
 function load(content: string | Uint8Array) {
   const file = join(directory, 'ringpost.toml');
   writeFileSync(file, content);
-  return loadConfig({ file, machine: { hostname: 'a.example', cores: 2 }, alsoKnown: ['relay', 'queue.expire'] });
+  return configSchema.load({
+    file,
+    machine: { hostname: 'a.example', cores: 2 },
+    alsoKnown: ['relay', 'queue.expire'],
+  });
 }
 
 const clean = `# Büro

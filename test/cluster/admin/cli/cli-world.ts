@@ -23,6 +23,7 @@ import type { CliIo } from '../../../../runtime/cli/io.ts';
 import { runCli } from '../../../../runtime/cli/run.ts';
 import { keepFirstSettings } from '../../../../runtime/config/first-settings.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { configSchema } from '../../../../runtime/composition/config.ts';
 
 export interface Said {
   readonly status: number;
@@ -35,6 +36,7 @@ export const drills: (readonly string[])[] = [];
 
 export const allRows: readonly CliRow[] = [
   ...formingRows({
+    configSchema,
     version: '0.1.0',
     features: () => Promise.resolve(ownFeatures),
     splitSets,
@@ -49,7 +51,7 @@ export const allRows: readonly CliRow[] = [
     drills.push(words);
     return Promise.resolve(words.includes('13') ? 1 : 0);
   }),
-  ...withJoinTokens(mailCliRows),
+  ...withJoinTokens(mailCliRows, configSchema),
 ];
 export const allNouns: ReadonlyMap<string, string> = new Map([...clusterNouns, ...mailNouns]);
 
@@ -79,6 +81,7 @@ export async function say(words: readonly string[], options: SayOptions = {}): P
   };
   const clock = options.clock ?? systemClock;
   const status = await runCli(words, {
+    configSchema,
     rows: allRows,
     nouns: allNouns,
     version: '1.2.3',

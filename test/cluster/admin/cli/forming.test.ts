@@ -7,7 +7,7 @@ import { formatToken } from '../../../../cluster/identity/token.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { nodeId } from '../../../../runtime/base/ids.ts';
 import { readFirstSettings } from '../../../../runtime/config/first-settings.ts';
-import { loadConfig } from '../../../../runtime/config/load.ts';
+import { configSchema } from '../../../../runtime/composition/config.ts';
 import { holdsNode, openDataDirectory } from '../../../../runtime/store/data-directory.ts';
 import { emptyDirectory, say } from './cli-world.ts';
 
@@ -35,7 +35,7 @@ void test('init makes a directory that is node n1 of a new cluster, with its key
   const identity = await readIdentity(data);
   assert.deepEqual([identity?.clusterId, identity?.role], [header.clusterId, 'founder']);
   assert.notEqual(await readPendingCa(data), null);
-  const { config, sources } = loadConfig({ sets: [`data=${data}`], withNodeFile: true });
+  const { config, sources } = configSchema.load({ sets: [`data=${data}`], withNodeFile: true });
   assert.equal(config.mesh.listen[0]?.port, 4580);
   assert.equal(sources.get('node.id'), join(data, 'ringpost.toml'));
   assert.deepEqual(readFirstSettings(data), ['relay=127.0.0.1:2526']);

@@ -5,7 +5,7 @@ import { layoutOf, setsOf } from '../../../../cluster/admin/local-cluster/layout
 import { parseOptions, UsageError } from '../../../../cluster/admin/local-cluster/options.ts';
 import { formatEnd } from '../../../../cluster/admin/local-cluster/programs.ts';
 import { isWhole, progressOf, type TrialStatus } from '../../../../cluster/admin/local-cluster/trial.ts';
-import { loadConfig } from '../../../../runtime/config/load.ts';
+import { configSchema } from '../../../../runtime/composition/config.ts';
 
 const layout = layoutOf({ directory: './data', offset: 0 });
 const running = layout.map((node, i) => ({ ...node, pid: 100 + i }));
@@ -29,7 +29,7 @@ void test('three nodes share no port, and their keys are allowed', () => {
   assert.deepEqual(ports.slice(0, 5), [2525, 2587, 1143, 8025, 2580]);
   for (const node of layout) {
     const sets = setsOf(node).filter((word) => word !== '--set');
-    assert.equal(loadConfig({ sets }).config.mesh.listen[0]?.port, node.meshPort);
+    assert.equal(configSchema.load({ sets }).config.mesh.listen[0]?.port, node.meshPort);
   }
 });
 

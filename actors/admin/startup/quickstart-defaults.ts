@@ -1,7 +1,7 @@
-/** What a first look listens on, and what of it is kept with the node, so that a later `start` serves there, too. */
-import type { LoadedConfig } from './load.ts';
+/** The defaults of `ringpost quickstart`. Its addresses are saved with the node, so that a later `start` uses them too. */
+import type { LoadedConfig } from '../../../runtime/config/load.ts';
 
-/** It must not need a privilege, nor be reachable from outside, nor bury what it says in log lines. */
+/** A quick start needs no privileges, is not reachable from outside, and does not bury its instructions in log lines. */
 export const quickstartDefaults: Readonly<Record<string, string>> = {
   'smtp.listen': '127.0.0.1:2525',
   'imap.listen': '127.0.0.1:1143',
@@ -9,7 +9,7 @@ export const quickstartDefaults: Readonly<Record<string, string>> = {
   'log.level': 'warn',
 };
 
-/** As `--set` takes them: addresses that nobody has said anything else about. */
+/** Returns the default addresses that no source overrides, as `key=value`. */
 export function quickstartAddresses({ sources }: LoadedConfig): string[] {
   return Object.entries(quickstartDefaults)
     .filter(([key]) => key.endsWith('.listen') && sources.get(key) === 'default')

@@ -1,15 +1,15 @@
-/** Where a node's mesh is reached, as others are told. */
+/** The mesh address that a node advertises to the others. */
 import { networkInterfaces } from 'node:os';
-import { formatHostPort } from './host-ports.ts';
-import { isLoopback } from './loopback.ts';
-import type { LoadedConfig } from './load.ts';
-import type { Config } from './schema.ts';
+import { formatHostPort } from '../../runtime/config/host-ports.ts';
+import { isLoopback } from '../../runtime/config/loopback.ts';
+import type { LoadedConfig } from '../../runtime/config/load.ts';
+import type { MeshConfig } from './config.ts';
 
 /**
  * `mesh.advertise`, else the first address of `mesh.listen`. Listening on all interfaces says no address: then it is that
  * of the first interface to a network. Null: the mesh is off.
  */
-export function meshAddress({ mesh }: Pick<Config, 'mesh'>, ownAddress: () => string = firstAddress): string | null {
+export function meshAddress({ mesh }: MeshConfig, ownAddress: () => string = firstAddress): string | null {
   if (mesh.advertise !== '') return mesh.advertise;
   const listener = mesh.listen.find(({ host }) => !isLoopback(host)) ?? mesh.listen[0];
   if (listener === undefined) return null;
@@ -17,7 +17,7 @@ export function meshAddress({ mesh }: Pick<Config, 'mesh'>, ownAddress: () => st
   return formatHostPort({ host: isAll ? ownAddress() : listener.host, port: listener.port });
 }
 
-/** Nobody chose it: a port that is taken is then no reason to stop. */
+/** Whether `mesh.listen` has its default. The node then starts even if the port is taken. */
 export function isDefaultMeshListen({ sources }: Pick<LoadedConfig, 'sources'>): boolean {
   const source = sources.get('mesh.listen');
   return source === undefined || source === 'default';

@@ -1,0 +1,41 @@
+/** Runs the quick start on the core thread of a starting node. Only `quickstart` loads this file and its cryptography. */
+import { systemClock } from '../../../runtime/base/clock.ts';
+import { systemRandom } from '../../../runtime/base/random.ts';
+import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
+import { clientServicesOf } from '../../../runtime/config/client-services.ts';
+import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { hashPassword, requirePasswordHash } from '../../account/password.ts';
+import { makeKeyPair } from '../../dkim/key-pair.ts';
+import { isOpenToMail, type MailConfig } from '../../edge/config.ts';
+import { type QuickstartOptions, quickstart } from '../quickstart.ts';
+
+/** Creates the first domain and account unless they exist, and returns the instructions to print. */
+export async function createFirstAccount(
+  core: CoreApi,
+  config: MailConfig,
+  options: Pick<QuickstartOptions, 'address' | 'program'>,
+): Promise<string> {
+  const { data, hostname, smtp, imap, imaps, http } = config;
+  const context: AdminContext = {
+    core,
+    principal: { kind: 'operator', id: 'quickstart' },
+    clock: systemClock,
+    random: systemRandom,
+    hostname,
+    dnsServers: dnsServersOf(config),
+    clientServices: clientServicesOf(config),
+    isOpenToMail: isOpenToMail(smtp.listen),
+    hashPassword,
+    checkPasswordHash: requirePasswordHash,
+    makeKeyPair,
+  };
+  const { text } = await quickstart(context, {
+    ...options,
+    smtp: smtp.listen[0] ?? { host: '127.0.0.1', port: 25 },
+    imap: imap.listen[0] ?? imaps.listen[0] ?? null,
+    http: http.listen[0] ?? null,
+    dataDirectory: data,
+  });
+  return text;
+}

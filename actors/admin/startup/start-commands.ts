@@ -1,0 +1,128 @@
+/**
+ * `ringpost start` and `ringpost quickstart`: they load the configuration, apply the initial settings and print where the node serves.
+ * Invalid input is rejected before a data directory is created. The composition root builds and runs the node.
+ */
+import { resolve } from 'node:path';
+import { systemClock } from '../../../runtime/base/clock.ts';
+import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import type { CliIo } from '../../../runtime/cli/io.ts';
+import type { NodeCommands } from '../../../runtime/cli/node-rows.ts';
+import { dropFirstSettings, readFirstSettings } from '../../../runtime/config/first-settings.ts';
+import type { ConfigSchema, ConfigSources, LoadedConfig } from '../../../runtime/config/load.ts';
+import { isNodeFileOwn, keepInNodeFile } from '../../../runtime/config/node-file.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { MailConfig } from '../../edge/config.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { seedSettings, settingNames, type SplitSets, splitSets, splitSetsOfNode } from '../../settings/seeds.ts';
+import { quickstartAddresses, quickstartDefaults } from './quickstart-defaults.ts';
+
+export interface ProgramFacts {
+  readonly version: string;
+  /** The shell command that runs this program, such as `npx ringpost`. */
+  readonly program: string;
+  readonly io: CliIo;
+}
+
+export interface NodeHooks {
+  /** Runs after the workers have started and before the node reports ready. */
+  readonly setUp: (core: CoreApi) => Promise<void>;
+  readonly ready: (node: { readonly isWitness: boolean }) => Promise<void>;
+}
+
+export interface StartOptions<Config> extends ProgramFacts {
+  readonly configSchema: ConfigSchema<Config>;
+  /** Settles when the node has stopped. */
+  readonly runNode: (loaded: LoadedConfig<Config>, hooks: NodeHooks) => Promise<void>;
+}
+
+export function startCommands<Config extends MailConfig>(options: StartOptions<Config>): NodeCommands {
+  return {
+    splitSets,
+    settingNames,
+    start: (sources) => start(options, sources),
+    quickstart: (sources, address) => quickstart(options, sources, address),
+  };
+}
+
+async function start<Config extends MailConfig>(options: StartOptions<Config>, sources: ConfigSources): Promise<void> {
+  const { version, io, runNode } = options;
+  const loaded = loadKeys(options.configSchema, sources);
+  const { data, smtp } = loaded.config;
+  const hasNode = await holdsNode(data);
+  const sets = splitSetsOfNode(sources.sets ?? [], hasNode, noticesTo(io));
+  if (!hasNode) {
+    await io.out(
+      `${data} has no node yet, so this creates a new cluster. To add a node to an existing cluster, use "ringpost join".\n`,
+    );
+  }
+  const addresses = smtp.listen.map(({ host, port }) => `${host}:${port}`).join(', ');
+  await runNode(loaded, {
+    setUp: (core) => applyInitialSettings(core, data, sets, io),
+    ready: ({ isWitness }) =>
+      io.out(
+        isWitness
+          ? `Ringpost ${version} is running as a witness and accepts no mail: data in ${data}\n`
+          : `Ringpost ${version} is running: data in ${data}, SMTP ${addresses === '' ? 'off' : `on ${addresses}`}\n`,
+      ),
+  });
+}
+
+async function quickstart<Config extends MailConfig>(
+  options: StartOptions<Config>,
+  sources: ConfigSources,
+  address: string | null,
+): Promise<void> {
+  const { program, io, runNode } = options;
+  const loaded = loadKeys(options.configSchema, { ...sources, defaults: quickstartDefaults });
+  // Checked early, so that an invalid address leaves no data directory behind.
+  if (address !== null) parseAddress(address);
+  const { data } = loaded.config;
+  const isNew = !(await holdsNode(data));
+  const sets = splitSetsOfNode(sources.sets ?? [], !isNew, noticesTo(io));
+  await io.out(`Data directory: ${resolve(data)}\n`);
+  // Saved before the node is created, as `init` does. Keys that are given again replace those that failed the first time.
+  const saved = isNew ? [...quickstartAddresses(loaded), ...sets.node] : sets.node;
+  if (sources.file === undefined && (isNew || isNodeFileOwn(data))) keepInNodeFile(data, saved);
+  let instructions = '';
+  await runNode(loaded, {
+    async setUp(core) {
+      const { createFirstAccount } = await import('./first-account.ts');
+      await applyInitialSettings(core, data, sets, io);
+      try {
+        instructions = await createFirstAccount(core, loaded.config, { address, program });
+      } catch (error) {
+        // An existing node may be waiting for a quorum. Its account was created at an earlier start.
+        if (isNew || !(error instanceof OperationError) || !error.transient) throw error;
+        instructions =
+          `This node is running and waiting for the other nodes: ${problemOf(error.data)}\n` +
+          `For details, run: ${program} cluster status --data ${data}`;
+      }
+    },
+    ready: () => io.out(`${instructions}\n`),
+  });
+}
+
+/** Loads the configuration without the cluster-wide settings that `--set` may also contain. */
+function loadKeys<Config>(schema: ConfigSchema<Config>, sources: ConfigSources): LoadedConfig<Config> {
+  return schema.load({ ...sources, sets: splitSets(sources.sets ?? []).node, alsoKnown: settingNames });
+}
+
+/** Settings on the command line override those that `init` saved. */
+async function applyInitialSettings(core: CoreApi, dataDirectory: string, sets: SplitSets, io: CliIo): Promise<void> {
+  const saved = splitSets(readFirstSettings(dataDirectory)).cluster;
+  const byKey = new Map([...saved, ...sets.cluster].map((setting) => [setting.key, setting]));
+  await seedSettings(core, [...byKey.values()], {
+    clock: systemClock,
+    tell: noticesTo(io),
+    given: () => dropFirstSettings(dataDirectory),
+  });
+}
+
+function noticesTo(io: CliIo): (text: string) => void {
+  return (text) => io.err(`ringpost: ${text}\n`);
+}
+
+/** Imports the store lazily, because every command loads this file and most do not read the data directory. */
+async function holdsNode(dataDirectory: string): Promise<boolean> {
+  return (await import('../../../runtime/store/data-directory.ts')).holdsNode(dataDirectory);
+}

@@ -1,0 +1,49 @@
+/** Configuration keys that describe a node to its cluster, and the type of all configuration that the cluster reads. */
+import { flag, text, trimmed } from '../../runtime/config/fields.ts';
+import type { Listener } from '../../runtime/config/listeners.ts';
+import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
+import type { RuntimeConfig } from '../../runtime/node/config.ts';
+import type { MeshConfig } from '../mesh/config.ts';
+
+const label = {
+  tidy: trimmed,
+  pattern: /^[\w.-]{0,64}$/,
+  form: 'up to 64 letters, digits, dots, hyphens and underscores, or empty',
+};
+
+export const memberConfig = configPart({
+  keys: (machine) => ({
+    node: {
+      zone: text({
+        ...label,
+        default: '',
+        does:
+          'Failure domain of this node, such as a room, a data centre or a provider. Replicas are spread over zones ' +
+          'when there are several. Replicas in distant zones add their round-trip time to each message.',
+      }),
+      host: text({
+        ...label,
+        default: machine.hostname.slice(0, 64),
+        defaultText: 'the host name of the machine',
+        does:
+          'Physical machine that this node runs on. Two replicas of a shard are never placed on one host while ' +
+          'other hosts are available. Give the same value to nodes or virtual machines that share a machine.',
+      }),
+      keepsMail: flag({
+        default: 'true',
+        does:
+          'Whether this node stores replicas of mail. With false it only accepts and serves mail for the cluster: ' +
+          'its disk can be small and its failure loses no replica, but other nodes must store the mail. For a ' +
+          'storage-only node, keep this true and set smtp.listen, submission.listen, submissions.listen, ' +
+          'imap.listen, imaps.listen and http.listen to off.',
+      }),
+    },
+  }),
+});
+
+export type ClusterConfig = RuntimeConfig &
+  MeshConfig &
+  ConfigOf<typeof memberConfig> & {
+    /** A node tells the cluster whether it accepts inbound mail. */
+    readonly smtp: { readonly listen: readonly Listener[] };
+  };

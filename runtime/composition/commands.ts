@@ -1,0 +1,47 @@
+/** The command table, collected from the runtime, the cluster and the mail subsystems. Importing this file has no side effects. */
+import { type ProgramFacts, startCommands } from '../../actors/admin/startup/start-commands.ts';
+import { settingNames, splitSets } from '../../actors/settings/seeds.ts';
+import { nodeNouns, nodeRows } from '../cli/node-rows.ts';
+import type { CliSpec } from '../cli/run.ts';
+import { keepFirstSettings } from '../config/first-settings.ts';
+import { configSchema } from './config.ts';
+
+export type CommandTable = Pick<CliSpec, 'rows' | 'nouns'>;
+
+/** Returns the commands needed to run `words`. A node starts without the other commands, which are a third of all code. */
+export async function commandsFor(words: readonly string[], facts: ProgramFacts): Promise<CommandTable> {
+  const table = nodeCommands(facts);
+  // Only the first word counts: after an option, the user may be asking for help.
+  return table.rows.some(({ name }) => name === words[0]) ? table : await allCommands(facts);
+}
+
+/** Returns all commands in the order in which help lists them. */
+export async function allCommands(facts: ProgramFacts): Promise<CommandTable> {
+  const [{ clusterCliRows, clusterNouns, withJoinTokens }, { mailCliRows, mailNouns }] = await Promise.all([
+    import('../../cluster/admin/cli/cli-rows.ts'),
+    import('../../actors/admin/cli-rows.ts'),
+  ]);
+  const clusterRows = clusterCliRows({
+    version: facts.version,
+    configSchema,
+    splitSets,
+    settingNames,
+    keepFirstSettings,
+    features: async () => (await import('./kinds.ts')).features,
+    startDrill: async (words) => (await import('../../cluster/admin/local-cluster/programs.ts')).runDrill(words),
+  });
+  const node = nodeCommands(facts);
+  return {
+    rows: [...node.rows, ...clusterRows, ...withJoinTokens(mailCliRows, configSchema)],
+    nouns: new Map([...node.nouns, ...clusterNouns, ...mailNouns]),
+  };
+}
+
+function nodeCommands(facts: ProgramFacts): CommandTable {
+  const commands = startCommands({
+    ...facts,
+    configSchema,
+    runNode: async (loaded, hooks) => (await import('./run-node.ts')).runNode(loaded, hooks, facts),
+  });
+  return { rows: nodeRows(commands), nouns: nodeNouns };
+}

@@ -1,0 +1,36 @@
+/**
+ * All configuration keys of a node, collected from the subsystems in the order in which `ringpost config describe` prints them.
+ * Importing this file has no side effects.
+ */
+import { courierConfig } from '../../actors/courier/config.ts';
+import { limitsConfig } from '../../actors/edge/config.ts';
+import { httpConfig } from '../../actors/edge/http/config.ts';
+import { imapConfig } from '../../actors/edge/imap/config.ts';
+import { pop3Config } from '../../actors/edge/pop3/config.ts';
+import { smtpConfig, submissionConfig } from '../../actors/edge/smtp/config.ts';
+import { memberConfig } from '../../cluster/membership/config.ts';
+import { meshConfig } from '../../cluster/mesh/config.ts';
+import { type ConfigSchema, schemaOfParts } from '../config/load.ts';
+import type { ConfigOf } from '../config/schema.ts';
+import { dnsConfig, logConfig, nodeConfig, storeConfig, tlsConfig } from '../node/config.ts';
+
+const parts = [
+  nodeConfig,
+  memberConfig,
+  smtpConfig,
+  submissionConfig,
+  imapConfig,
+  pop3Config,
+  dnsConfig,
+  courierConfig,
+  httpConfig,
+  meshConfig,
+  limitsConfig,
+  tlsConfig,
+  logConfig,
+  storeConfig,
+] as const;
+
+export type Config = ConfigOf<typeof parts>;
+
+export const configSchema: ConfigSchema<Config> = schemaOfParts(parts);

@@ -1,0 +1,96 @@
+/** Connects the runtime, the cluster and the mail subsystems into one node. */
+import { queueReadings } from '../../actors/delivery-domain/queue-readings.ts';
+import { clientListeners } from '../../actors/edge/config.ts';
+import { readTraffic } from '../../actors/edge/traffic.ts';
+import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
+import { replicationValuesOf } from '../../actors/settings/replication.ts';
+import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
+import { isDefaultMeshListen } from '../../cluster/mesh/advertised-address.ts';
+import { leadersFound, watchCutOff } from '../../cluster/node/leaders-found.ts';
+import { NodeCluster } from '../../cluster/node/node-cluster.ts';
+import { systemClock } from '../base/clock.ts';
+import { assertLimits } from '../base/limits.ts';
+import type { LoadedConfig } from '../config/load.ts';
+import { exitOnFatalError, type ManagedNode } from '../lifecycle/node-process.ts';
+import { ShutdownRequest } from '../lifecycle/shutdown-request.ts';
+import { Node, type NodeOptions } from '../node/node.ts';
+import type { Config } from './config.ts';
+import { features, kinds } from './kinds.ts';
+import { metrics } from './metrics.ts';
+
+export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' | 'edges' | 'setUp'>> {
+  readonly loaded: LoadedConfig<Config>;
+  readonly isWitness: boolean;
+}
+
+/** A witness must fit in 256 MB. Its garbage collection pauses delay no message, because two other nodes form the quorum. */
+const witnessHeap = { workingBytesMax: 48 * 1024 * 1024 };
+
+export function composeNode({
+  loaded,
+  version,
+  isWitness,
+  log,
+  edges,
+  setUp,
+}: NodeParts): ManagedNode & { readonly node: Node } {
+  const { config } = loaded;
+  assertLimits();
+  const shutdown = new ShutdownRequest();
+  // `openLog` sets it before the node calls any other option.
+  let opened: NodeCluster | undefined;
+  let unfollowSettings = (): void => undefined;
+  const node: Node = new Node({
+    config,
+    version,
+    kinds,
+    metrics,
+    log,
+    edges,
+    setUp,
+    listeners: clientListeners(config),
+    traffic: readTraffic,
+    async openLog(parts) {
+      opened = await NodeCluster.open(
+        {
+          config,
+          isDefaultListen: isDefaultMeshListen(loaded),
+          log,
+          version,
+          features,
+          kinds: [...kinds.values()],
+          hintedKinds,
+          closeFor: (reason) => node.closeFor(reason),
+          restart: () => shutdown.restart(),
+          movedOff: () => shutdown.stop(),
+        },
+        parts,
+      );
+      return opened.cluster;
+    },
+    beforeEdges: () => leadersFound(opened!.cluster, systemClock),
+    watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
+    topics({ engine }) {
+      const { router, hints } = opened!.cluster;
+      const topics = mailTopics({ engine, router, hints, clock: systemClock });
+      unfollowSettings = topics.get(settingsTopic)!((settings) => {
+        opened!.copySettings = replicationValuesOf(settings as SettingsAnswers['all']);
+      });
+      return topics;
+    },
+    inspections: () => opened!.inspections,
+    readings(core) {
+      const queues = queueReadings(core, systemClock, log);
+      return { read: async () => ({ ...(await queues.read()), ...opened!.readings() }), close: () => queues.close() };
+    },
+    ...(isWitness ? { heap: witnessHeap } : {}),
+    fatal: (error) => exitOnFatalError(log, error),
+  });
+  return {
+    node,
+    shutdown,
+    // Other nodes take over leadership first, so that the open sessions can finish.
+    beforeStop: () => opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' }),
+    afterStop: () => unfollowSettings(),
+  };
+}

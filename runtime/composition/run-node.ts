@@ -1,0 +1,43 @@
+/**
+ * Starts a node in two steps. The worker threads have as much code to load as the core, and loading is most of a start. So this file
+ * starts them first, and only then imports the rest of the node (`node.ts`).
+ */
+import { resolve } from 'node:path';
+import type { NodeHooks, ProgramFacts } from '../../actors/admin/startup/start-commands.ts';
+import { withoutClientListeners } from '../../actors/edge/config.ts';
+import { edgeSpecs } from '../../actors/edge/edge-specs.ts';
+import { readIdentity } from '../../cluster/identity/identity-files.ts';
+import { systemClock } from '../base/clock.ts';
+import type { LoadedConfig } from '../config/load.ts';
+import { openNodeLog, runUntilStopped } from '../lifecycle/node-process.ts';
+import { Edges } from '../node/edges.ts';
+import type { CertificatePem } from '../threads/control-channel.ts';
+import type { Config } from './config.ts';
+import { metrics } from './metrics.ts';
+
+/** Modules with further admin endpoints, which the HTTP worker loads. */
+const endpointModules = [new URL('../../cluster/admin/endpoints.ts', import.meta.url).href];
+
+/** Settles when the node has stopped. @throws {OperationError} when it cannot start */
+export async function runNode(
+  loaded: LoadedConfig<Config>,
+  hooks: NodeHooks,
+  { version, io }: ProgramFacts,
+): Promise<void> {
+  const isWitness = (await readIdentity(loaded.config.data))?.isWitness === true;
+  const config = isWitness ? withoutClientListeners(loaded.config) : loaded.config;
+  const log = openNodeLog(loaded);
+  const certificate = (): CertificatePem => composed.node.certificate;
+  const specs = edgeSpecs({ config, version, endpointModules, dataPath: resolve(config.data), certificate });
+  // A witness runs only the HTTP worker, for its admin socket.
+  const edges = new Edges(
+    specs.filter(({ name }) => !isWitness || name === 'http'),
+    { clock: systemClock, log },
+    metrics,
+  );
+  edges.load();
+
+  const { composeNode } = await import('./node.ts');
+  const composed = composeNode({ loaded: { ...loaded, config }, version, isWitness, log, edges, setUp: hooks.setUp });
+  await runUntilStopped({ ...composed, log, io, ready: () => hooks.ready({ isWitness }) });
+}

@@ -1,0 +1,134 @@
+/** Configuration keys of the runtime: the identity of a node, its resolvers, certificate, log and store. */
+import { badConfigValue } from '../config/codes.ts';
+import { gibibyte, mebibyte, oneOf, sizeBytes, text, trimmed } from '../config/fields.ts';
+import { type ConfigOf, configPart } from '../config/schema.ts';
+import { logLevels } from '../observe/logger.ts';
+
+/** Letters, digits and hyphens between dots (RFC 1123 §2.1), up to 253 characters. */
+const hostnamePattern = /^(?=.{1,253}$)[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/i;
+
+export const nodeConfig = configPart({
+  keys: (machine) => ({
+    data: text({
+      default: './data',
+      form: 'a path',
+      does:
+        'Data directory of this node, for its mail, replication log, generated certificate and admin socket. It ' +
+        'is created if it does not exist. Give each node its own directory on a local disk: the fsync latency of ' +
+        'that disk limits how fast mail is accepted.',
+    }),
+    hostname: text({
+      default: machine.hostname,
+      defaultText: 'the host name of the machine',
+      pattern: hostnamePattern,
+      tidy: (value) => (typeof value === 'string' ? value.trim().replace(/\.$/, '') : value),
+      form: 'a host name such as mail.example.org',
+      does:
+        'Host name used in the SMTP greeting, in Received headers and in the self-signed certificate. Other ' +
+        'servers distrust a name that is not fully qualified or does not resolve to this node.',
+    }),
+    node: {
+      id: text({
+        default: 'n1',
+        pattern: /^[a-z0-9][a-z0-9-]{0,31}$/,
+        tidy: trimmed,
+        form: 'up to 32 characters (a-z, 0-9 and -)',
+        does:
+          'Name of this node in its cluster. It is written to the data directory at the first start and cannot be ' +
+          'changed.',
+      }),
+    },
+  }),
+  warnings({ hostname }) {
+    if (hostname.includes('.')) return [];
+    return [
+      `hostname "${hostname}" is not fully qualified, so other servers may reject mail from this node. Set it to a name such as mail.example.org.`,
+    ];
+  },
+});
+
+export const dnsConfig = configPart({
+  keys: () => ({
+    dns: {
+      servers: text({
+        default: '',
+        defaultText: 'the system resolvers',
+        form: 'IP addresses such as 192.0.2.53 or 127.0.0.1:5353, separated by spaces or commas, or empty',
+        tidy: (value) => trimmed(Array.isArray(value) ? value.join(', ') : value),
+        pattern: /^(?:(?:\d+\.\d+\.\d+\.\d+(?::\d+)?|\[[\da-f:.]+\](?::\d+)?|[\da-f:]+)(?:[\s,]+|$))*$/i,
+        does:
+          'DNS resolvers for routing outbound mail and for mesh.seeds. A nearby caching resolver works best: a ' +
+          'message to a domain that was not seen recently needs two or three lookups.',
+      }),
+    },
+  }),
+});
+
+const reloaded =
+  'It is reloaded when it changes. If the new file is invalid, the node logs an error and keeps the old one.';
+
+export const tlsConfig = configPart({
+  keys: () => ({
+    tls: {
+      certificate: text({
+        default: '',
+        form: 'a path, or empty',
+        does: `PEM file with the certificate and its chain. If empty, the node creates a self-signed certificate at its first start. ${reloaded}`,
+      }),
+      key: text({
+        default: '',
+        form: 'a path, or empty',
+        does: `PEM file with the private key of tls.certificate, without a passphrase. ${reloaded}`,
+      }),
+    },
+  }),
+  check({ tls }) {
+    if ((tls.certificate === '') === (tls.key === '')) return;
+    throw badConfigValue({
+      problem: 'Only one of tls.certificate and tls.key is set.',
+      fix: 'set both, or set neither to use a self-signed certificate.',
+    });
+  },
+});
+
+export const logConfig = configPart({
+  keys: () => ({
+    log: {
+      level: oneOf({
+        default: 'info',
+        values: logLevels,
+        does:
+          'Minimum level of log lines, which are written to standard error as JSON. debug writes several lines per ' +
+          'session.',
+      }),
+    },
+  }),
+});
+
+export const storeConfig = configPart({
+  keys: () => ({
+    store: {
+      freeBytesMin: sizeBytes({
+        default: 256 * mebibyte,
+        min: 16 * mebibyte,
+        max: 1024 * gibibyte,
+        does:
+          'Free disk space below which new mail is rejected with 452. Below a quarter of this value all writes ' +
+          'stop, because the store does not survive a full disk. It must cover what other programs can write in a ' +
+          'second. A higher value leaves space unused.',
+      }),
+      mapBytesMax: sizeBytes({
+        default: 1024 * gibibyte,
+        min: 64 * mebibyte,
+        max: 64 * 1024 * gibibyte,
+        does:
+          'Maximum size of the store file. New mail is rejected at 90% of it. It reserves only address space, so ' +
+          'lower it only to limit disk use where the file system has no quota.',
+      }),
+    },
+  }),
+});
+
+export type RuntimeConfig = ConfigOf<
+  [typeof nodeConfig, typeof dnsConfig, typeof tlsConfig, typeof logConfig, typeof storeConfig]
+>;
