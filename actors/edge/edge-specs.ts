@@ -1,9 +1,9 @@
 /**
- * The worker threads of a node, and what each is told: the one place where the node's configuration becomes theirs.
+ * The worker threads of a node. This is the only place where the configuration of the node becomes that of a worker.
  *
- *     smtp-1 …   port 25, 587, 465      http   API, admin API, probes      courier   mail to other servers
- *     imap       port 143, 993, where they are wanted
- *     pop3       port 110, 995, where they are wanted
+ *     smtp-1 …   ports 25, 587, 465      http   API, admin API, probes      courier   outbound mail
+ *     imap       ports 143, 993, if configured
+ *     pop3       ports 110, 995, if configured
  */
 import { clientServicesOf } from '../../runtime/config/client-services.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
@@ -81,7 +81,7 @@ function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonl
   };
 }
 
-/** A thread of its own, since an answer of a hundred thousand lines is work; none where nobody wants it. */
+/** IMAP has its own thread because one response can have a hundred thousand lines. Without a listener there is none. */
 function imapSpecs({ config, certificate, version }: EdgeFacts): EdgeSpec[] {
   const { hostname, imap, imaps, limits, log } = config;
   const { allowClearAuth: allowsClearAuth, connectionsMax, connectionsPerClientMax } = imap;
@@ -102,7 +102,7 @@ function imapSpecs({ config, certificate, version }: EdgeFacts): EdgeSpec[] {
     : [{ name: 'imap', entry: new URL('imap/worker.ts', import.meta.url), config: own }];
 }
 
-/** A thread of its own, and none where nobody wants it. */
+/** POP3 has its own thread. Without a listener there is none. */
 function pop3Specs({ config, certificate }: EdgeFacts): EdgeSpec[] {
   const { hostname, pop3, pop3s, log } = config;
   const listeners = [...pop3.listen, ...pop3s.listen].map(({ host, port, tls, proxyProtocol, trusted }) => {

@@ -18,19 +18,19 @@ function doors(...sets: string[]): string[] {
     );
 }
 
-void test('doors: unless told, port 25 is all', () => {
+void test('listeners: unless told, port 25 is all', () => {
   assert.deepEqual(doors(), [':: 25 starttls mx']);
   assert.deepEqual(doors('smtp.listen=off'), []);
 });
 
-void test('doors: accounts come in by 587 with STARTTLS and by 465 with TLS from the first byte', () => {
+void test('listeners: accounts come in by 587 with STARTTLS and by 465 with TLS from the first byte', () => {
   assert.deepEqual(doors('smtp.listen=off', 'submission.listen=:587', 'submissions.listen=:465'), [
     ':: 587 starttls submission',
     ':: 465 implicit submission',
   ]);
 });
 
-void test('doors: passwords in clear are for submission.listen alone', () => {
+void test('listeners: passwords in clear are for submission.listen alone', () => {
   const sets = ['smtp.listen=127.0.0.1:25', 'submission.listen=127.0.0.1:587', 'submissions.listen=127.0.0.1:465'];
   assert.deepEqual(doors(...sets, 'submission.allowClearAuth=true'), [
     '127.0.0.1 25 starttls mx',
@@ -39,14 +39,14 @@ void test('doors: passwords in clear are for submission.listen alone', () => {
   ]);
 });
 
-void test('doors: submission has no other TLS than its port stands for', () => {
+void test('listeners: submission has no other TLS than its port stands for', () => {
   const listen = (key: string, tls: string): (() => void) => {
     const value = JSON.stringify([{ address: ':1587', tls }]);
     return () => void configSchema.load({ sets: [`${key}.listen=${value}`] });
   };
   assert.throws(listen('submission', 'none'), /tls "none" is not one of starttls/);
   assert.throws(listen('submissions', 'starttls'), /tls "starttls" is not one of implicit/);
-  assert.throws(() => configSchema.load({ sets: ['submission.allowClearAuth=yes'] }), /it must be true or false/);
+  assert.throws(() => configSchema.load({ sets: ['submission.allowClearAuth=maybe'] }), /it must be true or false/);
 });
 
 function services(...sets: string[]): string[] {
@@ -54,7 +54,7 @@ function services(...sets: string[]): string[] {
   return clientServicesOf(config).map(({ protocol, host, port, tls }) => `${protocol} ${host}:${port} ${tls}`);
 }
 
-void test('doors: mail programs are told of what is there, and of TLS from the first byte before STARTTLS', () => {
+void test('listeners: mail programs are told of what is there, and of TLS from the first byte before STARTTLS', () => {
   assert.deepEqual(services(), []);
   assert.deepEqual(
     services('submission.listen=:587', 'submissions.listen=:465', 'pop3s.listen=192.0.2.1:1995', 'imap.listen=:143'),
@@ -67,14 +67,14 @@ void test('doors: mail programs are told of what is there, and of TLS from the f
   );
 });
 
-void test('doors: mail programs are told of what only this machine reaches where there is nothing else', () => {
+void test('listeners: mail programs are told of what only this machine reaches where there is nothing else', () => {
   assert.deepEqual(services('submission.listen=127.0.0.1:587'), ['submission localhost:587 starttls']);
   assert.deepEqual(services('submission.listen=127.0.0.1:587', 'pop3.listen=:110'), [
     'pop3 mail.example.org:110 starttls',
   ]);
 });
 
-void test('doors: IMAP and POP3 have a thread only where they are wanted', () => {
+void test('listeners: IMAP and POP3 have a thread only where they are wanted', () => {
   const threads = (...sets: string[]): string[] => {
     const { config } = configSchema.load({ sets });
     const certificate = { key: '', certificate: '' };

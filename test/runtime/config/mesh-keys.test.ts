@@ -71,16 +71,22 @@ void test('what does not fit is refused with what is allowed', () => {
   const refusedFor = (set: string, words: RegExp): void => {
     assert.throws(() => load(set), { code: 'badConfigValue', message: words }, set);
   };
-  refusedFor('mesh.advertise=n1', /"n1" is no host with a port; it must be a host and a port such as/);
-  refusedFor('mesh.seeds=n1', /"n1" is no host with a port, no name of SRV records .* such as _ringpost/);
+  refusedFor('mesh.advertise=n1', /"n1" is not a host with a port; it must be a host and a port such as/);
+  refusedFor('mesh.seeds=n1', /"n1" is not HOST:PORT, an SRV name .* such as _ringpost/);
   refusedFor('mesh.seeds=file:', /file:\/PATH/);
-  refusedFor('mesh.seeds=_ringpost._tcp', /no name of SRV records/);
-  refusedFor('mesh.dial=127.0.0.1:4001', /does not begin with the name of a node/);
-  refusedFor('mesh.dial=N2=127.0.0.1:4001', /does not begin with the name of a node/);
-  refusedFor('mesh.listen=n1:2580', /"n1" is no IP address/);
+  refusedFor('mesh.seeds=_ringpost._tcp', /is not HOST:PORT, an SRV name/);
+  refusedFor('mesh.dial=127.0.0.1:4001', /does not begin with a node name/);
+  refusedFor('mesh.dial=N2=127.0.0.1:4001', /does not begin with a node name/);
+  refusedFor('mesh.listen=n1:2580', /"n1" is not an IP address/);
   refusedFor('mesh.listen=[{"address":":2580","tls":"none"}]', /tls "none" is not one of implicit/);
-  refusedFor('mesh.listen=[{"address":":2580","proxyProtocol":true,"trusted":["10.0.0.1"]}]', /without a PROXY line/);
-  refusedFor('http.listen=[{"address":":8080","proxyProtocol":true,"trusted":["10.0.0.1"]}]', /takes no PROXY line/);
+  refusedFor(
+    'mesh.listen=[{"address":":2580","proxyProtocol":true,"trusted":["10.0.0.1"]}]',
+    /mesh does not support the PROXY/,
+  );
+  refusedFor(
+    'http.listen=[{"address":":8080","proxyProtocol":true,"trusted":["10.0.0.1"]}]',
+    /HTTP does not support the PROXY/,
+  );
   refusedFor('node.zone=a/b', /it must be up to 64 letters/);
-  refusedFor(`mesh.seeds=${'n1:1,'.repeat(65)}`, /65 are more than 64/);
+  refusedFor(`mesh.seeds=${'n1:1,'.repeat(65)}`, /65 entries, and the limit is 64/);
 });

@@ -41,7 +41,7 @@ void test('what was given when the node was made holds at each start', (t) => {
   const { config, sources } = load(data);
   assert.deepEqual([config.node.id, config.smtp.threads, config.smtp.listen.length], ['n2', 1, 2]);
   assert.equal(sources.get('smtp.threads'), path);
-  assert.match(readFileSync(path, 'utf8'), /^# What belongs to the node of this directory/);
+  assert.match(readFileSync(path, 'utf8'), /^# Configuration of the node in this directory/);
 });
 
 void test('a file that somebody has edited is known from one that nobody has', (t) => {
@@ -51,6 +51,16 @@ void test('a file that somebody has edited is known from one that nobody has', (
   assert.ok(isNodeFileOwn(data));
   writeFileSync(path, `${readFileSync(path, 'utf8')}# mine\n`);
   assert.ok(!isNodeFileOwn(data));
+});
+
+void test('a file that the first release generated counts as unedited', (t) => {
+  const data = emptyDirectory(t);
+  const path = keepInNodeFile(data, ['node.id=n2'])!;
+  const header =
+    '# What belongs to the node of this directory. Read by `start --data` when no --config is given; edit it freely.\n' +
+    '# `ringpost config describe` lists all keys. What holds for the whole cluster is in `ringpost settings`.\n';
+  writeFileSync(path, `${header}\n[node]\nid = "n2"\n`);
+  assert.ok(isNodeFileOwn(data));
 });
 
 void test('it goes over defaults, and below the environment and --set', (t) => {

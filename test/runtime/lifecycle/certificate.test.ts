@@ -92,9 +92,12 @@ void test('a configured pair is used; one that cannot be is a refusal to start',
   await put(directory, { ...pem, key: (await make('b.example.org')).key });
   await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /does not match/ });
   await put(directory, { ...pem, certificate: 'rubbish' });
-  await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /no PEM certificate/ });
+  await assert.rejects(openCertificate({ ...options, configured }), {
+    ...refused,
+    message: /not a valid PEM certificate/,
+  });
   await rm(configured.key);
-  await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /cannot read/ });
+  await assert.rejects(openCertificate({ ...options, configured }), { ...refused, message: /Cannot read/ });
 });
 
 void test('a new pair on disk comes into use; a bad one leaves the old in use and is logged once', async (t) => {

@@ -43,7 +43,7 @@ void test('one that does not come up in time is stopped too, since it may be hal
   const started = stages.start();
   await new Promise(setImmediate);
   clock.advance(500);
-  await assert.rejects(started, { code: 'stageTooSlow', message: /"b" did not come up within 500 ms/ });
+  await assert.rejects(started, { code: 'stageTooSlow', message: /"b" did not finish within 500 ms/ });
   assert.deepEqual(did, ['a up', 'b down', 'a down'], 'a refusal is told by whoever started us');
 });
 
@@ -57,7 +57,11 @@ void test('stopping comes to its end even if a stage throws or hangs', async () 
   await new Promise(setImmediate);
   clock.advance(100);
   await stopped;
-  assert.deepEqual(did.slice(3), ['stage c failed to stop; going on', 'stage b failed to stop; going on', 'a down']);
+  assert.deepEqual(did.slice(3), [
+    'stage c failed to stop; continuing',
+    'stage b failed to stop; continuing',
+    'a down',
+  ]);
 });
 
 void test('a node that is stopped while it starts begins no further stage', async () => {
