@@ -35,7 +35,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     const there = turn.get<AccountRow>(accountKey);
     if (there !== undefined) {
       if (there.address === address && there.mailboxId === mailboxId) return { created: false };
-      throw refused('accountExists', `this account exists, as ${there.address}`);
+      throw refused('accountExists', `This account already exists as ${there.address}.`);
     }
     turn.put(accountKey, {
       address,
@@ -53,7 +53,10 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     const others = credentialsOf(turn);
     const replaced = replaceKind ? others.filter(({ kind }) => kind === credential.kind) : [];
     if (others.length - replaced.length >= credentialsMax) {
-      throw refused('tooManyCredentials', `an account has at most ${credentialsMax} credentials; remove one first`);
+      throw refused('tooManyCredentials', {
+        problem: `An account can have at most ${credentialsMax} credentials.`,
+        fix: 'revoke a token first.',
+      });
     }
     for (const { id } of replaced) turn.delete(credentialKey(id));
     return { credentialId: keep(turn, credential) };
@@ -130,7 +133,7 @@ export const account: ActorKind<AccountProtocol> = {
 
 function accountOf(turn: Turn): AccountRow {
   const row = turn.get<AccountRow>(accountKey);
-  if (row === undefined) throw refused('noSuchAccount', 'there is no such account');
+  if (row === undefined) throw refused('noSuchAccount', 'The account does not exist.');
   return row;
 }
 
@@ -141,10 +144,10 @@ function keep(turn: Turn, credential: NewCredential): string {
   const { kind, label, scopes, hash, expiresMs } = credential;
   // A password that came here in clear must not be stored, nor one under a hash that is quick to guess against.
   if (!hash.startsWith('$argon2id$') && !(kind === 'token' && isTokenHash(hash)))
-    throw refused('badCredential', 'a credential is an argon2id hash in PHC form');
-  if (scopes.length === 0) throw refused('badCredential', 'a credential has at least one scope');
+    throw refused('badCredential', 'A credential must be an argon2id hash in PHC format.');
+  if (scopes.length === 0) throw refused('badCredential', 'A credential must have at least one scope.');
   if (label.length > labelCharactersMax)
-    throw refused('badCredential', `a label has at most ${labelCharactersMax} characters`);
+    throw refused('badCredential', `A label can have at most ${labelCharactersMax} characters.`);
   const id = turn.newId();
   turn.put(credentialKey(id), { id, kind, label, scopes, hash, createdMs: turn.nowMs, expiresMs } satisfies Credential);
   return id;

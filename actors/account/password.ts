@@ -44,27 +44,27 @@ export async function verifyPassword(phc: string | null, password: string): Prom
   return matches && phc !== null;
 }
 
-/** Why a hash that was made elsewhere cannot be taken; null when it can. */
+/** Returns why an imported hash is not acceptable, or null when it is. */
 export function hashProblem(phc: string): string | null {
-  if (!phc.startsWith('$argon2id$')) return 'only argon2id hashes in PHC form are taken';
+  if (!phc.startsWith('$argon2id$')) return 'Only argon2id hashes in PHC format are accepted.';
   try {
     const { memoryCost, timeCost, parallelism } = parseOptions(phc);
     const isModest = memoryCost <= foreignMemoryKibibytesMax && timeCost <= foreignPassesMax && parallelism <= 4;
-    return isModest ? null : 'its cost is too high: at most m=262144, t=16, p=4';
+    return isModest ? null : 'The cost of the password hash is too high: the limits are m=262144, t=16, p=4.';
   } catch {
-    return 'it is not a complete argon2id hash';
+    return 'The password hash is not a complete argon2id hash.';
   }
 }
 
 /** @throws {OperationError} `badPasswordHash` */
 export function requirePasswordHash(phc: string): void {
   const problem = hashProblem(phc);
-  if (problem !== null) throw refused('badPasswordHash', `${problem}. Cure: leave it out and set a password later`);
+  if (problem !== null) throw refused('badPasswordHash', { problem, fix: 'omit the hash and set a password later.' });
 }
 
 async function inTurn<Value>(work: () => Promise<Value>): Promise<Value> {
   if (running >= atOnceMax) {
-    if (waiting.length >= waitingMax) throw tryLater('busy', 'too many log-ins at a time; try again in a moment');
+    if (waiting.length >= waitingMax) throw tryLater('busy', 'Too many concurrent logins. Try again in a moment.');
     // Whoever ends hands its place on, so `running` stays as it is.
     await new Promise<void>((resolve) => waiting.push(resolve));
   } else {

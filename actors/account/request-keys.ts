@@ -31,7 +31,7 @@ const requestKey = (key: string): readonly string[] => ['q', key];
 const ageKey = (atMs: number, key: string): readonly (string | number)[] => ['qt', atMs, key];
 const countKey = ['qn'];
 
-/** As long as a resend of a mail is known (plan §9): the fingerprint stands in where `finish` is missing. */
+/** As long as duplicate submissions are detected: the fingerprint covers a request whose `finish` is missing. */
 const keptMs = 24 * 3_600_000;
 /** About 20 MB of rows. Whoever sends more in a day leaves the key out where it does not matter. */
 const keptMax = 100_000;
@@ -52,7 +52,10 @@ export function beginRequest(
   forget(turn, key);
   const count = turn.get<number>(countKey) ?? 0;
   if (count >= keptMax) {
-    throw refused('tooManyRequestKeys', `an account has at most ${keptMax} idempotency keys a day; send without one`);
+    throw refused('tooManyRequestKeys', {
+      problem: `An account can use at most ${keptMax} idempotency keys per day.`,
+      fix: 'send the request without an Idempotency-Key.',
+    });
   }
   const row: RequestRow = { payloadHash, seed: turn.newId(), atMs: turn.nowMs, mailId: null };
   keep(turn, key, row);
@@ -113,7 +116,7 @@ function forget(turn: Turn, key: string): void {
 }
 
 const requestKeyReused = () =>
-  refused(
-    'requestKeyReused',
-    'this Idempotency-Key was used for another payload within a day. Cure: a new key for a new mail, the same payload for the same',
-  );
+  refused('requestKeyReused', {
+    problem: 'This Idempotency-Key was used with a different payload within the last day.',
+    fix: 'use a new key for a new message, or repeat the original payload.',
+  });

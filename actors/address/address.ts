@@ -35,7 +35,10 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
     checkTarget(turn.key, target);
     const there = turn.get<TargetRow>(rowKey);
     if (there !== undefined && !isDeepStrictEqual(there.target, target)) {
-      throw refused('addressExists', `${turn.key} exists and goes elsewhere; release or retarget it`);
+      throw refused('addressExists', {
+        problem: `The address ${turn.key} already exists with another target.`,
+        fix: `run "ringpost address remove ${turn.key}" first, or choose another address.`,
+      });
     }
     if (there === undefined) turn.put(rowKey, { target, full: false } satisfies TargetRow);
     return { created: there === undefined };
@@ -44,7 +47,7 @@ const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
   retarget(turn, { target }) {
     checkTarget(turn.key, target);
     const there = turn.get<TargetRow>(rowKey);
-    if (there === undefined) throw refused('noSuchAddress', `there is no address ${turn.key}`);
+    if (there === undefined) throw refused('noSuchAddress', `The address ${turn.key} does not exist.`);
     // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
     const full = there.full && mailboxBehind(there.target) === mailboxBehind(target);
     turn.put(rowKey, { target, full } satisfies TargetRow);
@@ -82,12 +85,13 @@ export const address: ActorKind<AddressProtocol> = {
 /** @throws {OperationError} `badTarget`, `addressRoute`, and what `parseSender` throws */
 function checkTarget(own: string, target: AddressTarget): void {
   if (target.type === 'mailbox') return;
-  if (target.targets.length === 0) throw refused('badTarget', `${own} needs at least one address to go to`);
-  if (target.targets.length > targetsMax) throw refused('badTarget', `an address goes to at most ${targetsMax} others`);
+  if (target.targets.length === 0) throw refused('badTarget', `${own} needs at least one target.`);
+  if (target.targets.length > targetsMax)
+    throw refused('badTarget', `An address can have at most ${targetsMax} targets.`);
   for (const text of target.targets) {
     const parsed = parseSender(text);
     if (hasRoute(parsed)) throw addressRoute();
     // Longer loops are found by whoever follows the aliases.
-    if (parsed.normalised === own) throw refused('badTarget', `${own} cannot go to itself`);
+    if (parsed.normalised === own) throw refused('badTarget', `${own} cannot be its own target.`);
   }
 }

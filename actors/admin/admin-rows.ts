@@ -1,4 +1,4 @@
-/** The table of all that a node's admin API can be asked. To add something, add a row to a noun's file. */
+/** The mail endpoints of the admin API. To add one, add a row to the file of its noun. */
 import type { AdminRow } from '../../runtime/cli/admin-row.ts';
 import { accountAdmin } from './account/account-admin.ts';
 import { accountSetAdmin } from './account/account-set.ts';

@@ -1,4 +1,4 @@
-/** Work on many things, some at a time: as fast as the node groups commits, without flooding its backlogs. */
+/** Maps with bounded concurrency: enough to share group commits, without flooding the node's backlogs. */
 
 /** Results in the order of `items`. The first failure ends it, after what runs has settled. */
 export async function mapBounded<Item, Result>(

@@ -1,4 +1,4 @@
-/** The table of the mail subcommands, in the order in which help shows them, and what their nouns are. */
+/** The mail subcommands in the order of the help, and a description of each command group. */
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
 import { accountCli } from './account/account.ts';
 import { accountImportCli } from './account/account-import.ts';
@@ -41,15 +41,15 @@ export const mailCliRows: readonly CliRow[] = [
 ];
 
 export const mailNouns: ReadonlyMap<string, string> = new Map([
-  ['domain', 'domains that this server receives mail for: add, set, list, remove'],
-  ['dkim', 'the keys that mail of a domain is signed with: list, rotate, activate, retire, remove'],
-  ['account', 'who has mail here and may log in: add, list, passwd, set, disable, enable, remove, import'],
-  ['token', 'what programs log in with: create, list, revoke'],
-  ['address', 'further addresses, aliases and forwards: add, list, remove'],
-  ['mailbox', 'the mail itself: list, show, folders, quota, import, export'],
+  ['domain', 'Manage local domains: add, set, list, remove'],
+  ['dkim', 'Manage DKIM signing keys: list, rotate, activate, retire, remove'],
+  ['account', 'Manage accounts: add, list, passwd, set, disable, enable, remove, import'],
+  ['token', 'Manage access tokens: create, list, revoke'],
+  ['address', 'Manage aliases and forwards: add, list, remove'],
+  ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export'],
   [
     'queue',
-    'mail that waits for other servers: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
+    'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
   ],
-  ['dead-letters', 'what failed for good and waits for a decision: list, retry, drop'],
+  ['dead-letters', 'Manage internal notices that failed permanently: list, retry, drop'],
 ]);

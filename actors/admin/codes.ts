@@ -1,150 +1,159 @@
-/** Every refusal of the mail subcommands, by code. Each text ends with what cures it. */
+/** The errors of the mail subcommands. Each has a stable code, a problem and a fix. */
 import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 
 export const noSuchDomain = (domain: string): OperationError =>
-  refused('noSuchDomain', `${domain} is not a domain of this server. Cure: ringpost domain add ${domain}`);
+  refused('noSuchDomain', {
+    problem: `${domain} is not a domain of this server.`,
+    fix: `run "ringpost domain add ${domain}".`,
+  });
 
 export const accountExists = (address: string): OperationError =>
-  refused(
-    'accountExists',
-    `the account ${address} exists. Cure: for a new password, ringpost account passwd ${address}`,
-  );
+  refused('accountExists', {
+    problem: `The account ${address} already exists.`,
+    fix: `to change its password, run "ringpost account passwd ${address}".`,
+  });
 
 export const noSuchAccount = (address: string): OperationError =>
-  refused(
-    'noSuchAccount',
-    `there is no account ${address}. Cure: ringpost account list, or ringpost account add ${address}`,
-  );
+  refused('noSuchAccount', {
+    problem: `The account ${address} does not exist.`,
+    fix: `check the spelling with "ringpost account list", or run "ringpost account add ${address}".`,
+  });
 
 export const removalUnfinished = (address: string): OperationError =>
-  refused(
-    'removalUnfinished',
-    `the account ${address} is disabled and has no address: its removal was interrupted, or a promotion lost the address. Cure: ` +
-      `ringpost account add ${address} --keep-mail brings it back with the mail that it has`,
-  );
+  refused('removalUnfinished', {
+    problem: `The account ${address} is disabled and has no address: its removal was interrupted, or the address was lost in a promotion.`,
+    fix: `to restore it with its remaining mail, run "ringpost account add ${address} --keep-mail".`,
+  });
 
 export const addressTaken = (address: string): OperationError =>
-  refused(
-    'addressExists',
-    `the address ${address} exists and leads elsewhere. Cure: ringpost address remove ${address} first, ` +
-      'or choose another one',
-  );
+  refused('addressExists', {
+    problem: `The address ${address} already exists with another target.`,
+    fix: `run "ringpost address remove ${address}" first, or choose another address.`,
+  });
 
 export const addressOfAccount = (address: string): OperationError =>
-  refused(
-    'addressExists',
-    `${address} is the address of an account, so it cannot become an alias or a forward. Fix: choose another address.`,
-  );
+  refused('addressExists', {
+    problem: `${address} is the address of an account, so it cannot become an alias or a forward.`,
+    fix: 'choose another address.',
+  });
 
 export const unknownPolicyTarget = (option: string, address: string): OperationError =>
-  refused(
-    'noSuchAddress',
-    `${option} ${address} does not exist, so mail for it would be refused. Fix: check the spelling with ` +
-      `"ringpost address list", or create it first with "ringpost account add ${address}".`,
-  );
+  refused('noSuchAddress', {
+    problem: `${option} ${address} does not exist, so mail for it would be refused.`,
+    fix: `check the spelling with "ringpost address list", or create it first with "ringpost account add ${address}".`,
+  });
 
 export const noSuchAddress = (address: string): OperationError =>
-  refused('noSuchAddress', `there is no address ${address}. Cure: ringpost address list shows those that exist`);
+  refused('noSuchAddress', {
+    problem: `The address ${address} does not exist.`,
+    fix: 'check the spelling with "ringpost address list".',
+  });
 
-export const isAccountAddress = (address: string): OperationError =>
-  refused(
-    'isAccountAddress',
-    `${address} is the primary address of an account and cannot be removed separately. ` +
-      `Fix: to stop logins and keep the mail, run "ringpost account disable ${address}".`,
-  );
+export const primaryAddressNotRemovable = (address: string): OperationError =>
+  refused('isAccountAddress', {
+    problem: `${address} is the primary address of an account and cannot be removed separately.`,
+    fix: `to stop logins and keep the mail, run "ringpost account disable ${address}".`,
+  });
 
 export const notAccountAddress = (address: string): OperationError =>
-  refused(
-    'isAccountAddress',
-    `${address} is an additional address, not an account. Fix: run "ringpost address remove ${address}", which keeps all mail.`,
-  );
+  refused('isAccountAddress', {
+    problem: `${address} is an additional address, not an account.`,
+    fix: `run "ringpost address remove ${address}", which keeps all mail.`,
+  });
 
 export const aliasLoop = (address: string): OperationError =>
-  refused('aliasLoop', `${address} would lead back to itself. Cure: choose other targets`);
+  refused('aliasLoop', { problem: `${address} cannot be its own target.`, fix: 'choose other targets.' });
 
 export const notAMailbox = (address: string, targets: readonly string[]): OperationError =>
-  refused(
-    'notAMailbox',
-    `${address} has no mailbox of its own; it leads to ${targets.join(', ')}. Cure: name one of these`,
-  );
+  refused('notAMailbox', {
+    problem: `${address} has no mailbox: its mail goes to ${targets.join(', ')}.`,
+    fix: 'use one of those addresses.',
+  });
 
 export const noSuchFolder = (folder: string, known: readonly string[]): OperationError =>
-  refused('noSuchFolder', `there is no folder "${folder}". Cure: choose one of ${known.join(', ')}`);
+  refused('noSuchFolder', {
+    problem: `The folder "${folder}" does not exist.`,
+    fix: `choose one of ${known.join(', ')}.`,
+  });
 
 export const noSuchMessage = (uid: number, folder: string): OperationError =>
-  refused(
-    'noSuchMessage',
-    `there is no message ${uid} in ${folder}. Cure: ringpost mailbox list ADDRESS shows the UIDs`,
-  );
+  refused('noSuchMessage', {
+    problem: `${folder} has no message with UID ${uid}.`,
+    fix: 'run "ringpost mailbox list ADDRESS" to see the UIDs.',
+  });
 
 export const noTrace = (subject: string): OperationError =>
-  refused(
-    'noTrace',
-    `nothing is known of "${subject}". Cure: give the id of the 250 reply, a Message-ID in angle brackets ` +
-      'or an address of this server',
-  );
+  refused('noTrace', {
+    problem: `No trace was found for "${subject}".`,
+    fix: 'give the id from the 250 reply, a Message-ID in angle brackets, or a local address.',
+  });
 
 export const noAuthor = (): OperationError =>
-  refused(
-    'noAuthor',
-    'the mail has no From, or several or a malformed one. Cure: give its header one line From: ADDRESS',
-  );
+  refused('noAuthor', {
+    problem: 'The From header of the message is missing, repeated or malformed.',
+    fix: 'give the message exactly one "From: ADDRESS" header.',
+  });
 
 export const noSuchQueued = (id: string): OperationError =>
-  refused(
-    'noSuchQueued',
-    `no mail that waits is named "${id}". Cure: ringpost queue list shows what waits; ` +
-      `ringpost trace ${id} tells what became of a mail`,
-  );
+  refused('noSuchQueued', {
+    problem: `No queued message has the id "${id}".`,
+    fix: `run "ringpost queue list" to see the queue, or "ringpost trace ${id}" to see what happened to the message.`,
+  });
 
 export const emptyPassword = (): OperationError =>
-  refused('emptyPassword', 'the password is empty. Cure: give one on standard input, or none at all to have one made');
+  refused('emptyPassword', {
+    problem: 'The password is empty.',
+    fix: 'provide one on standard input, or omit --password-stdin to generate one.',
+  });
 
 export const unknownFormat = (path: string): OperationError =>
-  refused(
-    'unknownFormat',
-    `${path} looks like no mbox, no Maildir (cur/ and new/) and no .eml. Cure: name it with --format mbox|maildir|eml`,
-  );
+  refused('unknownFormat', {
+    problem: `${path} is not recognised as an mbox, a Maildir (cur/ and new/) or an .eml file.`,
+    fix: 'specify the format with --format mbox|maildir|eml.',
+  });
 
 export const targetExists = (path: string): OperationError =>
-  refused('targetExists', `${path} exists and is not empty. Cure: name a file or directory that does not exist yet`);
+  refused('targetExists', {
+    problem: `${path} already exists and is not empty.`,
+    fix: 'choose a new file or directory.',
+  });
 
 export const severalFolders = (folders: readonly string[]): OperationError =>
-  refused(
-    'severalFolders',
-    `one mbox file holds one folder, and there is mail in ${folders.join(', ')}. Cure: --folder NAME, ` +
-      'or a target that ends in "/" for a file each, or --format maildir',
-  );
+  refused('severalFolders', {
+    problem: `An mbox file holds one folder, but several folders have mail: ${folders.join(', ')}.`,
+    fix: 'use --folder NAME, a path that ends in "/" for one file per folder, or --format maildir.',
+  });
 
 export const partlyImported = (refusedCount: number, first: string): OperationError =>
-  refused(
-    'partlyImported',
-    `${refusedCount} were refused, the first with: ${first}. Cure: mend that and repeat the command; ` +
-      'what is there already is not doubled',
-  );
+  refused('partlyImported', {
+    problem: `Messages refused: ${refusedCount}. First error: ${first}.`,
+    fix: 'correct the cause and repeat the command within a day; nothing is then imported twice.',
+  });
 
 export const importedBefore = (count: number): OperationError =>
-  refused(
-    'importedBefore',
-    `${count} are not where an earlier import put them, and were not imported now. Cure: to get them back, repeat the ` +
-      'command with --again; what was only moved is there twice then',
-  );
+  refused('importedBefore', {
+    problem: `Messages skipped because they were deleted or moved after an earlier import: ${count}.`,
+    fix: 'to import them again, repeat the command with --again; moved messages will then be duplicated.',
+  });
 
 export const badDnsServers = (servers: readonly string[]): OperationError =>
-  refused(
-    'badDnsServers',
-    `name servers cannot be asked: ${servers.join(', ')}. Cure: give IP addresses in dns.servers of the node's configuration`,
-  );
+  refused('badDnsServers', {
+    problem: `Invalid name servers: ${servers.join(', ')}.`,
+    fix: 'set dns.servers to IP addresses in the configuration of the node.',
+  });
 
 export const dnsUnreachable = (what: string, code: string, cause: unknown): OperationError =>
   tryLater(
     'dnsUnreachable',
-    `the name servers did not say what the ${what} is (${code}). Cure: try again; see dns.servers of the node`,
+    {
+      problem: `The DNS lookup for ${what} failed (${code}).`,
+      fix: 'try again, or check dns.servers in the configuration of the node.',
+    },
     cause,
   );
 
 export const dnsIncomplete = (domain: string): OperationError =>
-  refused(
-    'dnsIncomplete',
-    `the DNS has not all that ${domain} needs. Cure: do what stands above, wait for the DNS (up to an hour), check again`,
-  );
+  refused('dnsIncomplete', {
+    problem: `Required DNS records of ${domain} are missing, wrong or could not be verified.`,
+    fix: 'make the changes listed above, wait for DNS caches to expire (up to an hour), and check again.',
+  });

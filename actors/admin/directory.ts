@@ -1,4 +1,4 @@
-/** Look-ups that several subcommands share: which domains are ours, what an address leads to, whose mailbox it is. */
+/** Lookups shared by the subcommands: local domains, the target of an address, and the owner of a mailbox. */
 import { z } from 'zod';
 import type { ActorRef, AnswerTo, Protocol } from '../../runtime/actor/actor.ts';
 import { errorData } from '../../runtime/base/errors.ts';
@@ -39,7 +39,7 @@ export function query<P extends Protocol, const Q extends P['query']>(
 export async function settingOf(context: AdminContext, key: string): Promise<string> {
   const all = await query(context, clusterSettings, { kind: 'all' });
   const setting = all[key];
-  invariant(setting, `the setting ${key} is in the table of settings`);
+  invariant(setting, `the setting ${key} is declared`);
   return setting.value;
 }
 

@@ -1,8 +1,7 @@
 /**
- * What `ringpost quickstart` does once the node serves: a domain, an account, and the commands to try.
+ * The part of `ringpost quickstart` that runs once the node is up: creates a domain and an account, and prints commands to try.
  *
- * Promises: repeating it, as every restart does, changes nothing and shows no password again.
- * Leaves to others: starting the node, where it listens (`runtime/main.ts`).
+ * It runs on every restart. A repeat changes nothing and does not show the password again.
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { AdminContext } from '../../runtime/cli/admin-row.ts';
@@ -45,12 +44,13 @@ export async function quickstart(context: AdminContext, options: QuickstartOptio
   }
   await addDomain(context, address.domain, {});
   const password = readablePassword(context.random);
-  const isNew = await isMade(context, address, password);
+  const isNew = await createIfMissing(context, address, password);
   const known = isNew ? password : null;
   return { address: address.normalised, password: known, text: instructions(address, known, options) };
 }
 
-async function isMade(context: AdminContext, address: Address, password: string): Promise<boolean> {
+/** Returns false when the account already exists. */
+async function createIfMissing(context: AdminContext, address: Address, password: string): Promise<boolean> {
   try {
     const [passwordHash, quotaBytes] = await Promise.all([context.hashPassword(password), defaultQuotaBytes(context)]);
     await addAccount(context, { address, displayName: '', passwordHash, quotaBytes });
@@ -73,31 +73,31 @@ function instructions(
   const data = dataDirectory === './data' ? '' : ` --data ${shellQuoted(dataDirectory)}`;
   const login =
     password === null
-      ? `Its password stays as it is. A new one: ${program} account passwd ${to}${data}`
-      : `Its password, which is shown only now: ${password}`;
+      ? `The password is unchanged. To reset it: ${program} account passwd ${to}${data}`
+      : `Password (shown only once): ${password}`;
   const message = '"Subject: hello\\r\\n\\r\\nIt works.\\r\\n"';
   const script = `import smtplib; smtplib.SMTP("${smtp.host}", ${smtp.port}).sendmail("me@example.net", ["${address}"], ${message})`;
   return [
-    `Mail for ${address} is taken on ${at}. This is a cluster of one node: one copy of each mail.`,
+    `Accepting mail for ${address} on ${at}. This is a single node, so messages are not replicated.`,
     login,
     '',
-    'Send it a mail, in another terminal:',
+    'Send a test message from another terminal:',
     `  swaks --server ${at} --to ${to}`,
     `  python3 -c ${shellQuoted(script)}`,
-    'See it:',
+    'List and trace it:',
     `  ${program} mailbox list ${to}${data}`,
     `  ${program} trace ${to}${data}`,
     ...imapLines(address, password, options),
-    'Send from it, here to itself:',
+    'Send a message from this account to itself:',
     `  echo 'It works.' | ${program} send --from ${to} --to ${to} --subject hello${data}`,
     ...curlLines(address, password, options),
-    'To others it goes to the servers of their domains, or all of it to a relay:',
+    'Outbound mail goes to the MX hosts of each recipient. To use a relay instead:',
     `  ${program} set relay HOST:PORT${data}`,
-    'See how the node is:',
+    'Check the node:',
     `  ${program} status${data}`,
     ...(options.address === null
       ? []
-      : ['For mail from and to the world, put into the DNS:', `  ${program} dns ${domain}${data}`]),
+      : ['Show the DNS records to publish for internet mail:', `  ${program} dns ${domain}${data}`]),
   ].join('\n');
 }
 
@@ -106,7 +106,7 @@ function imapLines(address: string, password: string | null, { imap }: Quickstar
   const at = formatHostPort(reached(imap));
   const [how, scheme] = imap.tls === 'implicit' ? ['TLS', 'imaps'] : ['STARTTLS', 'imap'];
   return [
-    `Read it with any mail program, by IMAP on ${at} (${how}, user ${address}), or:`,
+    `Read it with a mail client over IMAP on ${at} (${how}, user ${address}), or:`,
     `  curl --insecure --ssl-reqd --user ${userOf(address, password)} '${scheme}://${at}/INBOX;MAILINDEX=1'`,
   ];
 }

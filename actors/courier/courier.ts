@@ -179,7 +179,7 @@ class Courier implements CourierHandle {
   #due(domain: string): void {
     if (this.#isStopping) return;
     if (!this.#line.add(domain))
-      this.#o.log.warn({ domain }, 'too many domains wait for a connection; told again later');
+      this.#o.log.warn({ domain }, 'too many domains are waiting for a connection; this one will be retried later');
     this.#pump();
   }
 
@@ -222,7 +222,7 @@ class Courier implements CourierHandle {
     } catch (error) {
       const { transient, text } = errorData(error);
       if (transient) clock.after(this.#limits.repeatMsMax, () => this.#due(queue));
-      log.warn({ domain: queue, err: error }, `a queue could not be asked for mail: ${text}`);
+      log.warn({ domain: queue, err: error }, `could not fetch work from a queue: ${text}`);
       return null;
     }
   }
@@ -260,7 +260,7 @@ class Courier implements CourierHandle {
       unreadable: ({ mailId, itemId }, err) =>
         this.#o.log.error(
           { domain, messageId: mailId, item: itemId, err },
-          'a stored mail could not be read; it waits in its queue and is tried again',
+          'could not read a stored message; it stays queued and will be retried',
         ),
     });
     this.#line.more(domain);
@@ -298,4 +298,4 @@ class Courier implements CourierHandle {
   }
 }
 
-const tooSilent = noReply('4.4.1', 'the server does not answer, and other domains wait for the connection');
+const tooSilent = noReply('4.4.1', 'the server is not responding, and other domains are waiting for a connection');

@@ -287,7 +287,7 @@ export class Dialogue {
   /** A server that takes the dot of its first mail and says nothing would have all of the others in doubt as well. */
   #learn(session: Session, results: readonly RecipientResult[]): void {
     if (session.mailsEnded > 0 || !results.some(({ outcome }) => outcome === 'inDoubt')) return;
-    const text = 'not tried: the server did not answer for the mail before it';
+    const text = 'not attempted: the server did not reply to the previous message';
     this.#verdict = { outcome: 'deferred', reply: noReply('4.4.2', text) };
   }
 
@@ -411,9 +411,9 @@ const isDeferred = ({ outcome }: RecipientResult): boolean => outcome === 'defer
 
 const fits = ({ extensions }: Session, content: MailContent): boolean => extensions.smtpUtf8 || !content.hasUtf8Header;
 
-const unreadable = noReply('4.3.0', 'the stored mail could not be read');
-const tooLate = noReply('4.4.7', 'the attempt took too long');
-const notBegun = noReply('4.4.7', 'not tried: the mails before it took too long');
+const unreadable = noReply('4.3.0', 'the stored message could not be read');
+const tooLate = noReply('4.4.7', 'the attempt timed out');
+const notBegun = noReply('4.4.7', 'not attempted: earlier messages on the connection took too long');
 
 /** What decides on the connection that a mail goes over. */
 interface Leg extends Pick<Job, 'route' | 'source'> {

@@ -37,7 +37,13 @@ export class OpeningConnection extends SMTPConnection {
     this.#bytes += chunk.length;
     if (this.#bytes <= bytesMax) return insides._onData.call(this, chunk);
     (this as unknown as Insides)._responseQueue = [];
-    insides._onError.call(this, new Error('the server says more than a greeting'), 'EPROTOCOL', false, 'CONN');
+    insides._onError.call(
+      this,
+      new Error('the server sent unexpected data after its greeting'),
+      'EPROTOCOL',
+      false,
+      'CONN',
+    );
   }
 }
 

@@ -87,15 +87,15 @@ export async function nextHopsOf(domain: string, context: HopContext): Promise<R
   const literal = /^\[(?:IPv6:)?(.+)\]$/i.exec(domain)?.[1];
   if (literal !== undefined) {
     return isIP(literal) === 0
-      ? failed('5.1.2', `${domain} is no address of a host`)
+      ? failed('5.1.2', `${domain} is not a valid address literal`)
       : { ok: true, value: [{ host: literal, port }] };
   }
   const answer = await resolver.mx(domain);
   switch (answer.status) {
     case 'failed':
-      return deferred('4.4.3', `the DNS does not answer for ${domain}: ${answer.text}`);
+      return deferred('4.4.3', `DNS lookup failed for ${domain}: ${answer.text}`);
     case 'noDomain':
-      return failed('5.1.2', `there is no domain ${domain}`);
+      return failed('5.1.2', `the domain ${domain} does not exist`);
     case 'none':
       return await implicitMx(domain, context);
     case 'found':
@@ -112,15 +112,16 @@ async function implicitMx(domain: string, context: HopContext): Promise<Route<Ne
     return isUs ? await itIsUs(domain, context) : { ok: true, value: [{ host: domain, port }] };
   }
   const unknown = answers.find((answer) => answer.status === 'failed');
-  if (unknown !== undefined) return deferred('4.4.3', `the DNS does not answer for ${domain}: ${unknown.text}`);
-  if (answers.every(({ status }) => status === 'noDomain')) return failed('5.1.2', `there is no domain ${domain}`);
-  return failed('5.4.4', `${domain} has neither a mail server nor an address`);
+  if (unknown !== undefined) return deferred('4.4.3', `DNS lookup failed for ${domain}: ${unknown.text}`);
+  if (answers.every(({ status }) => status === 'noDomain'))
+    return failed('5.1.2', `the domain ${domain} does not exist`);
+  return failed('5.4.4', `${domain} has no MX or address record`);
 }
 
 async function hopsOf(domain: string, records: readonly MxRecord[], context: HopContext): Promise<Route<NextHop[]>> {
   // RFC 7505 §3: alone, or it is malformed and left out.
   const named = records.filter(({ exchange }) => exchange !== '' && exchange !== '.');
-  if (named.length === 0) return failed('5.1.10', `${domain} takes no mail (null MX)`);
+  if (named.length === 0) return failed('5.1.10', `${domain} does not accept mail (null MX)`);
   const sorted = shuffled(named, context.random)
     .sort((a, b) => a.priority - b.priority)
     .slice(0, context.limits.hostsMax);
@@ -141,17 +142,23 @@ async function itIsUs(domain: string, { isOurs, own }: HopContext): Promise<Rout
       const door = doors.find(({ ip }) => ip === '127.0.0.1') ?? doors[0];
       if (door !== undefined) return { ok: true, value: [{ host: door.ip, port: door.port, isOwnListener: true }] };
       if (own.listening.length > 0) {
-        const cure = 'add a listener without proxyProtocol to smtp.listen, or set a route';
-        return deferred('4.3.5', `${domain} has moved here, and this node takes mail only with a PROXY line: ${cure}`);
+        const fix = 'add a listener without proxyProtocol to smtp.listen, or set a route';
+        return deferred(
+          '4.3.5',
+          `${domain} is now a local domain, but this node accepts mail only with a PROXY header: ${fix}`,
+        );
       }
-      return deferred('4.3.5', `${domain} has moved here, and this node takes no mail: set a route to one that does`);
+      return deferred(
+        '4.3.5',
+        `${domain} is now a local domain, but this node has no SMTP listener: set a route to a node that has one`,
+      );
     }
   } catch (error) {
-    return deferred('4.3.0', `nobody can say whether ${domain} is a domain of this server: ${errorData(error).text}`);
+    return deferred('4.3.0', `cannot determine whether ${domain} is a local domain: ${errorData(error).text}`);
   }
   return failed(
     '5.4.6',
-    `the mail server of ${domain} is this one, which has no such domain: add it here, or set a route`,
+    `the MX of ${domain} points to this server, but the domain is not local: add the domain or set a route`,
   );
 }
 
@@ -224,7 +231,7 @@ async function lookUp(
   if (local.length > 0) return { ok: true, value: local };
   if (found.length > 0) return deferred('4.4.6', `${host} is this server`);
   const unknown = answers.find((answer) => answer.status === 'failed');
-  if (unknown !== undefined) return deferred('4.4.3', `the DNS does not answer for ${host}: ${unknown.text}`);
+  if (unknown !== undefined) return deferred('4.4.3', `DNS lookup failed for ${host}: ${unknown.text}`);
   return noAddress(host, way);
 }
 

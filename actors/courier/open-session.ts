@@ -56,7 +56,7 @@ function unconnected(error: Error, { host, ip, from }: OpenTarget): Reply {
   if (from !== null && (error as { readonly syscall?: string }).syscall === 'bind') {
     return noReply(
       '4.3.5',
-      `this node does not have the address ${from}: give it to the machine, or correct courier.sources`,
+      `this node does not have the source address ${from}: add it to a network interface, or correct courier.sources`,
     );
   }
   return noReply('4.4.1', `${host} [${ip}]: ${error.message}`);
@@ -77,8 +77,8 @@ function connected({ ip, port, from }: OpenTarget, { clock, limits, holds }: Ope
       socket.destroy();
       settle(error);
     };
-    const cancel = clock.after(limits.connectMsMax, () => fail(new Error('no connection in time')));
-    holds(() => fail(new Error('no connection in time, and others wait')));
+    const cancel = clock.after(limits.connectMsMax, () => fail(new Error('connection timed out')));
+    holds(() => fail(new Error('connection timed out early because other deliveries are waiting')));
     socket.once('error', fail);
     socket.once('connect', () => {
       socket.off('error', fail);
@@ -105,11 +105,11 @@ function introduced(socket: Socket, target: OpenTarget, context: OpenContext): P
       resolve(result);
     };
     const fail = (error: Error): void => {
-      settle(withCure(failure(error, target, connection.upgrading === true), target));
+      settle(withTlsAdvice(failure(error, target, connection.upgrading === true), target));
     };
     const ready = (): void => settle(sessionOf(connection, ehlo, target, context));
-    const cancel = clock.after(limits.openMsMax, () => fail(new Error('the server did not come to mail in time')));
-    holds(() => fail(new Error('no greeting in time, and others wait')));
+    const cancel = clock.after(limits.openMsMax, () => fail(new Error('SMTP session setup timed out')));
+    holds(() => fail(new Error('greeting timed out early because other deliveries are waiting')));
     connection.on('error', fail);
     connection.on('end', () => fail(new Error('the server closed the connection')));
     connection.connect((error) => {
@@ -137,7 +137,7 @@ const passwordInClear: OpenFailure = {
   step: 'auth',
   reply: noReply(
     '4.7.0',
-    'no TLS with the relay, and a password is not sent in clear: set relay.tls and a relay that offers it, or clear relay.user',
+    'the relay connection has no TLS, and passwords are never sent in clear text: set relay.tls and use a relay that offers TLS, or clear relay.user',
   ),
 };
 
@@ -193,12 +193,12 @@ function failure(error: Error, { host }: OpenTarget, isUpgrading = false): OpenF
 }
 
 /** For a host whose certificate must be valid. */
-const cureOfTls =
-  'no valid TLS, so nothing was sent. Name the host as its certificate does; for a CA of your own start the node with NODE_EXTRA_CA_CERTS=<its PEM file>';
+const tlsAdvice =
+  'TLS verification failed, so nothing was sent. Use the host name in the certificate; for a private CA, start the node with NODE_EXTRA_CA_CERTS=<PEM file>';
 
-function withCure({ step, reply }: OpenFailure, { tls, host }: OpenTarget): OpenFailure {
+function withTlsAdvice({ step, reply }: OpenFailure, { tls, host }: OpenTarget): OpenFailure {
   if (step !== 'tls' || !tls.isVerified) return { step, reply };
   // Behind its semicolon Node gives advice for those who start it by hand.
   const why = reply.text.startsWith(`${host}: `) ? reply.text : `${host}: ${reply.text}`;
-  return { step, reply: { ...reply, text: `${why.replace(/;.*/, '').slice(0, 120)}: ${cureOfTls}` } };
+  return { step, reply: { ...reply, text: `${why.replace(/;.*/, '').slice(0, 120)}: ${tlsAdvice}` } };
 }

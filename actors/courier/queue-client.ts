@@ -154,7 +154,7 @@ export class QueueClient {
         const isLost = this.#o.hasGivenUp() || (isForGood && !isSplit && asksFor === 0);
         log.warn(
           { domain: queue, results: results.length, isLost, isSplit, err: error },
-          'results of mails were not taken',
+          'could not record delivery results in the queue',
         );
         if (isLost) return null;
         if (isSplit) {
@@ -177,7 +177,7 @@ export class QueueClient {
     try {
       return await core.ask(deliveryDomains.ref(site), command, { principal });
     } catch (error) {
-      log.warn({ domain: borrower, err: error }, `the queue of ${site} could not be asked for a place`);
+      log.warn({ domain: borrower, err: error }, `could not borrow a connection slot from the queue of ${site}`);
       return null;
     }
   }

@@ -70,8 +70,8 @@ export class ReplyReader {
       const end = chunk.indexOf(lineFeed, at);
       const stop = end < 0 ? chunk.length : end;
       this.#replyBytes += stop - at;
-      if (this.#restBytes + stop - at > this.#limits.replyLineBytesMax) return 'a line of its reply has no end';
-      if (this.#replyBytes > this.#limits.replyBytesMax) return 'its reply has no end';
+      if (this.#restBytes + stop - at > this.#limits.replyLineBytesMax) return 'the reply line is too long';
+      if (this.#replyBytes > this.#limits.replyBytesMax) return 'the reply is too long';
       const piece = chunk.subarray(at, stop);
       if (end < 0) {
         // A copy: the chunk is a window on a pool.
@@ -97,7 +97,7 @@ export class ReplyReader {
     const text = line.toString('utf8', 0, line.at(-1) === carriageReturn ? line.length - 1 : line.length);
     const separator = text.charAt(3);
     if (!/^[2-5]\d\d/.test(text) || !(separator === '' || separator === ' ' || separator === '-'))
-      return `what it says is no SMTP reply: ${printable(text, 80)}`;
+      return `invalid SMTP reply: ${printable(text, 80)}`;
     this.#lines.push(text);
     if (separator === '-') return null;
     const lines = this.#lines;

@@ -103,7 +103,10 @@ export class ReportClient {
       isTold = true;
       if (fate !== null) count(fate);
     } catch (error) {
-      log.warn({ domain, messageId: report.mailId, err: error }, 'a report to a sender has to wait');
+      log.warn(
+        { domain, messageId: report.mailId, err: error },
+        'could not submit a delivery status notification; it will be retried',
+      );
     }
     this.#running--;
     this.#count--;
@@ -134,7 +137,7 @@ export class ReportClient {
       if (transient) throw error;
       log.warn(
         { messageId: report.mailId, to: reversePath, code, err: error },
-        'a report is dropped: its reader takes no mail',
+        'dropped a delivery status notification: its recipient does not accept mail',
       );
       return 'refused';
     }

@@ -1,8 +1,8 @@
 /**
- * What a sender is told of a mail: an RFC 3464 report in a multipart/report (RFC 6522).
+ * Formats a delivery status notification: an RFC 3464 report in a multipart/report (RFC 6522).
  *
- * Promises: the same report gives the same bytes at any time on one node, and the same Message-ID on any, so that one that is
- * submitted twice is known as the same; no text of a remote server can end its field; no stranger learns where an address leads.
+ * The same report always gives the same bytes on one node and the same Message-ID on every node, so a repeated submission is
+ * detected. Text from a remote server cannot break out of its field. An unauthenticated sender never learns the target of a forward.
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { formatDate } from '../mail/received.ts';
@@ -42,22 +42,22 @@ function headerOf(bytes: Uint8Array): Uint8Array {
 
 const kinds = {
   failure: {
-    subject: 'Undelivered mail: returned to its sender',
+    subject: 'Undelivered mail returned to sender',
     action: 'failed',
     status: '5.0.0',
-    says: 'Your mail could not be delivered to the recipients below. It will not be tried again.',
+    says: 'Your message could not be delivered to the recipients below. No further attempts will be made.',
   },
   delay: {
-    subject: 'Delayed mail: still being tried',
+    subject: 'Delayed mail (still being retried)',
     action: 'delayed',
     status: '4.0.0',
-    says: 'Your mail could not be delivered yet to the recipients below. It is still being tried; you need not do anything.',
+    says: 'Your message has not yet been delivered to the recipients below. Delivery will be retried; you do not need to resend it.',
   },
   success: {
-    subject: 'Delivered mail: handed over',
+    subject: 'Mail relayed successfully',
     action: 'relayed',
     status: '2.0.0',
-    says: 'Your mail was taken by the mail servers of the recipients below. They may not tell when it arrives.',
+    says: 'Your message was accepted by the mail servers of the recipients below. They might not confirm final delivery.',
   },
   delivered: {
     subject: 'Delivered mail',
@@ -111,8 +111,8 @@ export function formatReport(
 }
 
 /**
- * For a stranger. Where his recipient led on to another address, which only our own ORCPT tells since he can give none, he hears of
- * the one that he knows: the other may be somebody's private one, and words of its server name it (RFC 3464 §4.2).
+ * Hides forwarding targets from an unauthenticated sender. Such a sender cannot set ORCPT, so an ORCPT means that the recipient was
+ * forwarded. The target may be private, and the remote server's reply may name it (RFC 3464 §4.2).
  */
 function withoutTargets(report: Report): Report {
   const recipients = report.recipients.map((recipient) => {
@@ -123,7 +123,7 @@ function withoutTargets(report: Report): Report {
       address: orcpt.slice(orcpt.indexOf(';') + 1),
       enhanced: enhanced === '' ? statusOf(code, kinds[report.kind].status) : enhanced,
       code: 0,
-      text: 'this address leads on to another one, where the mail was not taken',
+      text: 'this address forwards to another address, which did not accept the message',
       mx: '',
     };
   });
@@ -149,10 +149,11 @@ function humanText(report: Report, { says }: Wording, hostname: string): string 
   const each = report.recipients.flatMap(({ address, code, enhanced, text, mx, willRetryUntilMs }) => {
     const from = mx === '' ? '' : ` (${oneLine(mx)})`;
     const reply = [code === 0 ? '' : String(code), enhanced, oneLine(text)].filter((word) => word !== '').join(' ');
-    const until = willRetryUntilMs === null ? [] : [`    It is tried until ${formatDate(willRetryUntilMs)}.`];
+    const until =
+      willRetryUntilMs === null ? [] : [`    Delivery will be retried until ${formatDate(willRetryUntilMs)}.`];
     return ['', `  <${addressText(address)}>${from}`, `    ${reply}`, ...until];
   });
-  return lines([`This is the mail server ${hostname}.`, '', says, ...each]);
+  return lines([`This is the mail server at ${hostname}.`, '', says, ...each]);
 }
 
 function statusText(report: Report, { action, status }: Wording, hostname: string): string {

@@ -120,9 +120,7 @@ class DnsCache {
 
   #inTime<R>(answer: Promise<Answer<R>>, msMax: number): Promise<Answer<R>> {
     return new Promise((resolve) => {
-      const cancel = this.#clock.after(msMax, () =>
-        resolve({ status: 'failed', text: 'no DNS server answered in time' }),
-      );
+      const cancel = this.#clock.after(msMax, () => resolve({ status: 'failed', text: 'DNS query timed out' }));
       void answer.then((found) => {
         cancel();
         resolve(found);

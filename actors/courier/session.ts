@@ -69,7 +69,7 @@ export class Session {
     this.#reader = new ReplyReader(limits);
     socket.on('data', (chunk: Buffer) => this.#take(chunk));
     socket.on('drain', () => this.#onDrain?.());
-    socket.on('error', (error) => this.end(noReply('4.4.2', `the connection broke: ${error.message}`)));
+    socket.on('error', (error) => this.end(noReply('4.4.2', `connection lost: ${error.message}`)));
     const closed = (): void => this.end(noReply('4.4.2', 'the server closed the connection'));
     socket.on('end', closed);
     socket.on('close', closed);
@@ -132,7 +132,7 @@ export class Session {
   async drained(msMax: number): Promise<void> {
     if (this.#end !== null || !this.#socket.writableNeedDrain) return;
     await new Promise<void>((resolve) => {
-      const late = (): void => this.end(noReply('4.4.2', 'the server takes no more of the mail'));
+      const late = (): void => this.end(noReply('4.4.2', 'timed out while sending the message data'));
       const cancel = this.#clock.after(msMax, late);
       this.#onDrain = () => {
         cancel();
@@ -155,7 +155,7 @@ export class Session {
   /** Ends it politely; nothing may be expected any more. */
   quit(): void {
     if (this.#end !== null) return;
-    this.#end = noReply('', 'ended by us');
+    this.#end = noReply('', 'closed by this server');
     this.#cancelAlarm?.();
     this.#socket.end('QUIT\r\n');
     const cancel = this.#clock.after(this.#limits.quitMsMax, () => this.#socket.destroy());
@@ -173,14 +173,14 @@ export class Session {
     const [head, next] = this.#expected;
     if (head === undefined) {
       this.lastWord = reply;
-      this.end(noReply(reply.code === 421 ? '4.3.2' : '4.5.0', `said unasked: ${reply.code} ${reply.text}`));
+      this.end(noReply(reply.code === 421 ? '4.3.2' : '4.5.0', `unsolicited reply: ${reply.code} ${reply.text}`));
       return;
     }
     this.#expected.shift();
     if (next !== undefined) this.#watch(next.msMax);
     head.resolve(reply);
     // RFC 5321 §3.8: the server closes the connection, whatever it was asked.
-    if (reply.code === 421) this.end(noReply('4.3.2', `the server closes the connection: ${reply.text}`));
+    if (reply.code === 421) this.end(noReply('4.3.2', `the server is closing the connection: ${reply.text}`));
   }
 
   /** One alarm for all: moving it with each reply would cost more than the reply. */
@@ -200,7 +200,7 @@ export class Session {
       if (this.#expected.length === 0) return;
       const leftMs = this.#lateAtMs - this.#clock.monotonicMs();
       if (leftMs > 0) this.#alarmIn(leftMs);
-      else this.end(noReply('4.4.2', 'the server did not answer in time'));
+      else this.end(noReply('4.4.2', 'timed out waiting for a reply'));
     });
   }
 }

@@ -27,7 +27,7 @@ export function followSettings(
       if (number === latest) take({ ...published, ...whole });
     } catch (error) {
       if (number !== latest) return;
-      log.warn({ err: error }, 'the password of the relay could not be read yet; it is asked for again');
+      log.warn({ err: error }, 'could not read the relay password; retrying');
       const nextMs = Math.min(waitMs * 2, limits.repeatMsMax);
       clock.after(waitMs, () => {
         if (number === latest) void read(published, number, nextMs);

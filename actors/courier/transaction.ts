@@ -87,12 +87,12 @@ export class Transaction {
     const session = this.#session;
     const { mail, recipients, data: early } = await envelope;
     if (!isPositive(mail)) {
-      if (early?.code === 354) session.end(noReply('4.5.0', 'the server takes data for a mail that it refused'));
+      if (early?.code === 354) session.end(noReply('4.5.0', 'the server accepted DATA after rejecting the sender'));
       return { ...this.#all(mail), isUntouched: mail.code === 0 || mail.code === 421 };
     }
     if (!recipients.some(isPositive)) {
       // RFC 2920 §3.1: it would take an empty mail now. Without the dot it takes none.
-      if (early?.code === 354) session.end(noReply('4.5.0', 'the server takes data for recipients that it refused'));
+      if (early?.code === 354) session.end(noReply('4.5.0', 'the server accepted DATA after rejecting all recipients'));
       session.needsReset = true;
       return this.#ended(
         recipients,
@@ -102,7 +102,7 @@ export class Transaction {
     }
     const data = early ?? (await session.command('DATA', this.#limits.dataMsMax));
     if (data.code !== 354) {
-      if (data.code >= 200 && data.code < 400) session.end(noReply('4.5.0', `DATA was answered ${data.code}`));
+      if (data.code >= 200 && data.code < 400) session.end(noReply('4.5.0', `unexpected reply ${data.code} to DATA`));
       session.needsReset = true;
       const reply = data.code >= 200 && data.code < 400 ? session.endedBy! : data;
       return this.#ended(recipients, reply, reply.code === 0 || reply.code === 421);
@@ -150,7 +150,7 @@ export class Transaction {
         }
       } catch (error) {
         unreadable(error);
-        return this.#brokenOff(noReply('4.3.0', 'the stored bytes of the mail could not be read'));
+        return this.#brokenOff(noReply('4.3.0', 'the stored message could not be read'));
       }
     }
     if (!(await confirm())) return this.#brokenOff(noReply('4.3.0', calledBack));
@@ -164,7 +164,7 @@ export class Transaction {
     const reply = await answer;
     if (reply.code === 0) return [reply, false, 'inDoubt'];
     if (reply.code < 200 || (reply.code >= 300 && reply.code < 400)) {
-      session.end(noReply('4.5.0', `the final dot was answered ${reply.code}`));
+      session.end(noReply('4.5.0', `unexpected reply ${reply.code} to the final dot`));
       return [session.endedBy!, false, 'inDoubt'];
     }
     session.mailsEnded++;
@@ -220,7 +220,7 @@ export class Transaction {
 }
 
 /** Text of the result when the queue took the mail back at the last moment. */
-const calledBack = 'the attempt was called back before the final dot; nothing was sent';
+const calledBack = 'the attempt was cancelled before the final dot; nothing was delivered';
 
 async function uncorked(session: Session, reply: Promise<Reply>): Promise<Reply> {
   session.uncork();
@@ -234,12 +234,15 @@ function refusalOf(session: Session, job: Job, content: MailContent): Reply | nu
     return noReply('5.6.7', 'the next server does not offer SMTPUTF8, which the header of this message needs');
   const { sizeBytesMax } = extensions;
   if (sizeBytesMax !== null && sizeBytesMax > 0 && content.sizeBytes > sizeBytesMax)
-    return noReply('5.3.4', `the mail has ${content.sizeBytes} bytes, and the next server takes ${sizeBytesMax}`);
+    return noReply(
+      '5.3.4',
+      `the message size of ${content.sizeBytes} bytes exceeds the next server's limit of ${sizeBytesMax}`,
+    );
   return addressRefusalOf(session, job.envelope.reversePath);
 }
 
 function addressRefusalOf({ extensions }: Session, address: string): Reply | null {
-  if (!isSendable(address)) return noReply('5.1.3', 'an address of the envelope cannot be written in a command');
+  if (!isSendable(address)) return noReply('5.1.3', 'an envelope address cannot be represented in an SMTP command');
   if (!extensions.smtpUtf8 && isInternational(address))
     return noReply('5.6.7', `the next server does not offer SMTPUTF8, which the address ${address} needs`);
   return null;

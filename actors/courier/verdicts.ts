@@ -27,4 +27,4 @@ export function wholeResult(job: Job, outcome: RecipientResult['outcome'], reply
 }
 
 /** Of a mail that was not begun by then nothing is said: it is the next courier's. */
-export const stopping = noReply('4.3.2', 'not tried: this node is stopping');
+export const stopping = noReply('4.3.2', 'not attempted: this node is shutting down');

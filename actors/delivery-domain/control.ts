@@ -41,7 +41,7 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
   const { turn, head } = queue;
   const { filter, preview, action, progress } = command;
   if (action === 'reroute' && typeof command.route === 'string' && parseHostPort(command.route) === null) {
-    throw refused('badRoute', 'a route is host:port, e.g. mx2.example.org:25, or none for the usual way');
+    throw refused('badRoute', 'A route must be HOST:PORT, such as mx2.example.org:25, or none for normal routing.');
   }
   const after = progress?.after ?? null;
   const ids = filter.itemIds ?? nextIds(queue, after);

@@ -65,9 +65,9 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
 }
 
 const causes: Readonly<Record<InDoubtEntry['cause'], string>> = {
-  timeout: 'no result came in time',
-  courierLost: 'this server stopped while the mail was being sent',
-  noReply: 'the connection ended after the mail was sent and before it was confirmed',
+  timeout: 'the attempt timed out without a result',
+  courierLost: 'this server stopped while the message was being sent',
+  noReply: 'the connection closed after the message was sent but before it was confirmed',
 };
 
 /** Attempts whose time is up. */

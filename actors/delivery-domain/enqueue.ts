@@ -22,7 +22,7 @@ export function enqueue(
   recipients: readonly RemoteRecipient[],
   isAccepted: boolean,
 ): DeliveryDomainAnswers['enqueue'] {
-  if (recipients.length === 0) throw refused('noRecipients', 'a mail has at least one recipient');
+  if (recipients.length === 0) throw refused('noRecipients', 'A message must have at least one recipient.');
   const { turn } = queue;
   const fresh: RemoteRecipient[] = [];
   let firstId: string | null = null;

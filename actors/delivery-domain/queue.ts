@@ -81,7 +81,7 @@ export class Queue {
     const state = this.turn.get<StateRow>(stateKey(id));
     if (state === undefined) return null;
     const row = this.#inHand.get(id) ?? this.turn.get<ItemRow>(itemKey(id));
-    invariant(row, 'an item that has a state is there');
+    invariant(row, 'every queue item with a state has a row');
     return { id, row, state };
   }
 
@@ -174,7 +174,7 @@ export class Queue {
   #count(state: StateRow, by: 1 | -1): void {
     const counter = countedAs(state);
     this.head[counter] += by;
-    invariant(this.head[counter] >= 0, 'a counter of a queue is never below nothing');
+    invariant(this.head[counter] >= 0, 'queue counters are never negative');
   }
 }
 

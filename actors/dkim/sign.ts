@@ -95,6 +95,12 @@ const parsedKey = ({ selector, algorithm, privateKeyPem }: SigningKey): Signatur
 });
 
 function signingFailed(domain: string, error: unknown): OperationError {
-  const text = `mail of ${domain} cannot be signed. Cure: ringpost dkim rotate ${domain}, then activate the new keys`;
-  return tryLater('signingFailed', text, error);
+  return tryLater(
+    'signingFailed',
+    {
+      problem: `Cannot sign mail from ${domain}.`,
+      fix: `run "ringpost dkim rotate ${domain}", then activate the new keys.`,
+    },
+    error,
+  );
 }

@@ -110,31 +110,33 @@ function retireOthers(turn: Turn, { selector, algorithm }: NewDkimKey): string[]
 }
 
 function requireKey({ selector, privateKeyPem, publicKeyBase64 }: NewDkimKey): void {
-  const isSound =
+  const isValid =
     selectorForm.test(selector) &&
     publicKeyForm.test(publicKeyBase64) &&
     privateKeyPem.startsWith('-----BEGIN PRIVATE KEY-----') &&
     privateKeyPem.length <= privateKeyCharactersMax;
-  if (!isSound) {
+  if (!isValid) {
     throw refused(
       'badKey',
-      'a DKIM key has a label for a selector, a PKCS #8 private key in PEM, a public one in base64',
+      'A DKIM key needs a DNS label as its selector, a PKCS #8 private key in PEM and a public key in base64.',
     );
   }
 }
 
 const noSuchKey = (domain: string, selector: string) =>
-  refused('noSuchKey', `${domain} has no DKIM key "${selector}". Cure: ringpost dkim list ${domain}`);
+  refused('noSuchKey', {
+    problem: `${domain} has no DKIM key "${selector}".`,
+    fix: `run "ringpost dkim list ${domain}" to see the selectors.`,
+  });
 
 const keyActive = (domain: string, selector: string) =>
-  refused(
-    'keyActive',
-    `${selector} signs the mail of ${domain}. Cure: activate another key, or ringpost dkim retire ${domain} ${selector}; ` +
-      'leave its record in the DNS for a week, then remove the key',
-  );
+  refused('keyActive', {
+    problem: `The key ${selector} is signing the mail of ${domain}.`,
+    fix: `activate another key or run "ringpost dkim retire ${domain} ${selector}", then wait a week before removing it.`,
+  });
 
 const tooManyKeys = (domain: string) =>
-  refused(
-    'tooManyKeys',
-    `${domain} has ${keysMax} DKIM keys. Cure: ringpost dkim list ${domain}, then ringpost dkim remove ${domain} SELECTOR`,
-  );
+  refused('tooManyKeys', {
+    problem: `${domain} has reached the limit of ${keysMax} DKIM keys.`,
+    fix: `find a retired key with "ringpost dkim list ${domain}", then run "ringpost dkim remove ${domain} SELECTOR".`,
+  });

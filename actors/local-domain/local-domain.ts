@@ -33,7 +33,8 @@ const firstPolicy: DomainPolicy = { catchAll: null, postmaster: null, detailSepa
 
 const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
   create(turn, { policy }) {
-    if (parseDomain(turn.key) !== turn.key) throw refused('badDomain', 'a domain is lower-case, in A-labels');
+    if (parseDomain(turn.key) !== turn.key)
+      throw refused('badDomain', `The domain ${turn.key} must be written in lower-case A-labels.`);
     if (turn.get(policyKey) !== undefined) return { created: false };
     turn.put(policyKey, withChanges(firstPolicy, policy));
     return { created: true };
@@ -49,7 +50,10 @@ const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
     if (turn.get(policyKey) === undefined) return { removed: false };
     const [first] = turn.range({ prefix: ['a'], limit: 1 });
     if (first !== undefined) {
-      throw refused('domainInUse', `${turn.key} still has addresses, such as ${first.key[1]}; remove those first`);
+      throw refused('domainInUse', {
+        problem: `Cannot remove ${turn.key}: it still has addresses, such as ${first.key[1]}.`,
+        fix: `run "ringpost address list ${turn.key}" to see them; only a domain without addresses can be removed.`,
+      });
     }
     turn.delete(policyKey);
     deleteKeys(turn);
@@ -59,7 +63,7 @@ const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
   reserve(turn, { address, type, ids: known }) {
     const policy = policyOf(turn);
     const { normalised, domain } = parseAddress(address);
-    if (domain !== turn.key) throw refused('wrongDomain', `${normalised} is not an address of ${turn.key}`);
+    if (domain !== turn.key) throw refused('wrongDomain', `${normalised} is not an address of ${turn.key}.`);
     const there = turn.get<DomainAddress>(addressKey(normalised));
     if (there !== undefined) return { entry: there, isNew: false };
     const isAccount = type === 'account';
@@ -102,7 +106,7 @@ const queries: CommandTable<View, LocalDomainQuery, LocalDomainAnswers> = {
     const rowsMax = Math.max(1, Math.min(addressesPerPageMax, limit));
     // Whoever asks may begin anywhere, not only behind an address that is there.
     if (after !== null && (after.length > afterCharactersMax || !isKeyText(after))) {
-      throw refused('badAddress', 'a page begins behind an address');
+      throw refused('badAddress', 'The page cursor must be an address.');
     }
     const from = after === null ? {} : { from: addressKey(after) };
     const rows = view.range<DomainAddress>({ prefix: ['a'], ...from, limit: rowsMax });
@@ -122,7 +126,11 @@ export const localDomain: ActorKind<LocalDomainProtocol> = {
 
 function policyOf(turn: Turn): DomainPolicy {
   const policy = turn.get<DomainPolicy>(policyKey);
-  if (policy === undefined) throw refused('noSuchDomain', `${turn.key} is not a local domain; add it first`);
+  if (policy === undefined)
+    throw refused('noSuchDomain', {
+      problem: `${turn.key} is not a domain of this server.`,
+      fix: `run "ringpost domain add ${turn.key}".`,
+    });
   return policy;
 }
 
@@ -136,10 +144,10 @@ function withChanges(policy: DomainPolicy, changes: Partial<DomainPolicy>): Doma
   const { catchAll, postmaster, detailSeparator, tenant } = { ...policy, ...changes };
   // RFC 5233 §4: any character will do, but one that a local part may hold without quotes and that names do not use.
   if (detailSeparator !== null && !/^[-+=_#.]$/.test(detailSeparator)) {
-    throw refused('badPolicy', 'the separator of details is one of - + = _ # . or none');
+    throw refused('badPolicy', 'The detail separator must be one of - + = _ # . or none.');
   }
   if (tenant !== null && (tenant === '' || tenant.length > tenantCharactersMax)) {
-    throw refused('badPolicy', `a tenant has 1 to ${tenantCharactersMax} characters, or is none`);
+    throw refused('badPolicy', `A tenant must have 1 to ${tenantCharactersMax} characters, or be unset.`);
   }
   return { catchAll: normalised(catchAll), postmaster: normalised(postmaster), detailSeparator, tenant };
 }

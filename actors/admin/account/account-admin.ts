@@ -1,4 +1,4 @@
-/** What the admin API does with accounts. The command line's half is `account.ts`, the steps are `account-life.ts`. */
+/** The admin API endpoints for accounts. `account-lifecycle.ts` has the steps of creation and removal. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
@@ -25,7 +25,7 @@ export function readablePassword(random: Random): string {
 export const accountAdd = adminRow({
   name: 'account-add',
   permission: 'account.write',
-  summary: 'Make an account with its mailbox and address',
+  summary: 'Create an account with its mailbox and address',
   args: z.strictObject({
     address: z.string(),
     password,
@@ -114,7 +114,7 @@ async function listedAccount(context: AdminContext, entry: AccountEntry): Promis
 export const accountPasswd = adminRow({
   name: 'account-passwd',
   permission: 'account.write',
-  summary: 'Give an account a new password',
+  summary: 'Change the password of an account',
   args: z.strictObject({ address: z.string(), password }),
   async run(context, args) {
     const { accountId, address } = await accountOf(context, args.address);
@@ -128,7 +128,7 @@ export const accountPasswd = adminRow({
 export const accountEnable = adminRow({
   name: 'account-enable',
   permission: 'account.write',
-  summary: 'Let an account log in, or not',
+  summary: 'Enable or disable logins to an account',
   args: z.strictObject({ address: z.string(), enabled: z.boolean() }),
   async run(context, { address: text, enabled }) {
     const { accountId, address } = await accountOf(context, text);
@@ -140,7 +140,7 @@ export const accountEnable = adminRow({
 export const accountRemove = adminRow({
   name: 'account-remove',
   permission: 'account.write',
-  summary: 'Remove an account with all its mail and addresses',
+  summary: 'Delete an account with all its mail and addresses',
   args: z.strictObject({ address: z.string() }),
   run: (context, { address }) => removeAccount(context, address),
 });
@@ -164,7 +164,7 @@ const importedAccount = z
 export const accountImport = adminRow({
   name: 'account-import',
   permission: 'account.write',
-  summary: 'Make many accounts',
+  summary: 'Create accounts in bulk',
   args: z.strictObject({
     accounts: z.array(importedAccount).min(1).max(1_000),
   }),

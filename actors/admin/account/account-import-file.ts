@@ -32,7 +32,7 @@ const lineCharactersMax = 64 * 1024;
 const lineFormat = 'write one JSON object per line, such as {"address": "ann@example.org"}';
 
 const badLine = (number: number, problem: string, fix: string): OperationError =>
-  refused('badAccounts', `Line ${number} ${safeText(problem)}. No account was created. Fix: ${fix}`);
+  refused('badAccounts', { problem: `Line ${number} ${safeText(problem)}. No account was created.`, fix: `${fix}.` });
 
 /**
  * @param onQuota receives each quota as it was written

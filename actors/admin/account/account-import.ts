@@ -23,7 +23,7 @@ export const accountImportCli: readonly CliRow[] = [
       'address is required. "passwordHash" takes an argon2id hash instead of a password; with neither, the account cannot\n' +
       'log in until ringpost account passwd. Existing accounts are not changed, so the command can be repeated.',
     args: [{ name: '<file>', summary: 'file of JSON lines; - for standard input' }],
-    options: [{ flags: '--progress', summary: 'say how far it is, also when standard error is no terminal' }],
+    options: [{ flags: '--progress', summary: 'show progress even when standard error is not a terminal' }],
     examples: ['ringpost account import accounts.jsonl', 'ringpost account import - < accounts.jsonl'],
     needs: 'node',
     async run(cli, input) {
@@ -49,13 +49,19 @@ export const accountImportCli: readonly CliRow[] = [
       await cli.print(
         { ...total, failed: total.failed.length },
         ({ created, existed, failed }) =>
-          `${formatCount(created)} made, ${formatCount(existed)} existed, ${formatCount(failed)} refused.`,
+          `${formatCount(created)} created, ${formatCount(existed)} existed, ${formatCount(failed)} refused.`,
       );
       if (total.failed.length > 0) {
-        throw refused('partlyImported', 'some accounts were refused. Cure: mend their lines and repeat the command');
+        throw refused('partlyImported', {
+          problem: 'Some accounts were refused.',
+          fix: 'correct their lines and repeat the command.',
+        });
       }
       if (accounts.length === 0) {
-        throw refused('nothingImported', `${sourceName(path)} holds no accounts. Fix: write one JSON object per line`);
+        throw refused('nothingImported', {
+          problem: `${sourceName(path)} contains no accounts.`,
+          fix: 'write one JSON object per line.',
+        });
       }
     },
   },

@@ -1,20 +1,18 @@
 /**
- * How an account comes into being and goes again, over four actors: its domain's list, its mailbox, itself, its
- * address.
+ * Creates and removes an account across four actors: the domain's address list, the mailbox, the account and the address.
  *
- * Promises: each can be interrupted after any step and be repeated; a repetition finishes it. Of two additions of one
- * address exactly one succeeds, and its password holds.
+ * Either operation can be interrupted after any step; repeating it finishes it. Of two concurrent creations of one address
+ * exactly one succeeds, and its password applies.
  *
- *      add:     reserve (gives the ids) > mailbox, which knows the address > account > CLAIM > password, if it was a rest
- *      remove:  disable > release addresses, end copies > purge mailbox > remove account > FORGET the reservation
+ *      add:     reserve (assigns the ids) > mailbox > account > CLAIM the address > password, if the account was left over
+ *      remove:  disable > release addresses, end kept copies > purge mailbox > remove account > FORGET the reservation
  *
- * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, since
- * it alone knows the ids of what is still to be removed; a disabled account without a claim tells that a removal, not
- * an addition, was interrupted.
+ * Mail arrives from the claim on, so the claim is what makes an account exist. The reservation is forgotten last, because only it
+ * holds the ids of what remains to be removed. A disabled account without a claim indicates an interrupted removal.
  *
- * A promotion may lose any of the four. An addition then makes again what is missing, account and password first, as long as list or address knows the ids.
- * A disabled account that lost its address looks just like an interrupted removal, and a new owner of the address must not get the
- * mail of the old one: so the operator has to say which it is.
+ * A promotion may lose any of the four actors. Creation then restores what is missing, account and password first, as long as the
+ * list or the address holds the ids. A disabled account that lost its address looks like an interrupted removal, and a new owner of
+ * the address must not get the old owner's mail, so the operator must decide with `--keep-mail`.
  */
 import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { type Credential, accounts } from '../../account/protocol.ts';
@@ -69,8 +67,8 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const { entry, isNew } = await ask(context, localDomains.ref(domain), reserve);
   if (entry.type !== 'account' || entry.accountId === null || entry.mailboxId === null) throw addressTaken(address);
   const { accountId, mailboxId } = entry;
-  const isMending = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
-  if (!isMending && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
+  const isRepairing = there?.accountId === accountId && (await hasLostPart(context, account.address, there));
+  if (!isRepairing && (!isNew || there !== null)) await refuseUnlessUnfinished(context, account, accountId);
 
   const { passwordHash, displayName } = account;
   const credential = passwordHash === null ? null : passwordCredential(passwordHash);
@@ -80,7 +78,7 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
     await ask(context, accounts.ref(accountId), { kind: 'addCredential', credential, replaceKind: true });
   };
   // First, since only what is missing tells a repetition that there is something to finish.
-  if (isMending && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
+  if (isRepairing && !(await ask(context, accounts.ref(accountId), create)).created) await setPassword();
   const box = await ask(context, mailboxes.ref(mailboxId), {
     kind: 'create',
     accountId,
@@ -91,9 +89,9 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
   // Somebody else finished it meanwhile, and that one's password holds.
-  if (!claim.created && !isMending) throw accountExists(address);
+  if (!claim.created && !isRepairing) throw accountExists(address);
   // The account is a rest of an interrupted addition, so it still has that one's password.
-  if (!created && !isMending) await setPassword();
+  if (!created && !isRepairing) await setPassword();
   // A mailbox that was there may be full, and an address hears of that only once it leads there.
   if (!box.created && claim.created) await ask(context, mailboxes.ref(mailboxId), { kind: 'addAddress', address });
   return { address, accountId, mailboxId };
@@ -174,8 +172,8 @@ async function domainsThatName(
 ): Promise<readonly string[]> {
   const named = await mapBounded(await domainsOf(context, null), addressesAtOnceMax, async (domain) => {
     const { catchAll = null, postmaster = null } = (await domainPolicy(context, domain)) ?? {};
-    const isMended = domain === primary.domain && postmaster === primary.normalised;
-    return gone.some((one) => one === catchAll || (one === postmaster && !isMended)) ? [domain] : [];
+    const isReassigned = domain === primary.domain && postmaster === primary.normalised;
+    return gone.some((one) => one === catchAll || (one === postmaster && !isReassigned)) ? [domain] : [];
   });
   return named.flat();
 }

@@ -1,4 +1,4 @@
-/** `ringpost account set`: how an account is served. */
+/** `ringpost account set`: the options of an account. */
 import { z } from 'zod';
 import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -9,7 +9,7 @@ import { accountOf, ask } from '../directory.ts';
 const accountSet = adminRow({
   name: 'account-set',
   permission: 'account.write',
-  summary: 'Change how an account is served',
+  summary: 'Change the options of an account',
   args: z.strictObject({ address: z.string(), savesSent: z.boolean() }),
   async run(context, { address, savesSent }) {
     const { accountId, address: found } = await accountOf(context, address);
@@ -25,21 +25,19 @@ export const accountSetCli: readonly CliRow[] = [
     name: 'account set',
     permission: accountSet.permission,
     summary: accountSet.summary,
-    details: 'A mail program that keeps its own copy of what it sends would otherwise have each mail in Sent twice.',
+    details: 'Leave --save-sent off if the mail client saves its own copy, or each message appears in Sent twice.',
     args: [{ name: '<address>', summary: 'e.g. ann@example.org' }],
-    options: [
-      { flags: '--save-sent <on|off>', summary: 'keep a copy of each mail that it submits in its folder Sent' },
-    ],
+    options: [{ flags: '--save-sent <on|off>', summary: 'save a copy of each submitted message in the Sent folder' }],
     examples: ['ringpost account set ann@example.org --save-sent on'],
     needs: 'node',
     async run(cli, input) {
       const given = input.option('save-sent');
-      if (given !== 'on' && given !== 'off') throw wrongUsage('say what to change: --save-sent on, or --save-sent off');
+      if (given !== 'on' && given !== 'off') throw wrongUsage('Specify --save-sent on or --save-sent off.');
       const args = { address: input.argument('address'), savesSent: given === 'on' };
       await cli.print(await cli.node.call(accountSet, args), ({ address, savesSent }) =>
         savesSent
-          ? `A copy of each mail that ${address} submits is kept in its folder Sent from now on.`
-          : `Mail that ${address} submits is not kept in its folder Sent from now on.`,
+          ? `Messages that ${address} submits are now saved in its Sent folder.`
+          : `Messages that ${address} submits are no longer saved in its Sent folder.`,
       );
     },
   },

@@ -1,4 +1,4 @@
-/** `ringpost account …`: who has mail here and may log in. */
+/** `ringpost account …`: the commands that manage accounts. */
 import { refused } from '../../../runtime/base/errors.ts';
 import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -18,7 +18,7 @@ import {
 
 const address = { name: '<address>', summary: 'e.g. ann@example.org' };
 const passwordOptions = [
-  { flags: '--password-stdin', summary: 'read the password from standard input; otherwise one is made and printed' },
+  { flags: '--password-stdin', summary: 'read the password from standard input instead of generating one' },
 ];
 /** Below this a password is taken, with a word of warning. */
 const passwordCharactersAdvised = 8;
@@ -28,7 +28,7 @@ async function givenPassword(cli: Cli, input: Input): Promise<string | null> {
   if (!input.flag('password-stdin')) return null;
   const password = await readSecret(cli.io);
   if (password.length > 0 && password.length < passwordCharactersAdvised) {
-    cli.note(`A password of fewer than ${passwordCharactersAdvised} characters is quickly guessed.`);
+    cli.note(`warning: a password of fewer than ${passwordCharactersAdvised} characters is easy to guess.`);
   }
   return password;
 }
@@ -42,7 +42,7 @@ const quotaLine = (quotaBytes: number | null): string =>
   quotaBytes === null ? '' : ` Its quota is ${quotaBytes === 0 ? 'unlimited' : formatSize(quotaBytes)}.`;
 
 const passwordLine = (password: string | null): string =>
-  password === null ? '' : `\nIts password, which is shown only now: ${password}`;
+  password === null ? '' : `\nPassword (shown only once): ${password}`;
 
 async function* allAccounts(cli: Cli, domain: string | null): AsyncGenerator<ListedAccount, void, undefined> {
   let after: { domain: string; address: string | null } | null = null;
@@ -61,13 +61,13 @@ const add: CliRow = {
   name: 'account add',
   permission: accountAdd.permission,
   summary: accountAdd.summary,
-  details: 'When it is interrupted, repeat it: it goes on where it stopped.',
+  details: 'If the command is interrupted, repeat it to finish.',
   args: [address],
   options: [
     ...passwordOptions,
-    { flags: '--name <text>', summary: 'name to show beside the address' },
-    { flags: '--quota <size>', summary: 'largest size of the mailbox, e.g. 2G, or none' },
-    { flags: '--keep-mail', summary: 'bring back a disabled account that has lost its address, with its mail' },
+    { flags: '--name <text>', summary: 'display name' },
+    { flags: '--quota <size>', summary: 'mailbox size limit, e.g. 2G, or none' },
+    { flags: '--keep-mail', summary: 'restore a disabled account that lost its address, with its mail' },
   ],
   examples: [
     'ringpost account add ann@example.org',
@@ -85,10 +85,11 @@ const add: CliRow = {
       // A node of an earlier version refuses a field that it does not know.
       ...(keepsOldMail ? { keepsOldMail } : {}),
     });
-    if (keepsOldMail) cli.note(`If it was disabled, it stays so until: ringpost account enable ${answer.address}`);
+    if (keepsOldMail)
+      cli.note(`A disabled account stays disabled until you run "ringpost account enable ${answer.address}".`);
     await cli.print(
       answer,
-      (made) => `${made.address} has an account.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}`,
+      (made) => `Created the account ${made.address}.${quotaLine(quotaBytes)}${passwordLine(made.generatedPassword)}`,
     );
   },
 };
@@ -97,7 +98,7 @@ const list: CliRow = {
   name: 'account list',
   permission: accountList.permission,
   summary: accountList.summary,
-  options: [{ flags: '--domain <domain>', summary: 'only those of one domain' }],
+  options: [{ flags: '--domain <domain>', summary: 'list only the accounts of this domain' }],
   examples: ['ringpost account list', 'ringpost account list --domain example.org --json'],
   needs: 'node',
   async run(cli, input) {
@@ -106,7 +107,7 @@ const list: CliRow = {
       columns: [
         { title: 'ADDRESS', cell: (row) => row.address },
         { title: 'STATE', cell: (row) => row.state },
-        { title: 'MAILS', align: 'right', cell: (row) => formatCount(row.messages) },
+        { title: 'MESSAGES', align: 'right', cell: (row) => formatCount(row.messages) },
         { title: 'SIZE', align: 'right', cell: (row) => formatSize(row.usedBytes) },
         { title: 'QUOTA', align: 'right', cell: (row) => (row.quotaBytes === 0 ? 'none' : formatSize(row.quotaBytes)) },
         { title: 'NAME', cell: (row) => row.displayName },
@@ -121,7 +122,7 @@ const passwd: CliRow = {
   name: 'account passwd',
   permission: accountPasswd.permission,
   summary: accountPasswd.summary,
-  details: 'The old password stops working at once; app passwords and tokens go on.',
+  details: 'The old password stops working immediately. App passwords and tokens stay valid.',
   args: [address],
   options: passwordOptions,
   examples: ['ringpost account passwd ann@example.org', 'ringpost account passwd ann@example.org --password-stdin'],
@@ -129,7 +130,10 @@ const passwd: CliRow = {
   async run(cli, input) {
     const password = await givenPassword(cli, input);
     const answer = await cli.node.call(accountPasswd, { address: input.argument('address'), password });
-    await cli.print(answer, (done) => `${done.address} has a new password.${passwordLine(done.generatedPassword)}`);
+    await cli.print(
+      answer,
+      (done) => `Changed the password of ${done.address}.${passwordLine(done.generatedPassword)}`,
+    );
   },
 };
 
@@ -150,26 +154,30 @@ const remove: CliRow = {
   name: 'account remove',
   permission: accountRemove.permission,
   summary: accountRemove.summary,
-  details: 'There is no way back. To keep a copy: ringpost mailbox export. When it is interrupted, repeat it.',
+  details:
+    'This cannot be undone. To keep a copy, run "ringpost mailbox export" first. If the command is interrupted, repeat it.',
   args: [address],
-  options: [{ flags: '--yes', summary: 'do not ask on a terminal whether that is meant' }],
+  options: [{ flags: '--yes', summary: 'do not ask for confirmation' }],
   examples: ['ringpost account remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
     const text = input.argument('address');
-    const question = `This removes ${text} with all its mail, for good. To go on, type the address:`;
+    const question = `This permanently deletes ${text} and all its mail. Type the address to confirm:`;
     if (!input.flag('yes') && !(await isConfirmed(cli.io, question, text))) {
-      throw refused('notConfirmed', 'nothing was removed. Cure: type the address when asked, or say --yes');
+      throw refused('notConfirmed', {
+        problem: 'The removal was not confirmed, so nothing was removed.',
+        fix: 'type the address at the prompt, or use --yes.',
+      });
     }
     const answer = await cli.node.call(accountRemove, { address: text });
     await cli.print(answer, (gone) => {
-      const mails = formatPlural(gone.removedMessages, 'mail');
+      const messages = formatPlural(gone.removedMessages, 'message');
       return [
-        `${gone.releasedAddresses.join(', ')} and ${mails} are removed.`,
-        ...gone.danglingAliases.map((alias) => `The alias ${alias} still names it.`),
+        `Removed ${gone.releasedAddresses.join(', ')} and ${messages}.`,
+        ...gone.danglingAliases.map((alias) => `The alias ${alias} still points to it.`),
         ...gone.danglingDomains.map(
           (domain) =>
-            `The catch-all or postmaster of ${domain} still names it. To name another: ringpost domain set ${domain} --help`,
+            `The catch-all or postmaster of ${domain} still points to it. To change that: ringpost domain set ${domain} --help`,
         ),
       ].join('\n');
     });

@@ -1,7 +1,7 @@
 /**
- * The node's end of `ringpost address …`: further addresses of an account, aliases of several, forwards to elsewhere.
+ * The admin API endpoints for additional addresses, aliases and forwards.
  *
- * Leaves to others: an account's own address (`actors/admin/account/account-life.ts`), following what leads on (`cluster/rpc/shard-router.ts`).
+ * The primary address of an account is managed by `../account/account-lifecycle.ts`.
  */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
@@ -11,7 +11,7 @@ import { localDomains } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../bounded.ts';
-import { addressOfAccount, aliasLoop, isAccountAddress, noSuchAddress } from '../codes.ts';
+import { addressOfAccount, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {
   accountOf,
   ask,
@@ -40,7 +40,7 @@ const newAddress = z.strictObject({
 export const addressAdd = adminRow({
   name: 'address-add',
   permission: 'address.write',
-  summary: 'Add an address that leads to an account, to several addresses, or elsewhere',
+  summary: 'Add an alias or a forward',
   args: newAddress,
   async run(context, args) {
     const address = parseAddress(args.address);
@@ -143,14 +143,14 @@ async function addressOf(context: AdminContext, accountId: string): Promise<stri
 export const addressRemove = adminRow({
   name: 'address-remove',
   permission: 'address.write',
-  summary: 'Remove an address; mail to it is refused from then on',
+  summary: 'Remove an alias or a forward',
   args: z.strictObject({ address: z.string() }),
   async run(context, args) {
     const address = parseAddress(args.address);
     const [entry, target] = await Promise.all([findEntry(context, address), targetOf(context, address)]);
     if (entry === null && target === null) throw noSuchAddress(address.normalised);
     const isPrimary = target?.type === 'mailbox' && target.primary;
-    if (entry?.type === 'account' || isPrimary) throw isAccountAddress(address.normalised);
+    if (entry?.type === 'account' || isPrimary) throw primaryAddressNotRemovable(address.normalised);
     await ask(context, addresses.ref(address.normalised), { kind: 'release' });
     await tellMailbox(context, target, 'removeAddress', address);
     // Last, so that an interrupted removal still finds it.

@@ -1,4 +1,4 @@
-/** `ringpost address …`: further addresses of an account, aliases of several, forwards to elsewhere. */
+/** `ringpost address …`: the commands that manage additional addresses, aliases and forwards. */
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -25,14 +25,14 @@ export const addressCli: readonly CliRow[] = [
     permission: addressAdd.permission,
     summary: addressAdd.summary,
     details:
-      '--to: with one account it is a further address of it, with several targets an alias of them all. --forward: mail\n' +
-      'is sent on, with --keep also into the mailbox of an account here. Targets may be addresses of this server and of\n' +
-      'others. What is sent on keeps its sender, who gets the reports; servers that check SPF may take it for forged.',
+      '--to with one account adds an address to that account; with several targets it creates an alias. --forward forwards\n' +
+      'mail, and --keep also stores a copy in a local mailbox. Targets can be local or remote. Forwarded mail keeps its\n' +
+      'envelope sender, who receives any bounces, so it may fail SPF checks at the destination.',
     args: [{ name: '<address>', summary: 'the new address' }],
     options: [
-      { flags: '--to <targets...>', summary: 'where mail to it goes', isRepeatable: true },
-      { flags: '--forward <targets...>', summary: 'where mail to it is sent on', isRepeatable: true },
-      { flags: '--keep <account>', summary: 'with --forward: whose mailbox keeps a copy' },
+      { flags: '--to <targets...>', summary: 'deliver to these addresses', isRepeatable: true },
+      { flags: '--forward <targets...>', summary: 'forward to these addresses', isRepeatable: true },
+      { flags: '--keep <account>', summary: 'with --forward: also keep a copy in the mailbox of this account' },
     ],
     examples: [
       'ringpost address add info@example.org --to ann@example.org',
@@ -43,9 +43,9 @@ export const addressCli: readonly CliRow[] = [
     async run(cli, input) {
       const answer = await cli.node.call(addressAdd, { address: input.argument('address'), ...whereItGoes(input) });
       await cli.print(answer, ({ address, created, targets, elsewhere }) => {
-        if (!created) return `${address} led there already; nothing changed.`;
-        const others = elsewhere.length === 0 ? '' : `\nAt other servers: ${elsewhere.join(', ')}`;
-        return `Mail to ${address} goes to ${targets.join(', ')} from now on.${others}`;
+        if (!created) return `${address} already has these targets; nothing changed.`;
+        const others = elsewhere.length === 0 ? '' : `\nRemote targets: ${elsewhere.join(', ')}`;
+        return `Mail to ${address} now goes to ${targets.join(', ')}.${others}`;
       });
     },
   },
@@ -53,7 +53,7 @@ export const addressCli: readonly CliRow[] = [
     name: 'address list',
     permission: addressList.permission,
     summary: addressList.summary,
-    args: [{ name: '[domain]', summary: 'only those of one domain' }],
+    args: [{ name: '[domain]', summary: 'list only the addresses of this domain' }],
     examples: ['ringpost address list', 'ringpost address list example.org --json'],
     needs: 'node',
     async run(cli, input) {
@@ -62,7 +62,7 @@ export const addressCli: readonly CliRow[] = [
         columns: [
           { title: 'ADDRESS', cell: (row) => row.address },
           { title: 'TYPE', cell: (row) => row.type },
-          { title: 'LEADS TO', cell: leadsTo },
+          { title: 'TARGETS', cell: leadsTo },
         ],
         empty: 'No addresses. Next: ringpost account add ADDRESS',
       });
@@ -75,25 +75,25 @@ export const addressCli: readonly CliRow[] = [
     args: [
       {
         name: '<address>',
-        summary: "a further address, an alias or a forward; an account's own goes with the account",
+        summary: 'an additional address, alias or forward; not the primary address of an account',
       },
     ],
     examples: ['ringpost address remove info@example.org'],
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(addressRemove, { address: input.argument('address') });
-      await cli.print(answer, ({ address }) => `Mail to ${address} is refused from now on.`);
+      await cli.print(answer, ({ address }) => `Removed the address ${address}.`);
     },
   },
 ];
 
 function whereItGoes(input: Input) {
   const [to, forward, keep] = [input.options('to'), input.options('forward'), input.option('keep')];
-  if (to.length > 0 && forward.length > 0) throw wrongUsage('--to or --forward, not both');
+  if (to.length > 0 && forward.length > 0) throw wrongUsage('Use either --to or --forward, not both.');
   if (keep !== null && forward.length === 0)
-    throw wrongUsage('--keep is for --forward: --forward ADDRESS --keep ACCOUNT');
+    throw wrongUsage('--keep requires --forward: --forward ADDRESS --keep ACCOUNT.');
   const targets = [...to, ...forward];
-  if (targets.length === 0) throw wrongUsage('say where its mail goes: --to ADDRESS or --forward ADDRESS');
+  if (targets.length === 0) throw wrongUsage('Specify a target with --to ADDRESS or --forward ADDRESS.');
   return { targets, type: forward.length > 0 ? 'forward' : 'alias', keep } as const;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Compares what a domain needs in the DNS with what is there.
+ * Compares the DNS records that a domain needs with those that are published.
  *
- * Promises: what an operator chose otherwise, and what does the same, counts as published: another policy of DMARC, an SPF
- * that names this server in another way, further MX hosts.
+ * Equivalent records count as published: another DMARC policy, an SPF record that authorises this server in another way, and
+ * additional MX hosts.
  */
 import { errorData } from '../../../runtime/base/errors.ts';
 import { type DnsRecord, mechanismOf, type RecordPurpose, relayHost, zoneLine } from './dns-records.ts';
@@ -43,7 +43,7 @@ export async function checkRecords(
 async function checkReverse(record: DnsRecord, lookUp: Lookup): Promise<CheckedRecord> {
   const checked = await check(record, lookUp);
   const isWrong = checked.state === 'missing' || checked.state === 'differs';
-  return isWrong ? { ...checked, cure: `ask the provider of the address to publish: ${zoneLine(record)}` } : checked;
+  return isWrong ? { ...checked, cure: `ask the provider of the IP address to publish: ${zoneLine(record)}` } : checked;
 }
 
 function checkHostSpf(record: CheckedRecord, hosts: readonly CheckedRecord[], lookUp: Lookup): Promise<CheckedRecord> {
@@ -66,13 +66,13 @@ async function check(record: DnsRecord, lookUp: Lookup): Promise<CheckedRecord> 
   } catch (error) {
     return { ...record, state: 'unknown', found: [], cure: errorData(error).text };
   }
-  if (found.length === 0) return { ...record, state: 'missing', found, cure: `add: ${zoneLine(record)}` };
+  if (found.length === 0) return { ...record, state: 'missing', found, cure: `publish: ${zoneLine(record)}` };
   const isRight = purposes[record.purpose].isRight(record, found);
   return isRight ? { ...record, state: 'published', found, cure: null } : differing(record, found);
 }
 
 const differing = (record: DnsRecord, found: readonly string[]): CheckedRecord => {
-  return { ...record, state: 'differs', found, cure: `put in its place: ${zoneLine(record)}` };
+  return { ...record, state: 'differs', found, cure: `replace it with: ${zoneLine(record)}` };
 };
 
 /** @param record the only one that is there */
@@ -107,8 +107,8 @@ async function judged(
   }
   if (verdict === 'passes') return record;
   if (verdict === 'fails') return differing(record, record.found);
-  const senders = relay === '' ? 'all the addresses that mail leaves from' : `all that ${relay} sends from`;
-  const cure = `see whether it allows ${senders}, which cannot be told from here; this would: ${zoneLine(record)}`;
+  const senders = relay === '' ? 'all sending addresses' : `all sending addresses of ${relay}`;
+  const cure = `check manually that it authorises ${senders}, or replace it with: ${zoneLine(record)}`;
   return { ...record, state: 'unknown', cure };
 }
 

@@ -1,10 +1,8 @@
 /**
- * Asks the DNS what it has, in the words of a zone file.
+ * Looks up DNS records and returns them in zone file notation.
  *
- * Promises: a name or a type that is not there is an empty list; whatever else goes wrong is `dnsUnreachable`; an answer or
- * a failure comes within about `timeoutMs` times `tries`. Unlike the courier it remembers nothing: who has just changed a
- * record wants to see it.
- * Leaves to others: what ought to be there (`dns-records.ts`).
+ * A missing name or type gives an empty list; any other failure is `dnsUnreachable`. A lookup ends within about `timeoutMs` times
+ * `tries`. Nothing is cached, so an operator sees a changed record at once.
  */
 import { type AskNameServers, nameServers, type Resolver } from '../../courier/name-servers.ts';
 import { badDnsServers, dnsUnreachable } from '../codes.ts';
@@ -35,7 +33,7 @@ export function dnsLookup(servers: readonly string[]): Lookup {
       const code = (error as { readonly code?: unknown }).code;
       if (typeof code !== 'string') throw error;
       if (notThere.has(code)) return [];
-      throw dnsUnreachable(`${type} of ${name}`, code, error);
+      throw dnsUnreachable(`${type} ${name}`, code, error);
     }
   };
 }

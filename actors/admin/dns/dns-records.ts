@@ -1,7 +1,5 @@
 /**
- * What a domain needs in the DNS so that mail finds it and others trust its mail. Pure: facts in, records out.
- *
- * Leaves to others: whether they are there (`dns-check.ts`).
+ * Computes the DNS records that a domain needs to receive mail and to authenticate its own. Pure; `dns-check.ts` looks them up.
  */
 import { isIPv4, isIPv6 } from 'node:net';
 import { dkimRecordName, dkimRecordText, txtStrings } from '../../dkim/record.ts';
@@ -47,8 +45,8 @@ const preference = 10;
 export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
   const { mxHosts, sendingHosts } = facts;
   return [
-    ...mxHosts.flatMap((host) => hostRecords(host, 'where the MX leads')),
-    ...sendingHosts.flatMap((host) => hostRecords(host, 'mail leaves from here, too')),
+    ...mxHosts.flatMap((host) => hostRecords(host, 'address of the MX host')),
+    ...sendingHosts.flatMap((host) => hostRecords(host, 'address of a send-only node')),
     ...mxHosts.map((host) => mxRecord(facts, host)),
     ...trustRecords(facts),
     ...[...mxHosts, ...sendingHosts].filter((host) => host !== facts.domain).map(hostSpfRecord),
@@ -57,7 +55,7 @@ export function recordsToPublish(facts: DomainFacts): readonly DnsRecord[] {
 }
 
 function hostRecords(hostname: string, purpose: string): DnsRecord[] {
-  const why = `${purpose}; which addresses the world reaches a machine by, it does not know itself`;
+  const why = `${purpose}; fill in its public IP address`;
   return [
     { purpose: 'host', type: 'A', name: hostname, value: null, isNeeded: true, why },
     {
@@ -66,14 +64,14 @@ function hostRecords(hostname: string, purpose: string): DnsRecord[] {
       name: hostname,
       value: null,
       isNeeded: false,
-      why: 'the same for IPv6, if it has any',
+      why: 'IPv6 address of the host, if it has one',
     },
   ];
 }
 
 /** All alike: any node takes mail for all. */
 function mxRecord({ domain }: DomainFacts, hostname: string): DnsRecord {
-  const why = 'mail for the domain comes to this server';
+  const why = 'routes mail for the domain to this server';
   return { purpose: 'mx', type: 'MX', name: domain, value: `${preference} ${hostname}.`, isNeeded: true, why };
 }
 
@@ -82,8 +80,8 @@ function trustRecords({ domain, relay, keys, sendingHosts, nowMs }: DomainFacts)
   const spf = relay === '' ? `${own} -all` : `${own} ${mechanismOf(relay)} ~all`;
   const spfWhy =
     relay === ''
-      ? `only the servers of the MX${sendingHosts.length === 0 ? '' : ', and those named,'} send mail of the domain`
-      : `mail leaves through ${relay}: its provider says what to put in place of ${mechanismOf(relay)}`;
+      ? `SPF: only the MX hosts${sendingHosts.length === 0 ? '' : ' and the listed hosts'} may send mail for the domain`
+      : `SPF: mail is sent through ${relay}; replace ${mechanismOf(relay)} with the term that its provider documents`;
   return [
     { purpose: 'spf', type: 'TXT', name: domain, value: spf, isNeeded: true, why: spfWhy },
     ...keys.filter((key) => key.state !== 'retired' || nowMs < leftUntilMs(key)).map((key) => dkimRecord(domain, key)),
@@ -93,14 +91,14 @@ function trustRecords({ domain, relay, keys, sendingHosts, nowMs }: DomainFacts)
       name: `_dmarc.${domain}`,
       value: `v=DMARC1; p=none; rua=mailto:postmaster@${domain}`,
       isNeeded: true,
-      why: 'reports come to postmaster; when they show nothing but your own mail passing, raise p to quarantine, then reject',
+      why: 'DMARC: reports go to postmaster; once all your mail passes, raise p to quarantine, then reject',
     },
   ];
 }
 
 /** RFC 7208 §2.3, §2.4: receivers check the HELO name, and for a bounce it is the only name that SPF has. */
 function hostSpfRecord(host: string): DnsRecord {
-  const why = 'receivers check SPF for the host name too, above all for bounces';
+  const why = 'SPF for the HELO name, which receivers check especially for bounces';
   return { purpose: 'hostSpf', type: 'TXT', name: host, value: 'v=spf1 a -all', isNeeded: false, why };
 }
 
@@ -112,10 +110,9 @@ export const leftUntilMs = ({ state, sinceMs }: DkimKeyFacts): number =>
   state === 'retired' ? sinceMs + onTheWayMs : 0;
 
 const reasons: Readonly<Record<DkimKeyState, (key: DkimKeyFacts) => string>> = {
-  active: () => 'mail is signed with this key',
-  published: () => 'this key will sign once it is activated',
-  retired: (key) =>
-    `mail on the way is signed with this key, which is retired: leave it until ${formatTime(leftUntilMs(key))}`,
+  active: () => 'DKIM: active signing key',
+  published: () => 'DKIM: key that signs once it is activated',
+  retired: (key) => `DKIM: retired key; keep it until ${formatTime(leftUntilMs(key))} for mail in transit`,
 };
 
 export function dkimRecord(domain: string, key: DkimKeyFacts): DnsRecord {
@@ -136,16 +133,16 @@ function clientRecords({ domain, hostname, services }: DomainFacts): DnsRecord[]
   const record = (type: RecordType, name: string, value: string, why: string): DnsRecord => {
     return { purpose: 'client', type, name: `${name}.${domain}`, value, isNeeded: false, why };
   };
-  const web = 'http.listen, or a proxy in front of it, has to answer there on port';
+  const web = 'http.listen, or a proxy in front of it, must serve this host on port';
   return [
-    record('CNAME', 'autoconfig', `${hostname}.`, `Thunderbird asks there how to set itself up; ${web} 80 or 443`),
-    record('SRV', '_autodiscover._tcp', `0 1 443 ${hostname}.`, `Outlook asks there how to set itself up; ${web} 443`),
+    record('CNAME', 'autoconfig', `${hostname}.`, `Thunderbird autoconfiguration; ${web} 80 or 443`),
+    record('SRV', '_autodiscover._tcp', `0 1 443 ${hostname}.`, `Outlook Autodiscover; ${web} 443`),
     // RFC 6186 §3, RFC 8314 §5.1.
     ...open.map(({ protocol, tls, host, port }) => {
-      const what = protocol === 'submission' ? 'where to hand in mail' : 'their mailbox';
+      const what = protocol === 'submission' ? 'submission' : 'IMAP';
       const how = tls === 'starttls' ? ' (STARTTLS)' : '';
       const name = `_${protocol}${tls === 'implicit' ? 's' : ''}._tcp`;
-      return record('SRV', name, `0 1 ${port} ${host}.`, `mail programs find ${what}${how}`);
+      return record('SRV', name, `0 1 ${port} ${host}.`, `lets mail clients discover the ${what} server${how}`);
     }),
   ];
 }
@@ -164,7 +161,7 @@ export function mechanismOf(relay: string): string {
 
 /** A line of a zone file, with a gap to fill in where the value is not known. */
 export function zoneLine({ type, name, value }: DnsRecord): string {
-  if (value === null) return `${name}. IN ${type} <its ${type === 'A' ? 'IPv4' : 'IPv6'} address>`;
+  if (value === null) return `${name}. IN ${type} <${type === 'A' ? 'IPv4' : 'IPv6'} address>`;
   const data = type === 'TXT' ? txtStrings(value).map(quoted).join(' ') : value;
   return `${name}. IN ${type} ${data}`;
 }

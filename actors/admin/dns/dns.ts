@@ -1,4 +1,4 @@
-/** `ringpost dns`: what to put into the DNS for a domain, and whether it is there. */
+/** `ringpost dns`: prints the DNS records that a domain needs, or checks them. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -20,7 +20,7 @@ const domainArgs = z.strictObject({ domain: z.string() });
 const dnsRecords = adminRow({
   name: 'dns-records',
   permission: 'dns.read',
-  summary: 'Show what to put into the DNS for a domain',
+  summary: 'Show the DNS records that a domain needs',
   args: domainArgs,
   async run(context, args) {
     const facts = await factsOf(context, args.domain);
@@ -31,7 +31,7 @@ const dnsRecords = adminRow({
 const dnsCheck = adminRow({
   name: 'dns-check',
   permission: 'dns.read',
-  summary: 'Look up whether the DNS has what a domain needs',
+  summary: 'Check the published DNS records of a domain',
   args: domainArgs,
   async run(context, args) {
     const facts = await factsOf(context, args.domain);
@@ -78,32 +78,34 @@ function summaryOf(
   const hosts = [...mxHosts, ...sendingHosts];
   for (const host of hosts.filter(isUnknownElsewhere)) {
     notes.push(
-      `the name of a machine, ${host}, is none that others can look up: set hostname in ringpost.toml in its node's data ` +
-        'directory (or in its --config file), and restart it',
+      `the host name ${host} is not a public DNS name: set hostname in ringpost.toml in the data directory of that node ` +
+        '(or in its --config file) and restart the node',
     );
   }
   // Of the other nodes only these themselves know it.
   if (!isOpenToMail && mxHosts.includes(hostname)) {
     notes.push(
-      `others bring mail to port 25 of ${hostname} only, and this node does not listen there: set smtp.listen = ":25" in ` +
-        'ringpost.toml in its data directory (or in its --config file) and restart it, or forward that port to it',
+      `other servers deliver only to port 25 of ${hostname}, where this node does not listen: set smtp.listen = ":25" in ` +
+        'ringpost.toml in its data directory (or in its --config file) and restart it, or forward port 25 to it',
     );
   }
   if (sources.length > 0) {
     notes.push(
-      `mail leaves from the addresses named ${sources.join(', ')}, too (courier.sources of each node), which the SPF record ` +
-        'above does not list: add ip4: or ip6: with each of them before its last term',
+      `mail is also sent from the source addresses ${sources.join(', ')} (courier.sources of each node), which the SPF record ` +
+        'above does not list: add an ip4: or ip6: term for each before the last term',
     );
   }
   if (!keys.some(({ state }) => state === 'active')) {
-    notes.push(`mail of ${domain} is not signed: ringpost dkim rotate ${domain}, then ringpost dkim activate`);
+    notes.push(
+      `mail from ${domain} is not signed: run "ringpost dkim rotate ${domain}", then "ringpost dkim activate"`,
+    );
   }
   notes.push(
     ...hosts.map(
       (host) =>
-        `the reverse name (PTR) of the address of ${host} ought to be ${host}; whoever gave the address sets it`,
+        `the reverse DNS (PTR) record of each address of ${host} should be ${host}; the provider of the address sets it`,
     ),
-    `for mail programs that read no SRV records: server ${hostname}, the whole address as user name`,
+    `for mail clients that ignore SRV records: the server is ${hostname}, and the user name is the full address`,
   );
   return { domain, hostname, notes };
 }
@@ -115,7 +117,7 @@ type Listed<Row extends DnsRecord> = ReturnType<typeof summaryOf> & { readonly r
 
 function formatZone({ domain, records, notes }: Listed<DnsRecord>): string {
   return [
-    `; For ${domain}, as lines of a zone file. Forms on the web take a text without quotes and in one piece.`,
+    `; DNS records for ${domain} in zone file format. In a web form, enter each TXT value as one string without quotes.`,
     ...records.map(zoneLines),
     '',
     ...notes.map((note) => `; note: ${note}`),
@@ -136,7 +138,7 @@ function formatCheck({ records, notes }: Listed<CheckedRecord>): string {
     const shown = state === 'published' && all.length > shownMax ? `${all.slice(0, shownMax)}…` : all;
     const rest = isNeeded ? shown : `${shown} (optional)`.trimStart();
     const line = `${state.padEnd(9)}  ${type.padEnd(4)}  ${name.padEnd(width)}  ${rest}`.trimEnd();
-    return cure === null ? [line] : [line, `${' '.repeat(11)}cure: ${safeText(cure)}`];
+    return cure === null ? [line] : [line, `${' '.repeat(11)}fix: ${safeText(cure)}`];
   });
   return [...lines, '', ...notes.map((note) => `note: ${note}`)].join('\n');
 }
@@ -145,16 +147,15 @@ export const dnsCli: readonly CliRow[] = [
   {
     name: 'dns',
     permission: dnsRecords.permission,
-    summary: 'Show what to put into the DNS for a domain, or check that it is there',
+    summary: 'Show or check the DNS records that a domain needs',
     details:
-      'DMARC begins with p=none: nothing is refused for it, and postmaster gets reports of who sends in the name of the ' +
-      'domain. Raise it to quarantine, then reject, when they show that all of your own mail passes.\n\n' +
-      'With --check each record is looked up by the node that is asked. It ends with status 1 when a record that is ' +
-      'needed is missing, differs or could not be looked up or judged; optional ones only show. Another policy of DMARC, further ' +
-      'MX hosts, and an SPF that names all senders in another way are fine. Without a relay it also looks up the reverse name ' +
-      '(PTR) of each host address.',
-    args: [{ name: '<domain>', summary: 'a domain of this server' }],
-    options: [{ flags: '--check', summary: 'look up what is there, and say what is missing' }],
+      'The DMARC policy starts as p=none: receivers reject nothing because of it, and postmaster gets reports on who sends as ' +
+      'the domain. Raise it to quarantine, then reject, once all your own mail passes.\n\n' +
+      'With --check, the node looks up each record. The exit status is 1 when a required record is missing, differs or cannot be ' +
+      'verified; optional records are only reported. Another DMARC policy, additional MX hosts and an equivalent SPF record are ' +
+      'accepted. Without a relay, the reverse DNS (PTR) record of each host address is checked too.',
+    args: [{ name: '<domain>', summary: 'a local domain' }],
+    options: [{ flags: '--check', summary: 'look up the records and report what is missing or wrong' }],
     examples: [
       'ringpost dns example.org',
       'ringpost dns example.org --check',

@@ -1,4 +1,4 @@
-/** `ringpost dkim …`: the keys that mail of a domain is signed with, and how they are changed. */
+/** `ringpost dkim …`: lists and rotates the signing keys of a domain. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -34,7 +34,7 @@ const dkimList = adminRow({
 const dkimRotate = adminRow({
   name: 'dkim-rotate',
   permission: 'dkim.write',
-  summary: 'Make new DKIM keys for a domain, to be published before they sign',
+  summary: 'Generate new DKIM keys to publish before they are activated',
   args: domainArgs,
   async run(context, args) {
     const domain = await knownDomain(context, args.domain);
@@ -74,17 +74,13 @@ const stateRow = (name: 'dkim-activate' | 'dkim-retire', state: DkimKeyState, su
     },
   });
 
-const dkimActivate = stateRow(
-  'dkim-activate',
-  'active',
-  'Sign with a DKIM key, in place of the one that signed until now',
-);
-const dkimRetire = stateRow('dkim-retire', 'retired', 'Sign no more with a DKIM key');
+const dkimActivate = stateRow('dkim-activate', 'active', 'Start signing with a DKIM key and retire the previous one');
+const dkimRetire = stateRow('dkim-retire', 'retired', 'Stop signing with a DKIM key');
 
 const dkimRemove = adminRow({
   name: 'dkim-remove',
   permission: 'dkim.write',
-  summary: 'Forget a DKIM key that does not sign',
+  summary: 'Delete an inactive DKIM key',
   args: keyArgs,
   async run(context, args) {
     const domain = await knownDomain(context, args.domain);
@@ -122,10 +118,10 @@ async function selectorsOf(context: AdminContext, domain: string, text: string):
   return meant.length > 0 ? meant : [text];
 }
 
-const domainArgument = { name: '<domain>', summary: 'a domain of this server' };
+const domainArgument = { name: '<domain>', summary: 'a local domain' };
 const keyArguments = [
   domainArgument,
-  { name: '<selector>', summary: 'of the key, or what those of a pair begin with: rp20261128abc' },
+  { name: '<selector>', summary: 'selector of a key, or the common prefix of a pair, e.g. rp20261128abc' },
 ];
 
 /** What the pair is called by: `rp20261128abc` of `rp20261128abc-rsa`. */
@@ -146,9 +142,9 @@ function stateCli(verb: 'activate' | 'retire', row: typeof dkimActivate, done: s
       const answer = await cli.node.call(row, keyOf(input));
       await cli.print(answer, ({ domain, changed, retired, active }) =>
         [
-          changed.length === 0 ? 'It was so already.' : `${done} ${changed.join(', ')} within ten seconds.`,
-          ...(retired.length === 0 ? [] : [`Retired: ${retired.join(', ')}. Leave their records for a week.`]),
-          active.length === 0 ? `Mail of ${domain} is not signed now.` : `Signing: ${active.join(', ')}`,
+          changed.length === 0 ? 'It was so already.' : 'Nothing changed.',
+          ...(retired.length === 0 ? [] : [`Retired: ${retired.join(', ')}. Keep their DNS records for a week.`]),
+          active.length === 0 ? `Mail from ${domain} is now unsigned.` : `Signing: ${active.join(', ')}`,
         ].join('\n'),
       );
     },
@@ -160,7 +156,7 @@ export const dkimCli: readonly CliRow[] = [
     name: 'dkim list',
     permission: dkimList.permission,
     summary: dkimList.summary,
-    details: 'Active keys sign. Published ones wait to be activated. Retired ones may be removed after a week.',
+    details: 'Active keys sign mail. Published keys await activation. Retired keys can be removed after a week.',
     args: [domainArgument],
     examples: ['ringpost dkim list example.org'],
     needs: 'node',
@@ -174,7 +170,7 @@ export const dkimCli: readonly CliRow[] = [
           { title: 'STATE', cell: (row) => row.state },
           { title: 'SINCE', cell: (row) => row.since },
         ],
-        empty: `${domain} has no DKIM keys: its mail is not signed. Next: ringpost dkim rotate ${domain}`,
+        empty: `${domain} has no DKIM keys, so its mail is not signed. Next: ringpost dkim rotate ${domain}`,
       });
     },
   },
@@ -182,7 +178,8 @@ export const dkimCli: readonly CliRow[] = [
     name: 'dkim rotate',
     permission: dkimRotate.permission,
     summary: dkimRotate.summary,
-    details: 'The old keys sign on until the new ones are activated. While new ones wait, no further ones are made.',
+    details:
+      'The current keys keep signing until the new ones are activated. If keys already await activation, no more are generated.',
     args: [domainArgument],
     examples: ['ringpost dkim rotate example.org'],
     needs: 'node',
@@ -190,9 +187,11 @@ export const dkimCli: readonly CliRow[] = [
       const answer = await cli.node.call(dkimRotate, { domain: input.argument('domain') });
       await cli.print(answer, ({ domain, isNew, records, selectors }) =>
         [
-          isNew ? `New keys for ${domain}. Put these into the DNS:` : `These keys of ${domain} wait already:`,
+          isNew
+            ? `Generated new keys for ${domain}. Publish these DNS records:`
+            : `These keys of ${domain} already await activation:`,
           ...records.map((record) => `  ${zoneLine(record)}`),
-          `When they are there (ringpost dns ${domain} --check): ringpost dkim activate ${domain} ${pairName(selectors)}`,
+          `When "ringpost dns ${domain} --check" finds them, run: ringpost dkim activate ${domain} ${pairName(selectors)}`,
         ].join('\n'),
       );
     },
@@ -200,20 +199,21 @@ export const dkimCli: readonly CliRow[] = [
   stateCli(
     'activate',
     dkimActivate,
-    'Signing with',
-    'Only when its record is in the DNS: ringpost dns DOMAIN --check.',
+    'Signing starts with',
+    'Publish its DNS record first, and verify it with "ringpost dns DOMAIN --check".',
   ),
   stateCli(
     'retire',
     dkimRetire,
-    'No more signing with',
-    'For a key that another one replaces, activating that one is enough.',
+    'Signing stops with',
+    'Not needed when you replace a key: activating the new key retires the old one.',
   ),
   {
     name: 'dkim remove',
     permission: dkimRemove.permission,
     summary: dkimRemove.summary,
-    details: 'A week after it was retired, when no mail that it signed is on the way; then its record can go, too.',
+    details:
+      'Wait a week after retiring a key, until no mail signed with it is in transit. Then delete its DNS record too.',
     args: keyArguments,
     examples: ['ringpost dkim remove example.org rp20261128abc'],
     needs: 'node',
@@ -223,8 +223,8 @@ export const dkimCli: readonly CliRow[] = [
         const names = removed.map((selector) => dkimRecordName(domain, selector));
         const what =
           leaveUntil === null
-            ? 'These records can go'
-            : `Mail on the way is signed with it, so leave these records in the DNS until ${leaveUntil}`;
+            ? 'You can delete these DNS records'
+            : `Signed mail may still be in transit, so keep these DNS records until ${leaveUntil}`;
         return `Removed. ${what}: ${names.join(', ')}`;
       });
     },

@@ -1,4 +1,4 @@
-/** Domains that this server receives mail for. */
+/** `ringpost domain …`: the local domains, for which this server accepts mail. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -20,7 +20,7 @@ const policySchema = z.strictObject({
 const domainAdd = adminRow({
   name: 'domain-add',
   permission: 'domain.write',
-  summary: 'Receive mail for a domain',
+  summary: 'Add a domain and accept mail for it',
   args: z.strictObject({ domain: z.string(), policy: policySchema }),
   run: (context, { domain, policy }) => addDomain(context, domain, policy),
 });
@@ -50,7 +50,7 @@ async function addFirstKeys(context: AdminContext, domain: string): Promise<void
 const domainSet = adminRow({
   name: 'domain-set',
   permission: 'domain.write',
-  summary: 'Change what a domain does with mail',
+  summary: 'Change the catch-all, postmaster or detail separator of a domain',
   args: z.strictObject({ domain: z.string(), policy: policySchema }),
   async run(context, args) {
     const domain = parseDomain(args.domain);
@@ -65,7 +65,7 @@ const domainSet = adminRow({
 const domainList = adminRow({
   name: 'domain-list',
   permission: 'domain.read',
-  summary: 'List the domains of this server',
+  summary: 'List the local domains',
   args: z.strictObject({}),
   async run(context) {
     const rows: ({ readonly domain: string } & DomainPolicy)[] = [];
@@ -80,7 +80,7 @@ const domainList = adminRow({
 const domainRemove = adminRow({
   name: 'domain-remove',
   permission: 'domain.write',
-  summary: 'Stop receiving mail for a domain',
+  summary: 'Remove a domain and stop accepting mail for it',
   args: z.strictObject({ domain: z.string() }),
   async run(context, args) {
     const domain = parseDomain(args.domain);
@@ -143,12 +143,18 @@ function warnOfMissingTargets(cli: Cli, domain: string, { catchAll, postmaster }
 }
 
 const policyOptions = [
-  { flags: '--catch-all <address>', summary: 'gets mail for unknown addresses, here or elsewhere; "none" refuses it' },
+  {
+    flags: '--catch-all <address>',
+    summary: 'local or remote address that receives mail for unknown addresses; "none" rejects such mail',
+  },
   {
     flags: '--postmaster <address>',
-    summary: 'gets mail for postmaster, here or elsewhere; otherwise the first account',
+    summary: 'local or remote address that receives mail for postmaster (default: the first account)',
   },
-  { flags: '--detail-separator <character>', summary: 'begins the detail of ann+detail@…; "none" for no details' },
+  {
+    flags: '--detail-separator <character>',
+    summary: 'subaddress separator, as in ann+detail@…; "none" disables subaddressing',
+  },
 ];
 
 function policyOf(input: Input) {
@@ -169,7 +175,7 @@ export const domainCli: readonly CliRow[] = [
     name: 'domain add',
     permission: domainAdd.permission,
     summary: domainAdd.summary,
-    details: 'Adding a domain again changes nothing. With the domain come DKIM keys, by which others know its mail.',
+    details: 'Also generates DKIM keys for the domain. Adding an existing domain changes nothing.',
     args: [{ name: '<domain>', summary: 'e.g. example.org' }],
     options: policyOptions,
     examples: ['ringpost domain add example.org', 'ringpost domain add example.net --catch-all ann@example.org'],
@@ -180,9 +186,9 @@ export const domainCli: readonly CliRow[] = [
       if (answer.created) warnOfMissingTargets(cli, answer.domain, policy);
       await cli.print(answer, ({ domain, created }) =>
         created
-          ? `Mail for ${domain} is received from now on. Next: ringpost account add you@${domain}\n` +
-            `What to put into the DNS: ringpost dns ${domain}`
-          : `The domain ${domain} was there already; nothing changed. To change it: ringpost domain set ${domain}`,
+          ? `Added the domain ${domain}. Next: ringpost account add you@${domain}\n` +
+            `DNS records to publish: ringpost dns ${domain}`
+          : `The domain ${domain} already exists; nothing changed. To change it: ringpost domain set ${domain}`,
       );
     },
   },
@@ -190,13 +196,13 @@ export const domainCli: readonly CliRow[] = [
     name: 'domain set',
     permission: domainSet.permission,
     summary: domainSet.summary,
-    args: [{ name: '<domain>', summary: 'a domain of this server' }],
+    args: [{ name: '<domain>', summary: 'a local domain' }],
     options: policyOptions,
     examples: ['ringpost domain set example.org --catch-all none'],
     needs: 'node',
     async run(cli, input) {
       const policy = policyOf(input);
-      if (Object.keys(policy).length === 0) throw wrongUsage('name what to change, e.g. --catch-all ADDRESS');
+      if (Object.keys(policy).length === 0) throw wrongUsage('Specify what to change, e.g. --catch-all ADDRESS.');
       const answer = await cli.node.call(domainSet, { domain: input.argument('domain'), policy });
       await cli.print(answer, (now) => `${now.domain}: ${describePolicy(now)}`);
     },
@@ -224,13 +230,13 @@ export const domainCli: readonly CliRow[] = [
     name: 'domain remove',
     permission: domainRemove.permission,
     summary: domainRemove.summary,
-    details: 'Refused while the domain has addresses.',
-    args: [{ name: '<domain>', summary: 'a domain of this server' }],
+    details: 'Fails while the domain has addresses.',
+    args: [{ name: '<domain>', summary: 'a local domain' }],
     examples: ['ringpost domain remove example.org'],
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(domainRemove, { domain: input.argument('domain') });
-      await cli.print(answer, ({ domain }) => `Mail for ${domain} is refused from now on.`);
+      await cli.print(answer, ({ domain }) => `Removed the domain ${domain}. Mail for it is now rejected.`);
     },
   },
 ];

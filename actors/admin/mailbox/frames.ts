@@ -1,5 +1,5 @@
 /**
- * Several mails in one request or answer: each a small JSON head and its bytes.
+ * Packs several messages into one request or response: each is a small JSON head followed by its bytes.
  *
  *     4 bytes length of the head, big-endian | head, JSON with "sizeBytes" | that many bytes | the next …
  */
@@ -43,7 +43,10 @@ export async function* decodeFrames<Head>(
 }
 
 const badFrame = () =>
-  refused('badFrame', 'the bytes are no frames of mails. Cure: use a ringpost command of the same version as the node');
+  refused('badFrame', {
+    problem: 'The transferred message data is truncated or malformed.',
+    fix: 'use a ringpost command of the same version as the node.',
+  });
 
 class ByteQueue {
   readonly #chunks: AsyncIterator<Uint8Array> | Iterator<Uint8Array>;

@@ -1,4 +1,4 @@
-/** What the admin API reads of mailboxes, and their quota. Mail goes in and out in bulk by `mailbox-transfer.ts`. */
+/** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
@@ -72,7 +72,7 @@ export const mailboxSummary = adminRow({
 export const mailboxList = adminRow({
   name: 'mailbox-list',
   permission: 'mail.read',
-  summary: 'List the mails of a mailbox',
+  summary: 'List the messages of a mailbox',
   args: z.strictObject({
     address: z.string(),
     /** Null: of all folders, one after another. */
@@ -115,7 +115,7 @@ async function messageOf(context: AdminContext, { address, folder: name, uid }: 
 export const mailboxMessage = adminRow({
   name: 'mailbox-message',
   permission: 'mail.read',
-  summary: 'Show what is known of one mail',
+  summary: 'Show the metadata of a message',
   args: oneMessage,
   async run(context, args) {
     const { folder, message } = await messageOf(context, args);
@@ -126,7 +126,7 @@ export const mailboxMessage = adminRow({
 export const mailboxRaw = adminRow({
   name: 'mailbox-raw',
   permission: 'mail.read',
-  summary: 'Give the bytes of one mail',
+  summary: 'Download the raw bytes of a message',
   transfer: 'download',
   args: oneMessage.extend({ asReceived: z.boolean() }),
   async run(context, { asReceived, ...args }): Promise<AsyncIterable<Uint8Array>> {
@@ -153,7 +153,7 @@ export async function* messageBytes(
 export const mailboxQuota = adminRow({
   name: 'mailbox-quota',
   permission: 'account.write',
-  summary: 'Change how large a mailbox may grow',
+  summary: 'Set the size limit of a mailbox',
   args: z.strictObject({ address: z.string(), quotaBytes: z.int().min(0) }),
   async run(context, { address: text, quotaBytes }) {
     const { mailboxId, address } = await mailboxOf(context, text);

@@ -1,4 +1,4 @@
-/** `ringpost mailbox export`: mail out of a mailbox into files that other programs read. */
+/** `ringpost mailbox export`: writes a mailbox to files in a standard format. */
 import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
@@ -18,19 +18,19 @@ export const mailboxExportCli: readonly CliRow[] = [
   {
     name: 'mailbox export',
     permission: mailboxExport.permission,
-    summary: 'Write the mails of a mailbox to an mbox, a Maildir or .eml files',
+    summary: 'Export a mailbox to mbox, Maildir or .eml files',
     details:
-      'An mbox file holds one folder; a target that ends in "/" gets a file for each. A Maildir keeps system flags,\n' +
-      'an mbox all flags, .eml files none. What exists is never overwritten.',
+      'An mbox file holds one folder; a path that ends in "/" gets one file per folder. mbox keeps all flags, Maildir\n' +
+      'keeps system flags, and .eml files keep none. Existing files are never overwritten.',
     args: [
-      { name: '<address>', summary: 'an address that leads to the mailbox' },
+      { name: '<address>', summary: 'an address of the mailbox' },
       { name: '<path>', summary: 'file or directory that does not exist yet' },
     ],
     options: [
-      { flags: '--format <name>', summary: `${mailFormats.join(', ')} (mbox)` },
-      { flags: '--folder <name>', summary: 'only one folder' },
-      { flags: '--as-received', summary: "leave out this server's lines (Return-Path, Received)" },
-      { flags: '--progress', summary: 'say how far it is, also when standard error is no terminal' },
+      { flags: '--format <name>', summary: `${mailFormats.join(', ')} (default: mbox)` },
+      { flags: 'export only this folder', summary: 'only one folder' },
+      { flags: '--as-received', summary: 'omit the headers that this server added (Return-Path, Received)' },
+      { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
     examples: [
       'ringpost mailbox export ann@example.org ann.mbox --folder INBOX',
@@ -46,7 +46,7 @@ export const mailboxExportCli: readonly CliRow[] = [
         throw severalFolders(folders.map((folder) => folder.name));
       }
       const target = await openTarget(path, format);
-      const progress = startProgress(cli.io, cli.clock, 'mails', input.flag('progress'));
+      const progress = startProgress(cli.io, cli.clock, 'messages', input.flag('progress'));
       const total = folders.reduce((sum, folder) => sum + folder.messages, 0);
       let written = 0;
       const unread: string[] = [];
@@ -67,13 +67,13 @@ export const mailboxExportCli: readonly CliRow[] = [
       for (const line of unread) cli.note(line);
       await cli.print(
         { written, unreadable: unread.length, path },
-        () => `${formatPlural(written, 'mail')} written to ${path}.`,
+        () => `${formatPlural(written, 'message')} written to ${path}.`,
       );
       if (unread.length > 0) {
-        throw refused(
-          'partlyExported',
-          `${unread.length} mails could not be read. Cure: ringpost status, and the log of the node`,
-        );
+        throw refused('partlyExported', {
+          problem: `${formatPlural(unread.length, 'message')} could not be read.`,
+          fix: 'check "ringpost status" and the log of the node.',
+        });
       }
     },
   },

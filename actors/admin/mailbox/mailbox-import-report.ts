@@ -51,11 +51,10 @@ export class ImportReport {
     if (this.total.refused > 0) throw partlyImported(this.total.refused, this.#firstRefusal);
     const missing = [...this.#skipped.values()].filter(({ isMail }) => isMail);
     if (missing.length > 0) {
-      throw refused(
-        'partlyImported',
-        `${formatPlural(missing.length, 'item')} could not be imported. Fix: correct what is listed and repeat the ` +
-          'command within a day; nothing is then imported twice',
-      );
+      throw refused('partlyImported', {
+        problem: `${formatPlural(missing.length, 'item')} could not be imported.`,
+        fix: 'correct the listed problems and repeat the command within a day; nothing is then imported twice.',
+      });
     }
     if (this.total.gone > 0) throw importedBefore(this.total.gone);
   }
@@ -63,7 +62,7 @@ export class ImportReport {
   #summary(): string {
     const { imported, repeated, gone, refused: refusedCount, expunged, foldersCreated, subscribed } = this.total;
     const lines = [
-      `${formatCount(imported)} imported, ${formatCount(repeated)} were there already, ${formatCount(refusedCount)} refused.`,
+      `${formatCount(imported)} imported, ${formatCount(repeated)} already present, ${formatCount(refusedCount)} refused.`,
     ];
     if (gone > 0) lines.push(`${formatCount(gone)} were imported before and have been deleted or moved since.`);
     if (expunged > 0) lines.push(`${formatCount(expunged)} left out: the file has them marked as deleted.`);

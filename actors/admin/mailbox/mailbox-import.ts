@@ -1,9 +1,8 @@
 /**
- * `ringpost mailbox import`: mail from files into a mailbox.
+ * `ringpost mailbox import`: reads messages from files into a mailbox, with their flags and dates.
  *
- * Promises: flags and dates are kept; when it breaks off, repeating it within a day doubles nothing, since each mail
- * carries a fingerprint of its bytes, its folder and how many equal ones came before it. It succeeds only
- * when mail was found and none was skipped.
+ * Repeating an import within a day creates no duplicates: each message has a fingerprint of its bytes, its folder and the number of
+ * identical messages before it. The command succeeds only when it found mail and skipped none.
  */
 import { hash } from 'node:crypto';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -26,7 +25,7 @@ const firstWaitMs = 1_000;
 export function formatOption(text: string | null): MailFormat | null {
   if (text === null) return null;
   const format = mailFormats.find((known) => known === text.toLowerCase());
-  if (format === undefined) throw wrongUsage(`--format is one of ${mailFormats.join(', ')}, not "${text}"`);
+  if (format === undefined) throw wrongUsage(`--format must be one of ${mailFormats.join(', ')}, not "${text}".`);
   return format;
 }
 
@@ -44,20 +43,23 @@ export const mailboxImportCli: readonly CliRow[] = [
   {
     name: 'mailbox import',
     permission: mailboxImport.permission,
-    summary: 'Put the mails of an mbox, a Maildir or .eml files into a mailbox',
+    summary: 'Import mbox, Maildir or .eml files into a mailbox',
     details:
       'Reads mbox files, Maildirs, .eml files, Thunderbird and Apple Mail directories, and Google Takeout. Folders, flags,\n' +
       'keywords, dates and subscriptions are kept. Skipped files are listed. The exit status is 1 when mail was skipped or\n' +
       'none was found. Repeating the command within a day imports nothing twice.',
     args: [
-      { name: '<address>', summary: 'an address that leads to the mailbox' },
+      { name: '<address>', summary: 'an address of the mailbox' },
       { name: '<path>', summary: 'an mbox or .eml file, a Maildir, or a directory tree of them' },
     ],
     options: [
-      { flags: '--folder <name>', summary: 'folder for all of it; made when it is not there (INBOX)' },
-      { flags: '--format <name>', summary: `${mailFormats.join(', ')}; otherwise it is found out` },
-      { flags: '--again', summary: 'also what an import of the last days brought, and was deleted or moved since' },
-      { flags: '--progress', summary: 'say how far it is, also when standard error is no terminal' },
+      {
+        flags: '--folder <name>',
+        summary: 'import everything into this folder, creating it if needed (default: the source folders, or INBOX)',
+      },
+      { flags: '--format <name>', summary: `${mailFormats.join(', ')} (default: detected)` },
+      { flags: '--again', summary: 'also import messages that were imported recently and then deleted or moved' },
+      { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],
     examples: [
       'ringpost mailbox import ann@example.org old-mail.mbox --folder Archive/2019',
@@ -68,7 +70,7 @@ export const mailboxImportCli: readonly CliRow[] = [
       const [address, path] = [input.argument('address'), input.argument('path')];
       const format = formatOption(input.option('format'));
       const report = new ImportReport();
-      const progress = startProgress(cli.io, cli.clock, 'mails', input.flag('progress'));
+      const progress = startProgress(cli.io, cli.clock, 'messages', input.flag('progress'));
       const target = { address, again: input.flag('again') };
       const send = async (batch: Batch): Promise<void> => {
         if (batch.sources.length === 0) return;
@@ -85,7 +87,10 @@ export const mailboxImportCli: readonly CliRow[] = [
       report.requireComplete();
       if (report.sent > 0) return;
       if (!isRecognised && format === null) throw unknownFormat(path);
-      throw refused('nothingImported', `${path} holds no messages to import. Fix: check the path and --format`);
+      throw refused('nothingImported', {
+        problem: `${path} contains no messages to import.`,
+        fix: 'check the path and --format.',
+      });
     },
   },
 ];

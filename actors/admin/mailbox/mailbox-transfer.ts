@@ -1,7 +1,7 @@
 /**
- * Mail in bulk, through the admin API: a batch into a mailbox (`mailbox-import`), a page out of it (`mailbox-export`).
+ * Bulk transfer through the admin API: imports a batch into a mailbox, or exports a page of a folder.
  *
- * Promises: a repeated import doubles nothing for a day, the mailbox's memory of fingerprints; a batch keeps its order.
+ * A batch keeps its order. Repeating an import creates no duplicates for a day, which is how long a mailbox keeps fingerprints.
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
@@ -42,7 +42,7 @@ export type ImportOutcome = 'imported' | 'repeated' | 'gone' | ErrorData;
 export const mailboxImport = adminRow({
   name: 'mailbox-import',
   permission: 'mail.write',
-  summary: 'Put mails into a mailbox',
+  summary: 'Import a batch of messages into a mailbox',
   transfer: 'upload',
   args: z.strictObject({ address: z.string(), again: z.boolean().default(false) }),
   async run(context, args, upload): Promise<{ readonly outcomes: readonly ImportOutcome[] }> {
@@ -118,7 +118,7 @@ export interface ExportHead {
 export const mailboxExport = adminRow({
   name: 'mailbox-export',
   permission: 'mail.read',
-  summary: 'Take the mails of a folder, page by page',
+  summary: 'Export one page of the messages of a folder',
   transfer: 'download',
   args: z.strictObject({
     address: z.string(),

@@ -1,8 +1,8 @@
-/** `ringpost mailbox list|show|folders|quota`: looking into a mailbox, and how large it may grow. */
+/** `ringpost mailbox list|show|folders|quota`: inspects a mailbox and sets its quota. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wholeNumber } from '../../../runtime/cli/input.ts';
-import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { quotaOption } from '../account/account.ts';
 import {
   type ListedMessage,
@@ -17,7 +17,7 @@ const pageMessages = 500;
 /** Of a mail that is shown to a person. */
 const shownBytesMax = 64 * 1024;
 
-const address = { name: '<address>', summary: 'an address that leads to the mailbox' };
+const address = { name: '<address>', summary: 'an address of the mailbox' };
 
 async function* allMessages(
   cli: Cli,
@@ -41,9 +41,9 @@ const list: CliRow = {
   name: 'mailbox list',
   permission: mailboxList.permission,
   summary: mailboxList.summary,
-  details: 'Folder by folder, in the order of their UIDs.',
+  details: 'Sorted by folder, then by UID.',
   args: [address],
-  options: [{ flags: '--folder <name>', summary: 'only of one folder' }],
+  options: [{ flags: '--folder <name>', summary: 'list only this folder' }],
   examples: ['ringpost mailbox list ann@example.org', 'ringpost mailbox list ann@example.org --folder INBOX --json'],
   needs: 'node',
   async run(cli, input) {
@@ -69,7 +69,7 @@ const list: CliRow = {
         from,
         mailId,
       }),
-      empty: 'There is no mail.',
+      empty: 'No messages.',
     });
   },
 };
@@ -80,13 +80,13 @@ const cut = (text: string, charactersMax: number): string =>
 const show: CliRow = {
   name: 'mailbox show',
   permission: mailboxRaw.permission,
-  summary: 'Show one mail',
+  summary: 'Show a message',
   details:
-    'A stored mail is what the sender sent, byte for byte, behind a few lines of this server (Return-Path, Received).\n' +
-    '--raw gives all of it, --as-received leaves those lines out.',
-  args: [address, { name: '<uid>', summary: 'as ringpost mailbox list shows it' }],
+    'A stored message is exactly the received bytes, preceded by the headers that this server added (Return-Path, Received).\n' +
+    '--raw writes all of it; --as-received omits the added headers.',
+  args: [address, { name: '<uid>', summary: 'UID from "ringpost mailbox list"' }],
   options: [
-    { flags: '--folder <name>', summary: 'folder that the UID is in (INBOX)' },
+    { flags: '--folder <name>', summary: 'folder of the message (default: INBOX)' },
     { flags: '--raw', summary: 'write exactly the stored bytes' },
     { flags: '--body-only, --as-received', summary: 'write exactly the bytes that the sender sent' },
   ],
@@ -119,7 +119,7 @@ const show: CliRow = {
 
 function formatFacts(message: ListedMessage): string {
   const facts = [
-    ['mail', message.mailId],
+    ['message', message.mailId],
     ['received', `${formatTime(message.receivedAtMs)} for ${message.address === '' ? '-' : message.address}`],
     ['sender', message.reversePath === '' ? '<>' : message.reversePath],
     ['size', formatSize(message.size)],
@@ -128,7 +128,7 @@ function formatFacts(message: ListedMessage): string {
   return facts.map(([name, value]) => `${name.padEnd(10)}${safeText(value)}`).join('\n');
 }
 
-/** The beginning of the mail as text. A mail is a stranger's: nothing in it may command the terminal. */
+/** Returns the start of the message as text. The content is untrusted, so terminal control characters are removed. */
 async function shownText(cli: Cli, of: { address: string; folder: string; uid: number }): Promise<string> {
   const chunks: Uint8Array[] = [];
   let size = 0;
@@ -138,7 +138,7 @@ async function shownText(cli: Cli, of: { address: string; folder: string; uid: n
     if (size > shownBytesMax) break;
   }
   const text = Buffer.concat(chunks).subarray(0, shownBytesMax).toString('utf8').replaceAll('\r\n', '\n');
-  const more = size > shownBytesMax ? '\n[… the rest: --raw]\n' : '';
+  const more = size > shownBytesMax ? '\n[… truncated; use --raw for the complete message]\n' : '';
   return `${safeText(text, '\n\t')}${more}`;
 }
 
@@ -156,14 +156,14 @@ const folders: CliRow = {
       rows: summary.folders,
       columns: [
         { title: 'FOLDER', cell: (row) => row.name },
-        { title: 'MAILS', align: 'right', cell: (row) => formatCount(row.messages) },
+        { title: 'MESSAGES', align: 'right', cell: (row) => formatCount(row.messages) },
         { title: 'UNSEEN', align: 'right', cell: (row) => formatCount(row.unseen) },
         { title: 'SIZE', align: 'right', cell: (row) => formatSize(row.sizeBytes) },
       ],
       empty: 'There are no folders.',
     });
     const quota = summary.quotaBytes === 0 ? 'no quota' : `quota ${formatSize(summary.quotaBytes)}`;
-    await cli.io.out(`\n${formatCount(summary.messages)} mails, ${formatSize(summary.usedBytes)}, ${quota}\n`);
+    await cli.io.out(`\n${formatPlural(summary.messages, 'message')}, ${formatSize(summary.usedBytes)}, ${quota}\n`);
   },
 };
 
@@ -171,7 +171,7 @@ const quota: CliRow = {
   name: 'mailbox quota',
   permission: mailboxQuota.permission,
   summary: mailboxQuota.summary,
-  details: 'Mail to a full mailbox is put off with 452; what is there stays.',
+  details: 'Mail to a full mailbox is deferred with a 452 reply. Stored messages are never deleted.',
   args: [address, { name: '<size>', summary: 'e.g. 500M or 2G; none for no limit' }],
   examples: ['ringpost mailbox quota ann@example.org 2G'],
   needs: 'node',
@@ -180,8 +180,8 @@ const quota: CliRow = {
     const answer = await cli.node.call(mailboxQuota, { address: input.argument('address'), quotaBytes });
     await cli.print(answer, (now) =>
       now.quotaBytes === 0
-        ? `${now.address} has no limit.`
-        : `${now.address} may grow to ${formatSize(now.quotaBytes)}.`,
+        ? `${now.address} now has no quota.`
+        : `The quota of ${now.address} is now ${formatSize(now.quotaBytes)}.`,
     );
   },
 };

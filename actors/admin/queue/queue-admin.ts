@@ -1,4 +1,4 @@
-/** What the admin API tells of the queues, and pausing them. Changing entries is `queue-control.ts`. */
+/** The admin API endpoints that read and pause the outbound queues. `queue-control.ts` changes entries. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
@@ -31,7 +31,7 @@ export type ListedItem = { readonly domain: string } & QueueItem;
 export const queueList = adminRow({
   name: 'queue-list',
   permission: 'queue.read',
-  summary: 'List mail that waits for other servers',
+  summary: 'List queued outbound messages',
   args: z.strictObject({
     ...queueSelection,
     /** Those that were dropped and can still be brought back, in place of the others. */
@@ -74,7 +74,7 @@ async function pageById(context: AdminContext, id: string, domain: string | null
 export const queueShow = adminRow({
   name: 'queue-show',
   permission: 'queue.read',
-  summary: 'Show all about a mail that waits',
+  summary: 'Show the details of a queued message',
   args: z.strictObject({ id: z.string().min(1).max(320) }),
   async run(context, { id }): Promise<readonly ListedItem[]> {
     const { rows } = await pageById(context, id, null);
@@ -104,13 +104,13 @@ const pausing = (kind: 'pause' | 'resume', summary: string) =>
     },
   });
 
-export const queuePause = pausing('pause', 'Stop sending to a domain; its mail waits');
-export const queueResume = pausing('resume', 'Send to a paused domain again');
+export const queuePause = pausing('pause', 'Pause delivery to a domain; its mail stays queued');
+export const queueResume = pausing('resume', 'Resume delivery to a paused domain');
 
 export const queueInDoubt = adminRow({
   name: 'queue-in-doubt',
   permission: 'queue.read',
-  summary: 'List deliveries of which nobody knows whether they arrived',
+  summary: 'List delivery attempts whose outcome is unknown',
   args: z.strictObject({ domain: z.string().nullable(), after: queueCursor.nullable() }),
   run: (context, args): Promise<QueuePage<InDoubtEntry>> =>
     readPage<InDoubtEntry>(context, args.domain, args.after, async (domain, after, limit) => {
@@ -126,7 +126,7 @@ export type DomainSummary = { readonly domain: string } & QueueSummary;
 export const queueSummaries = adminRow({
   name: 'queue-domains',
   permission: 'queue.read',
-  summary: 'Sum up the queue of each domain',
+  summary: 'Summarise the queue of each domain',
   args: z.strictObject({ after: z.string().nullable() }),
   run: (context, { after }) => summaries(context, after, summariesPerPage),
 });

@@ -1,6 +1,4 @@
-/**
- * `ringpost queue retry|hold|release|drop|undrop|reroute`: first what it would change, then, when that is confirmed, it.
- */
+/** `ringpost queue retry|hold|release|drop|undrop|reroute`: previews a change, then applies it once it is confirmed. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -26,7 +24,7 @@ const controlMsMax = 240_000;
 const queueControl = adminRow({
   name: 'queue-control',
   permission: 'queue.write',
-  summary: 'Change what waits for other servers, or count what would change',
+  summary: 'Change queue entries, or count those that would change',
   args: z.strictObject({
     ...queueSelection,
     action: z.enum(actions),
@@ -110,46 +108,52 @@ interface Wording {
 }
 
 const undoHint =
-  'For a while it can be brought back: ringpost queue undrop; ringpost queue list --dropped shows until when.';
+  'To undo this, run "ringpost queue undrop" before the time that "ringpost queue list --dropped" shows.';
 
 const wordings: Readonly<Record<QueueAction, Wording>> = {
   retry: {
-    summary: 'Try mail again now, whatever its schedule says',
-    details: 'Also mail in doubt, which may then arrive twice.',
-    result: 'tried now',
+    summary: 'Retry queued messages now',
+    details: 'This includes messages in doubt, which may then be delivered twice.',
+    result: 'retried',
     example: '--domain example.com',
   },
   hold: {
-    summary: 'Keep mail back until it is released',
-    details: 'It does not expire meanwhile. What is being sent at this moment is left alone.',
+    summary: 'Hold queued messages until they are released',
+    details: 'Held messages do not expire. Attempts in progress are not affected.',
     result: 'held',
     example: '--sender ann@example.org',
   },
-  release: { summary: 'Let held mail go', details: 'It is tried at once.', result: 'released', example: '--all' },
+  release: {
+    summary: 'Release held messages',
+    details: 'They are retried immediately.',
+    result: 'released',
+    example: '--all',
+  },
   drop: {
-    summary: 'Take mail out of the queue without sending it, nor telling its sender',
+    summary: 'Remove messages from the queue without delivery or a bounce',
     details: undoHint,
     result: 'dropped',
     example: '--older 2d --domain example.com',
   },
   undrop: {
-    summary: 'Bring dropped mail back',
-    details: 'It is tried at once.',
-    result: 'brought back',
+    summary: 'Restore dropped messages to the queue',
+    details: 'They are retried immediately.',
+    result: 'restored',
     example: '--domain example.com',
   },
   reroute: {
-    summary: 'Send mail by another server than its domain says',
-    details: 'Only what waits now; for all mail of a domain: ringpost set routes.DOMAIN HOST:PORT',
+    summary: 'Send queued messages through another server',
+    details:
+      'Affects only messages that are queued now. To route all mail for a domain, run "ringpost set routes.DOMAIN HOST:PORT".',
     result: 'rerouted',
     example: '--domain example.com --to mx2.example.com:25',
   },
 };
 
 const confirmHelp =
-  'It first says how many entries that would be. It goes on with --yes, or on a terminal when you say so.';
+  'The command first counts the matching entries. It changes them after you confirm on a terminal, or with --yes.';
 
-const routeOption = { flags: '--to <host:port>', summary: 'the server, or none for the usual way' };
+const routeOption = { flags: '--to <host:port>', summary: 'the next hop, or none for normal routing' };
 
 const controlCli = (action: QueueAction): CliRow => {
   const { summary, details, example } = wordings[action];
@@ -161,8 +165,8 @@ const controlCli = (action: QueueAction): CliRow => {
     options: [
       ...(action === 'reroute' ? [routeOption] : []),
       ...selectionOptions,
-      { flags: '--all', summary: 'all mail of all domains' },
-      { flags: '--yes', summary: 'do not ask' },
+      { flags: '--all', summary: 'select all messages of all domains' },
+      { flags: '--yes', summary: 'do not ask for confirmation' },
     ],
     examples: [`ringpost queue ${action} --id 01k9zq2v7h3m5n8p4r6s1t0w2x`, `ringpost queue ${action} ${example} --yes`],
     needs: 'node',
@@ -173,7 +177,7 @@ const controlCli = (action: QueueAction): CliRow => {
 async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<void> {
   const selection = selectionOf(cli, input);
   if (Object.values(selection).every((given) => given === null) && !input.flag('all')) {
-    throw wrongUsage('say which mail: --domain, --id, --sender, --older or --state, or --all');
+    throw wrongUsage('Select messages with --domain, --id, --sender, --older, --state or --all.');
   }
   const route = routeOf(input, action);
   const control = (preview: boolean): Promise<Outcome> => controlAll(cli, { ...selection, action, route, preview });
@@ -186,7 +190,7 @@ async function runControl(cli: Cli, input: Input, action: QueueAction): Promise<
 async function isAgreed(cli: Cli, planned: Outcome): Promise<boolean> {
   // Nobody is asked in a script: it gets the count, and how to go on.
   if (!cli.io.isInTerminal || cli.isJson) return false;
-  return await isConfirmed(cli.io, `${countLine(planned)}. To go on, type yes:`, 'yes');
+  return await isConfirmed(cli.io, `${countLine(planned)}. Type yes to confirm:`, 'yes');
 }
 
 type ControlArgs = QueueSelection & {
@@ -217,10 +221,10 @@ async function controlAll(cli: Cli, args: ControlArgs): Promise<Outcome> {
 function routeOf(input: Input, action: QueueAction): string | null {
   if (action !== 'reroute') return null;
   const text = input.option('to');
-  if (text === null) throw wrongUsage('name the server with --to HOST:PORT, or --to none for the usual way');
+  if (text === null) throw wrongUsage('Specify the next hop with --to HOST:PORT, or --to none for normal routing.');
   if (text === 'none') return null;
   const route = parseHostPort(text);
-  if (route === null) throw wrongUsage(`"${text}" is no host with its port, such as mx2.example.com:25`);
+  if (route === null) throw wrongUsage(`"${text}" is not a valid HOST:PORT, such as mx2.example.com:25.`);
   return formatHostPort(route);
 }
 
@@ -229,21 +233,21 @@ const domainsNamed = 3;
 function countLine({ action, done, count, domains }: Outcome): string {
   const named = domains.slice(0, domainsNamed).map(({ domain, count: ofDomain }) => `${domain} ${ofDomain}`);
   const more = domains.length > domainsNamed ? ` and ${domains.length - domainsNamed} more domains` : '';
-  const verb = done ? (count === 1 ? 'is' : 'are') : 'would be';
+  const verb = done ? (count === 1 ? 'was' : 'were') : 'would be';
   return `${formatPlural(count, 'entry', 'entries')} ${verb} ${wordings[action].result} (${named.join(', ')}${more})`;
 }
 
 function formatOutcome(outcome: Outcome): string {
   if (outcome.unplaced === 0) return formatCount(outcome);
   const who = formatPlural(outcome.unplaced, 'recipient', 'recipients');
-  const warning = `Not among them: ${who} of this mail, in no queue or mailbox yet. Unless they had it before, it is on its way: repeat this in a moment.`;
+  const warning = `Not included: ${who} of this message not yet in a queue or mailbox. Unless the message was a duplicate for them, repeat the command in a moment.`;
   return `${formatCount(outcome)}\n${warning}`;
 }
 
 function formatCount(outcome: Outcome): string {
   const { action, done, count } = outcome;
-  if (count === 0) return `Nothing that waits is meant by that; nothing is ${wordings[action].result}.`;
-  if (!done) return `${countLine(outcome)}. Nothing was changed. To do it: the same with --yes`;
+  if (count === 0) return `No queue entries match; nothing was ${wordings[action].result}.`;
+  if (!done) return `${countLine(outcome)}. Nothing was changed. To apply, repeat the command with --yes.`;
   return `${countLine(outcome)}.${action === 'drop' ? `\n${undoHint}` : ''}`;
 }
 

@@ -1,8 +1,7 @@
 /**
- * Reading the queues of all domains, or of one: page by page, so that a million entries need no more memory than a page.
+ * Reads the queues of one domain or of all domains page by page, so that memory use does not grow with the queue.
  *
- * Promises: pages go on where the one before ended, also when the queue changes meanwhile: what was there all the time is
- * shown once.
+ * An entry that exists during the whole listing appears exactly once, even when the queue changes meanwhile.
  */
 import { z } from 'zod';
 import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
@@ -23,7 +22,7 @@ export const domainsAtOnceMax = 64;
 /** Where a page ended: behind `row` of `domain`; null: behind the domain. The row becomes part of a key. */
 export const queueCursor = z.strictObject({
   domain: z.string(),
-  row: z.string().refine(isKeyText, 'no row has such a name').nullable(),
+  row: z.string().refine(isKeyText, 'not a valid row key').nullable(),
 });
 export type QueueCursor = z.output<typeof queueCursor>;
 

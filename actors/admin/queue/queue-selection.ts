@@ -1,4 +1,4 @@
-/** How a command line says which mail of the queues it means. */
+/** The command-line options that select queue entries. */
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -7,11 +7,11 @@ import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import type { QueueSelection } from './queue-reading.ts';
 
 export const selectionOptions: readonly OptionSpec[] = [
-  { flags: '--domain <domain>', summary: 'for this domain' },
-  { flags: '--id <id>', summary: 'of this mail, or this one entry' },
-  { flags: '--sender <address>', summary: 'from this sender; "<>" for reports' },
-  { flags: '--older <duration>', summary: 'that waits at least so long, e.g. 2h' },
-  { flags: '--state <state>', summary: 'queued, attempting, inDoubt or held' },
+  { flags: 'select by recipient domain', summary: 'for this domain' },
+  { flags: '--id <id>', summary: 'select by message id or entry id' },
+  { flags: '--sender <address>', summary: 'select by envelope sender; "<>" for bounces' },
+  { flags: '--older <duration>', summary: 'select entries queued for at least this long, e.g. 2h' },
+  { flags: '--state <state>', summary: 'select by state: queued, attempting, inDoubt or held' },
 ];
 
 const states = ['queued', 'attempting', 'inDoubt', 'held'] as const;
@@ -25,7 +25,8 @@ export function selectionOf(cli: Cli, input: Input): QueueSelection {
       : readQuantity(durationQuantity, { name: '--older', text, examples: '30m, 2h or 5d' }, cli.note);
   const given = input.option('state');
   const state = states.find((each) => each.toLowerCase() === given?.replaceAll('-', '').toLowerCase()) ?? null;
-  if (given !== null && state === null) throw wrongUsage(`"${given}" is no state; it is one of ${states.join(', ')}`);
+  if (given !== null && state === null)
+    throw wrongUsage(`Unknown state "${given}". The states are ${states.join(', ')}.`);
   const sender = input.option('sender');
   return {
     domain: input.option('domain'),

@@ -1,4 +1,4 @@
-/** `ringpost queue list|show|pause|resume|in-doubt|domains`: mail that waits for other servers. */
+/** `ringpost queue list|show|pause|resume|in-doubt|domains`: inspects and pauses the outbound queue. */
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -59,10 +59,10 @@ const replyCharactersShown = 100;
 const short = (text: string | null): string => (text ?? '-').slice(0, replyCharactersShown);
 
 const itemColumns: readonly Column<ListedItem>[] = [
-  { title: 'MAIL', cell: (row) => row.mailId },
+  { title: 'MESSAGE', cell: (row) => row.mailId },
   { title: 'DOMAIN', cell: (row) => domainOf(row.domain) },
   { title: 'STATE', cell: (row) => (row.droppedUntilMs === null ? row.state : 'dropped') },
-  { title: 'TRIED', align: 'right', cell: (row) => row.attempts },
+  { title: 'ATTEMPTS', align: 'right', cell: (row) => row.attempts },
   { title: 'NEXT', cell: (row) => timeOrNull(row.droppedUntilMs ?? row.nextAttemptAtMs) ?? '-' },
   { title: 'FROM', cell: (row) => row.sender || '<>' },
   { title: 'TO', cell: (row) => recipientsOf(row.recipients) },
@@ -74,9 +74,9 @@ const list: CliRow = {
   permission: queueList.permission,
   summary: queueList.summary,
   details:
-    'Domain after domain, oldest first. What belongs to one mail may be several entries: one for each domain and each ' +
-    'hundred recipients. Of dropped mail NEXT is when it is gone for good.',
-  options: [...selectionOptions, { flags: '--dropped', summary: 'what was dropped and can still be brought back' }],
+    'Sorted by domain, oldest first. A message has one entry per domain and per 100 recipients. ' +
+    'For dropped entries, NEXT is the time of permanent deletion.',
+  options: [...selectionOptions, { flags: '--dropped', summary: 'list dropped entries that can still be restored' }],
   examples: [
     'ringpost queue list',
     'ringpost queue list --domain example.com --older 2h',
@@ -89,7 +89,7 @@ const list: CliRow = {
       rows: allRows(cli, queueList, { ...selectionOf(cli, input), dropped: isDropped }),
       columns: itemColumns,
       json: itemJson,
-      empty: isDropped ? 'Nothing was dropped lately.' : 'Nothing waits.',
+      empty: isDropped ? 'No dropped entries can be restored.' : 'No queued messages.',
     });
   },
 };
@@ -98,7 +98,7 @@ const show: CliRow = {
   name: 'queue show',
   permission: queueShow.permission,
   summary: queueShow.summary,
-  args: [{ name: '<id>', summary: 'of a mail, as in the reply to its sender, or of one entry' }],
+  args: [{ name: '<id>', summary: 'message id from the SMTP reply, or an entry id' }],
   examples: ['ringpost queue show 01k9zq2v7h3m5n8p4r6s1t0w2x'],
   needs: 'node',
   async run(cli, input) {
@@ -112,18 +112,18 @@ function formatItem(item: ListedItem): string {
   const facts: readonly (readonly [string, string])[] = [
     [
       'state',
-      item.droppedUntilMs === null ? item.state : `dropped, gone for good at ${formatTime(item.droppedUntilMs)}`,
+      item.droppedUntilMs === null ? item.state : `dropped, will be deleted at ${formatTime(item.droppedUntilMs)}`,
     ],
     ['from', item.sender || '<>'],
     ...item.recipients.map((recipient): [string, string] => ['to', recipient]),
     ['size', formatSize(item.sizeBytes)],
-    ['waits since', formatTime(item.enqueuedAtMs)],
+    ['queued at', formatTime(item.enqueuedAtMs)],
     ['attempts', formatCount(item.attempts)],
     ['next attempt', timeOrNull(item.nextAttemptAtMs) ?? '-'],
-    ['given up at', timeOrNull(item.expiresAtMs) ?? '-'],
+    ['expires at', timeOrNull(item.expiresAtMs) ?? '-'],
     ['last reply', item.lastReply ?? '-'],
     ['entry', item.itemId],
-    ['its story', `ringpost trace ${item.mailId}`],
+    ['trace', `ringpost trace ${item.mailId}`],
   ];
   const lines = facts.map(([name, value]) => `  ${name.padEnd(14)}${safeText(value)}`);
   return [`${item.mailId} for ${domainOf(item.domain)}`, ...lines].join('\n');
@@ -140,15 +140,15 @@ const pausing = (verb: 'pause' | 'resume', row: typeof queuePause, details: stri
   async run(cli, input) {
     const answer = await cli.node.call(row, { domain: input.argument('domain') });
     await cli.print(answer, ({ domain, changed, items }) => {
-      return `${domain} ${changed ? 'is' : 'was already'} ${result}; ${formatPlural(items, 'entry', 'entries')} there.`;
+      return `${domain} ${changed ? 'is' : 'was already'} ${result}; its queue has ${formatPlural(items, 'entry', 'entries')}.`;
     });
   },
 });
 
 const causes: Readonly<Record<InDoubtEntry['cause'], string>> = {
-  timeout: 'no result in time',
-  courierLost: 'this server stopped meanwhile',
-  noReply: 'sent, and no reply came',
+  timeout: 'timed out without a result',
+  courierLost: 'node stopped during the attempt',
+  noReply: 'no reply to the final dot',
 };
 
 const inDoubt: CliRow = {
@@ -156,9 +156,9 @@ const inDoubt: CliRow = {
   permission: queueInDoubt.permission,
   summary: queueInDoubt.summary,
   details:
-    'The ledger of the last 30 days: each attempt whose outcome was lost, and what the setting queue.inDoubt had done ' +
-    'about it. Ask the recipient, or the log of the other server.',
-  options: [{ flags: '--domain <domain>', summary: 'only for this domain' }],
+    'Lists each attempt of the last 30 days whose outcome was lost, and the action taken under the setting queue.inDoubt. ' +
+    'To find out whether a message arrived, ask the recipient or check the log of the remote server.',
+  options: [{ flags: '--domain <domain>', summary: 'list only attempts to this domain' }],
   examples: ['ringpost queue in-doubt', 'ringpost queue in-doubt --json'],
   needs: 'node',
   async run(cli, input) {
@@ -166,11 +166,11 @@ const inDoubt: CliRow = {
       rows: allRows(cli, queueInDoubt, { domain: input.option('domain') }),
       columns: [
         { title: 'TIME', cell: (row) => formatTime(row.atMs) },
-        { title: 'MAIL', cell: (row) => row.mailId },
+        { title: 'MESSAGE', cell: (row) => row.mailId },
         { title: 'DOMAIN', cell: (row) => domainOf(row.domain) },
         { title: 'TO', cell: (row) => recipientsOf(row.recipients) },
-        { title: 'WHY', cell: (row) => causes[row.cause] },
-        { title: 'THEN', cell: (row) => row.decided },
+        { title: 'CAUSE', cell: (row) => causes[row.cause] },
+        { title: 'ACTION', cell: (row) => row.decided },
         { title: 'MX', cell: (row) => row.mx ?? '-' },
       ],
       json: ({ mailId, itemId, entryId, attemptId, atMs, begunAtMs, domain, ...rest }) => ({
@@ -183,7 +183,7 @@ const inDoubt: CliRow = {
         begunAt: formatTime(begunAtMs),
         ...rest,
       }),
-      empty: 'Nothing was in doubt in the last 30 days.',
+      empty: 'No deliveries were in doubt in the last 30 days.',
     });
   },
 };
@@ -201,7 +201,7 @@ const domains: CliRow = {
   name: 'queue domains',
   permission: queueSummaries.permission,
   summary: queueSummaries.summary,
-  details: 'A domain with the setting lanes has a line for each of them: example.com, example.com/2 …',
+  details: 'A domain that the lanes setting splits has one line per sub-queue: example.com, example.com/2 …',
   examples: ['ringpost queue domains', 'ringpost queue domains --json'],
   needs: 'node',
   async run(cli) {
@@ -228,7 +228,7 @@ const domains: CliRow = {
         oldestByState: Object.fromEntries(queueStates.map((state) => [state, timeOrNull(oldestByStateMs[state])])),
         nextDue: timeOrNull(nextDueMs),
       }),
-      empty: 'Nothing waits.',
+      empty: 'No queued messages.',
     });
   },
 };
@@ -241,8 +241,8 @@ export const queueCli: readonly CliRow[] = [
   pausing(
     'pause',
     queuePause,
-    'What is being sent at this moment is sent. New mail for it is taken and waits.',
+    'Attempts in progress finish. New mail for the domain is accepted and queued.',
     'paused',
   ),
-  pausing('resume', queueResume, 'Its mail is tried again as it was due.', 'no longer paused'),
+  pausing('resume', queueResume, 'Its messages are retried on their normal schedule.', 'resumed'),
 ];

@@ -1,4 +1,4 @@
-/** What the node does for `ringpost send`: makes a whole mail of what was given, and submits it. */
+/** The node's side of `ringpost send`: builds a complete message from the input and submits it. */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { parseSender } from '../../mail/address.ts';

@@ -1,4 +1,4 @@
-/** `ringpost send`: a mail from the command line, to whomever, here and elsewhere. The node's half is `send-mail.ts`. */
+/** `ringpost send`: submits a message from the command line. The node's side is `send-message.ts`. */
 import { z } from 'zod';
 import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -11,7 +11,7 @@ const recipientsMax = 1_000;
 const send = adminRow({
   name: 'send',
   permission: 'mail.write',
-  summary: 'Send a mail',
+  summary: 'Send a message',
   transfer: 'upload',
   args: z.strictObject({
     from: z.string(),
@@ -35,13 +35,13 @@ export const sendCli: readonly CliRow[] = [
     permission: send.permission,
     summary: send.summary,
     details:
-      'Its text comes from standard input, or a whole mail with its header from --file (- for standard input). It prints ' +
-      'the id of the mail, once it is safely taken; a mail with a Message-ID that is sent again within a day is taken once.',
+      'Reads the body text from standard input, or a complete message from --file (- for standard input). Prints the message id ' +
+      'once the message is stored durably. Sending the same message with the same Message-ID again within a day does not duplicate it.',
     options: [
-      { flags: '--from <address>', summary: 'the sender, who gets reports' },
-      { flags: '--to <addresses...>', summary: 'who gets it', isRepeatable: true },
-      { flags: '--subject <text>', summary: 'its subject' },
-      { flags: '--file <path>', summary: 'a whole mail (.eml)' },
+      { flags: '--from <address>', summary: 'sender address, which also receives bounces' },
+      { flags: 'recipient addresses', summary: 'who gets it', isRepeatable: true },
+      { flags: 'subject line', summary: 'its subject' },
+      { flags: '--file <path>', summary: 'complete message to send (.eml)' },
     ],
     examples: [
       'ringpost send --from ann@example.org --to bob@example.com --subject hello < text.txt',
@@ -51,14 +51,16 @@ export const sendCli: readonly CliRow[] = [
     async run(cli, input) {
       const [from, to, file] = [input.option('from'), input.options('to'), input.option('file')];
       const subject = input.option('subject');
-      if (from === null || to.length === 0) throw wrongUsage('say who sends it and who gets it: --from A --to B');
-      if (file !== null && subject !== null) throw wrongUsage('a mail from --file has its own subject');
-      if (file === null && cli.io.isInTerminal) cli.note('Type the text of the mail, and end it with Ctrl-D:');
+      if (from === null || to.length === 0)
+        throw wrongUsage('Specify the sender and the recipients: --from ADDRESS --to ADDRESS.');
+      if (file !== null && subject !== null)
+        throw wrongUsage('--subject cannot be used with --file, which has its own subject.');
+      if (file === null && cli.io.isInTerminal) cli.note('Type the message text, then press Ctrl-D:');
       const bytes = file === null ? await readText(cli) : await readMessage(cli, file);
       const args = { from, to: [...to], subject: file === null ? (subject ?? '') : null };
       await cli.print(await cli.node.upload(send, args, bytes), ({ id, resend }) => {
-        const again = resend ? ', as it was before' : '';
-        return `${id} is taken${again}. What becomes of it: ringpost trace ${id}`;
+        const again = resend ? ' as a duplicate of an earlier submission' : '';
+        return `${id} accepted${again}. To follow it: ringpost trace ${id}`;
       });
     },
   },

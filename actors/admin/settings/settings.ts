@@ -1,4 +1,4 @@
-/** `ringpost set|get|settings`: what holds for the whole cluster and changes how mail is handled. */
+/** `ringpost set|get|settings`: the cluster-wide settings that control mail handling. */
 import { z } from 'zod';
 import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -14,7 +14,7 @@ const historyLinesMax = 100;
 const settingsSet = adminRow({
   name: 'settings-set',
   permission: 'settings.write',
-  summary: 'Change a setting of the cluster',
+  summary: 'Change a cluster setting',
   args: z.strictObject({ key: z.string(), value: z.string().nullable() }),
   run: (context, { key, value }) => ask(context, clusterSettings, { kind: 'set', key, value }),
 });
@@ -30,7 +30,7 @@ const settingsGet = adminRow({
 const settingsAll = adminRow({
   name: 'settings-all',
   permission: 'settings.read',
-  summary: 'Show the settings of the cluster',
+  summary: 'List the cluster settings',
   args: z.strictObject({}),
   async run(context) {
     const all = await query(context, clusterSettings, { kind: 'all' });
@@ -42,7 +42,7 @@ const settingsAll = adminRow({
 const settingsPatterns = adminRow({
   name: 'settings-patterns',
   permission: 'settings.read',
-  summary: 'Show the settings that each domain may have one of',
+  summary: 'List the per-domain settings',
   args: z.strictObject({}),
   run: (context) => query(context, clusterSettings, { kind: 'patterns' }),
 });
@@ -50,7 +50,7 @@ const settingsPatterns = adminRow({
 const settingsHistory = adminRow({
   name: 'settings-history',
   permission: 'settings.read',
-  summary: 'Show who changed which setting when',
+  summary: 'Show the history of setting changes',
   args: z.strictObject({}),
   run: (context) => query(context, clusterSettings, { kind: 'history', limit: historyLinesMax }),
 });
@@ -63,17 +63,17 @@ export const settingsCli: readonly CliRow[] = [
     permission: settingsSet.permission,
     summary: settingsSet.summary,
     details:
-      'It holds at once, on every node, and survives restarts. What belongs to one node is in ringpost.toml in its data ' +
-      'directory, or in its --config file.',
+      'The change applies immediately on every node and survives restarts. Per-node configuration is in ringpost.toml in the data ' +
+      'directory, or in the --config file.',
     args: [
-      { name: '<key>', summary: 'name of the setting; ringpost settings lists them' },
-      { name: '[value]', summary: 'its new value' },
+      { name: '<key>', summary: 'setting name; "ringpost settings" lists them' },
+      { name: '[value]', summary: 'new value' },
     ],
     options: [
-      { flags: '--default', summary: 'back to the default' },
+      { flags: '--default', summary: 'reset to the default' },
       {
         flags: '--stdin',
-        summary: 'read the value from standard input: a password does not belong into a command line',
+        summary: 'read the value from standard input, which keeps secrets out of the command line',
       },
     ],
     examples: [
@@ -91,7 +91,7 @@ export const settingsCli: readonly CliRow[] = [
       await cli.print(answer, ({ key, before, after, changed }) =>
         changed
           ? `${key} = ${said(key, after)} (before: ${said(key, before)})`
-          : `${key} was ${said(key, after)} already.`,
+          : `${key} is already ${said(key, after)}.`,
       );
       const warning = value === null ? null : settingWarning(answer.key, value);
       if (warning !== null) cli.note(`warning: ${warning}`);
@@ -118,7 +118,7 @@ export const settingsCli: readonly CliRow[] = [
     name: 'settings',
     permission: settingsAll.permission,
     summary: settingsAll.summary,
-    options: [{ flags: '--history', summary: 'who changed what, newest first' }],
+    options: [{ flags: '--history', summary: 'show who changed which setting, newest first' }],
     examples: ['ringpost settings', 'ringpost settings --history'],
     needs: 'node',
     async run(cli, input) {
@@ -132,7 +132,7 @@ export const settingsCli: readonly CliRow[] = [
             { title: 'BEFORE', cell: (row) => inHistory(row.key, row.before) },
             { title: 'AFTER', cell: (row) => inHistory(row.key, row.after) },
           ],
-          empty: 'No setting was ever changed.',
+          empty: 'No settings have been changed.',
         });
         return;
       }
@@ -149,7 +149,7 @@ export const settingsCli: readonly CliRow[] = [
       const patterns = await cli.node.call(settingsPatterns, {});
       const width = Math.max(...patterns.map(({ name }) => name.length));
       const lines = patterns.map(({ name, does }) => `  ${name.padEnd(width)}  ${does}`);
-      await cli.io.out(`\nFor single domains, shown above where set:\n${lines.join('\n')}\n`);
+      await cli.io.out(`\nPer-domain settings (listed above when set):\n${lines.join('\n')}\n`);
     },
   },
 ];
@@ -164,6 +164,7 @@ const inHistory = (key: string, value: string | null): string =>
 async function valueOf(cli: Cli, input: Input, key: string): Promise<string | null> {
   const value = input.argumentOr('value', null);
   const ways = [value !== null, input.flag('default'), input.flag('stdin')];
-  if (ways.filter((way) => way).length !== 1) throw wrongUsage(`give ${key} a value, or --default, or --stdin`);
+  if (ways.filter((way) => way).length !== 1)
+    throw wrongUsage(`Specify exactly one of a value, --default or --stdin for ${key}.`);
   return input.flag('stdin') ? await readSecret(cli.io) : value;
 }

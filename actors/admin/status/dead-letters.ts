@@ -1,4 +1,4 @@
-/** `ringpost dead-letters …`: what one actor told another and that failed for good; kept until somebody decides. */
+/** `ringpost dead-letters …`: notices between actors that failed permanently. They are kept until an operator retries or drops them. */
 import { z } from 'zod';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
@@ -29,7 +29,7 @@ export interface ListedDeadLetter {
 const listedMax = 1_000;
 const idPattern = /^(\d+)\.(\d+)$/;
 
-const letterArgs = z.strictObject({ id: z.string().regex(idPattern, 'an id is two numbers, e.g. 12.345') });
+const letterArgs = z.strictObject({ id: z.string().regex(idPattern, 'expected an id such as 12.345') });
 
 const deadLettersList = adminRow({
   name: 'dead-letters-list',
@@ -62,8 +62,8 @@ const acting = (verb: 'retry' | 'drop', topic: string, summary: string) =>
     },
   });
 
-const deadLettersRetry = acting('retry', 'retryDeadLetter', 'Give a dead letter to its actor once more');
-const deadLettersDrop = acting('drop', 'dropDeadLetter', 'Throw a dead letter away, for good');
+const deadLettersRetry = acting('retry', 'retryDeadLetter', 'Retry a dead letter');
+const deadLettersDrop = acting('drop', 'dropDeadLetter', 'Discard a dead letter permanently');
 
 export const deadLettersAdmin = [deadLettersList, deadLettersRetry, deadLettersDrop];
 
@@ -71,14 +71,14 @@ const actingCli = (verb: 'retry' | 'drop', row: typeof deadLettersRetry, result:
   name: `dead-letters ${verb}`,
   permission: row.permission,
   summary: row.summary,
-  details: `With --all every one that ringpost dead-letters list shows.`,
-  args: [{ name: '[id]', summary: 'as listed, e.g. 12.345' }],
-  options: [{ flags: '--all', summary: 'all of them' }],
+  details: 'With --all, applies to every entry that "ringpost dead-letters list" shows.',
+  args: [{ name: '[id]', summary: 'dead letter id, e.g. 12.345' }],
+  options: [{ flags: '--all', summary: 'select all listed dead letters' }],
   examples: [`ringpost dead-letters ${verb} 12.345`, `ringpost dead-letters ${verb} --all`],
   needs: 'node',
   async run(cli, input) {
     const id = input.argumentOr('id', null);
-    if ((id === null) !== input.flag('all')) throw wrongUsage('name a dead letter by its id, or say --all');
+    if ((id === null) !== input.flag('all')) throw wrongUsage('Specify either a dead letter id or --all.');
     const ids = id === null ? (await cli.node.call(deadLettersList, {})).map((letter) => letter.id) : [id];
     for (const one of ids) await cli.node.call(row, { id: one });
     await cli.print({ ids, done: true }, () =>
@@ -92,7 +92,7 @@ export const deadLettersCli: readonly CliRow[] = [
     name: 'dead-letters list',
     permission: deadLettersList.permission,
     summary: deadLettersList.summary,
-    details: `At most ${listedMax}, oldest shard first.`,
+    details: `A dead letter is an internal notice, such as a delivery to a mailbox, that failed permanently. Lists at most ${listedMax}, by shard.`,
     examples: ['ringpost dead-letters list'],
     needs: 'node',
     async run(cli) {
@@ -102,13 +102,13 @@ export const deadLettersCli: readonly CliRow[] = [
           { title: 'ID', cell: (row) => row.id },
           { title: 'TIME', cell: (row) => row.at },
           { title: 'TO', cell: (row) => `${row.actor} ${row.key}` },
-          { title: 'WHAT', cell: (row) => row.notice },
-          { title: 'WHY', cell: (row) => `${row.error.text} [${row.error.code}]` },
+          { title: 'NOTICE', cell: (row) => row.notice },
+          { title: 'ERROR', cell: (row) => `${row.error.text} [${row.error.code}]` },
         ],
         empty: 'There are no dead letters.',
       });
     },
   },
-  actingCli('retry', deadLettersRetry, 'done.'),
+  actingCli('retry', deadLettersRetry, 'retried.'),
   actingCli('drop', deadLettersDrop, 'dropped.'),
 ];

@@ -1,4 +1,4 @@
-/** `ringpost status`: one screen that says how the node is, what is wrong and what to do about it. */
+/** `ringpost status`: one screen with the health of the node, its problems and their fixes. */
 import { z } from 'zod';
 import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
@@ -76,14 +76,14 @@ async function clusterSummary({ core }: AdminContext): Promise<ClusterSummary> {
 
 function deadLetterProblems(count: number): NodeStatus['problems'] {
   if (count === 0) return [];
-  const what = `${count >= deadLettersCountedMax ? 'at least ' : ''}${formatPlural(count, 'dead letter')} to decide on`;
+  const what = `${count >= deadLettersCountedMax ? 'at least ' : ''}${formatPlural(count, 'dead letter')} to retry or drop`;
   return [{ what, cure: 'ringpost dead-letters list' }];
 }
 
 const nodeStatus = adminRow({
   name: 'status',
   permission: 'status.read',
-  summary: 'Say how the node is, what is wrong and what to do',
+  summary: 'Show node health, problems and their fixes',
   args: z.strictObject({}),
   async run(context) {
     const [status, cluster, queue, letters] = await Promise.all([
@@ -114,7 +114,7 @@ export function formatStatus(status: WholeStatus): string {
       'mail',
       `${formatCount(status.accepted)} accepted · ${formatCount(status.refused)} refused · ${formatCount(status.pending)} pending`,
     ],
-    ['queue', status.queue === null ? 'not known now: not all shards have a leader' : queueText(status.queue)],
+    ['queue', status.queue === null ? 'unknown: some shards have no leader' : queueText(status.queue)],
     ['sessions', formatCount(status.sessions)],
     ['dead letters', formatCount(status.deadLetters)],
     ...(status.cluster.length === 0
@@ -130,12 +130,11 @@ export function formatStatus(status: WholeStatus): string {
     ['since', `${formatTime(status.startedAtMs)} (${formatDuration(status.nowMs - status.startedAtMs)})`],
   ];
   const width = Math.max(...facts.map(([name]) => name.length)) + 2;
-  const verdict =
-    problems.length === 0 ? 'all is well' : problems.length === 1 ? '1 problem' : `${problems.length} problems`;
+  const verdict = problems.length === 0 ? 'healthy' : formatPlural(problems.length, 'problem');
   return [
     `${status.node} · Ringpost ${status.version} · ${verdict}`,
     ...facts.map(([name, value]) => `  ${name.padEnd(width)}${value}`),
-    ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  cure: ${cure}`]),
+    ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  fix: ${cure}`]),
   ].join('\n');
 }
 
@@ -148,7 +147,7 @@ function queueText(queue: QueueNumbers): string {
     formatPlural(domains, 'domain'),
     ...(pausedDomains > 0 ? [`${formatCount(pausedDomains)} paused`] : []),
   ];
-  const more = isPartial ? ` (of the first ${queuesSummedMax} domains; all: ringpost queue domains)` : '';
+  const more = isPartial ? ` (first ${queuesSummedMax} domains only; see "ringpost queue domains")` : '';
   return `${facts.join(' · ')}${more}`;
 }
 

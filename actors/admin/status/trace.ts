@@ -1,4 +1,4 @@
-/** `ringpost trace`: the story of a mail, from what its actors recorded in the same write that did it. */
+/** `ringpost trace`: the history of a message, from the events that actors record in the same write as each change. */
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
@@ -31,21 +31,21 @@ export interface MailStory {
   readonly events: readonly (Omit<InspectedEvent, 'atMs' | 'subject'> & { readonly at: string })[];
 }
 
-/** What an event of outbound mail says, in words; what it carries beside that follows. `domain` is in the words. */
+/** Descriptions of outbound events. They include the domain, so the `domain` detail is not printed again. */
 const outboundWords: Readonly<Record<string, (domain: string) => string>> = {
-  queued: (domain) => `waits for ${domain}`,
-  attempted: (domain) => `an attempt at ${domain} began`,
-  deferred: (domain) => `not taken by ${domain} now, is tried again`,
-  delivered: (domain) => `taken by ${domain}`,
-  failed: (domain) => `refused by ${domain} for good`,
-  expired: (domain) => `given up for ${domain}: it waited too long`,
-  inDoubt: (domain) => `nobody knows whether ${domain} has it`,
-  dropped: (domain) => `taken out of the queue for ${domain} unsent`,
-  undropped: (domain) => `brought back into the queue for ${domain}`,
-  held: (domain) => `kept back from ${domain}`,
-  released: (domain) => `no longer kept back from ${domain}`,
-  retried: (domain) => `to be tried at ${domain} at once`,
-  rerouted: (domain) => `to go to ${domain} another way`,
+  queued: (domain) => `queued for ${domain}`,
+  attempted: (domain) => `delivery attempt to ${domain} started`,
+  deferred: (domain) => `delivery to ${domain} deferred, will retry`,
+  delivered: (domain) => `accepted by ${domain}`,
+  failed: (domain) => `delivery to ${domain} failed permanently`,
+  expired: (domain) => `expired in the queue for ${domain}`,
+  inDoubt: (domain) => `unknown whether ${domain} accepted it`,
+  dropped: (domain) => `dropped from the queue for ${domain}`,
+  undropped: (domain) => `restored to the queue for ${domain}`,
+  held: (domain) => `held in the queue for ${domain}`,
+  released: (domain) => `released for delivery to ${domain}`,
+  retried: (domain) => `immediate retry to ${domain} requested`,
+  rerouted: (domain) => `route to ${domain} changed`,
 };
 
 const storiesAtOnceMax = 8;
@@ -57,14 +57,14 @@ const searchMsMax = 20_000;
 const trace = adminRow({
   name: 'trace',
   permission: 'trace.read',
-  summary: "Tell a mail's story, or that of the latest mails of an address",
+  summary: 'Trace a message, or the latest messages of an address',
   args: z.strictObject({ subject: z.string().min(1).max(1_000), limit: z.int().min(1).max(100) }),
   async run(context, { subject, limit }): Promise<readonly MailStory[]> {
     const mailIds = await mailIdsOf(context, subject, limit);
     const tell = (isWhole: boolean): Promise<readonly MailStory[]> =>
       mapBounded(mailIds, storiesAtOnceMax, (mailId) => storyOf(context, mailId, isWhole));
     const stories = await tell(true).catch((error: unknown) => {
-      // Who looks for a mail in an outage is helped by a part, if he knows that it is one.
+      // During an outage a partial trace is useful, as long as it is marked as partial.
       if (error instanceof OperationError && error.code === 'listIncomplete') return tell(false);
       throw error;
     });
@@ -131,7 +131,7 @@ async function storyOf(context: AdminContext, mailId: string, isWhole: boolean):
   };
 }
 
-const inPart = '  This may not be all: some shards do not answer. Which: ringpost cluster status';
+const inPart = '  This trace may be incomplete: some shards are unavailable. See "ringpost cluster status".';
 
 function formatStory({ mailId, isWhole, events }: MailStory): string {
   const width = Math.max(...events.map(({ kind }) => kind.length));
@@ -152,10 +152,9 @@ export const traceCli: readonly CliRow[] = [
     name: 'trace',
     permission: trace.permission,
     summary: trace.summary,
-    details:
-      'A mail is named by the id in the reply to its sender ("250 … id=…"), or by its Message-ID in angle brackets.',
-    args: [{ name: '<id-or-address>', summary: 'id of a mail, "<Message-ID>", or an address of this server' }],
-    options: [{ flags: '--last <count>', summary: 'of an address: so many of its latest mails (10)' }],
+    details: 'Identify a message by the id in the SMTP reply ("250 … id=…") or by its Message-ID in angle brackets.',
+    args: [{ name: '<id-or-address>', summary: 'message id, "<Message-ID>", or a local address' }],
+    options: [{ flags: '--last <count>', summary: 'for an address: number of recent messages to trace (default: 10)' }],
     examples: [
       'ringpost trace 01k9zq2v7h3m5n8p4r6s1t0w2x',
       "ringpost trace '<a1b2@example.net>'",

@@ -1,4 +1,4 @@
-/** `ringpost token …`: what a program logs in with, to the HTTP API or in the place of a password. */
+/** `ringpost token …`: access tokens, which applications use for the HTTP API or in place of a password. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
@@ -19,7 +19,7 @@ const expiresMsMax = 3_653 * 24 * 3_600_000;
 const tokenCreate = adminRow({
   name: 'token-create',
   permission: 'account.write',
-  summary: 'Make a token by which a program logs in to an account',
+  summary: 'Create an access token for an account',
   args: z.strictObject({
     address: z.string(),
     scope: z.enum(scopes),
@@ -76,7 +76,7 @@ const tokenList = adminRow({
 const tokenRevoke = adminRow({
   name: 'token-revoke',
   permission: 'account.write',
-  summary: 'Revoke a token, which stops working at once',
+  summary: 'Revoke a token immediately',
   args: z.strictObject({ address: z.string(), id: z.string().min(1).max(100) }),
   async run(context, { address: text, id }) {
     const { accountId, address } = await accountOf(context, text);
@@ -91,9 +91,12 @@ const tokenRevoke = adminRow({
 export const tokenAdmin = [tokenCreate, tokenList, tokenRevoke];
 
 const noSuchToken = (id: string, address: string) =>
-  refused('noSuchToken', `${address} has no token ${id}. Cure: ringpost token list ${address} shows the ids`);
+  refused('noSuchToken', {
+    problem: `${address} has no token ${id}.`,
+    fix: `run "ringpost token list ${address}" to see the ids.`,
+  });
 
-const address = { name: '<address>', summary: 'of the account, e.g. ann@example.org' };
+const address = { name: '<address>', summary: 'account address, e.g. ann@example.org' };
 const expiryOf = (expiresAtMs: number | null): string => (expiresAtMs === null ? 'never' : formatTime(expiresAtMs));
 
 const create: CliRow = {
@@ -101,22 +104,22 @@ const create: CliRow = {
   permission: tokenCreate.permission,
   summary: tokenCreate.summary,
   details:
-    'The token is shown only now: nobody can read it back. Scopes: submit sends mail, mail reads the mailbox, api does both ' +
-    'over HTTP, all does everything that a password does.',
+    'The token is shown only once. Scopes: submit sends mail, mail reads the mailbox, api does both ' +
+    'over HTTP, and all allows everything that a password does.',
   args: [address],
   options: [
-    { flags: '--scope <scope>', summary: `${scopeOption} (api)` },
-    { flags: '--label <text>', summary: 'what it is for, to know it again by' },
-    { flags: '--expires <duration>', summary: 'how long it works, e.g. 90d; for ever when left out' },
+    { flags: '--scope <scope>', summary: `${scopeOption} (default: api)` },
+    { flags: '--label <text>', summary: 'description of the token' },
+    { flags: '--expires <duration>', summary: 'lifetime, e.g. 90d (default: never expires)' },
   ],
   examples: [
     'ringpost token create ann@example.org',
-    'ringpost token create shop@example.org --scope submit --label "order mails" --expires 90d',
+    'ringpost token create shop@example.org --scope submit --label "order confirmations" --expires 90d',
   ],
   needs: 'node',
   async run(cli, input) {
     const scope = scopes.find((one) => one === (input.option('scope') ?? 'api'));
-    if (scope === undefined) throw wrongUsage(`--scope is one of ${scopeOption}, not "${input.option('scope')}"`);
+    if (scope === undefined) throw wrongUsage(`--scope must be one of ${scopeOption}, not "${input.option('scope')}".`);
     const text = input.option('expires');
     const expiresInMs =
       text === null
@@ -126,7 +129,7 @@ const create: CliRow = {
       throw wrongUsage(`--expires cannot be "${text}". Leave it out for a token that never expires.`);
     const label = input.option('label') ?? '';
     const made = await cli.node.call(tokenCreate, { address: input.argument('address'), scope, label, expiresInMs });
-    await cli.print(made, ({ token, expiresAtMs }) => `${token}\nShown only now. Expires: ${expiryOf(expiresAtMs)}`);
+    await cli.print(made, ({ token, expiresAtMs }) => `${token}\nShown only once. Expires: ${expiryOf(expiresAtMs)}`);
   },
 };
 
@@ -162,12 +165,12 @@ const revoke: CliRow = {
   name: 'token revoke',
   permission: tokenRevoke.permission,
   summary: tokenRevoke.summary,
-  args: [address, { name: '<id>', summary: 'as token list shows it' }],
+  args: [address, { name: '<id>', summary: 'token id from "ringpost token list"' }],
   examples: ['ringpost token revoke ann@example.org 01k9zq2v7h3m5n8p4r6s1t0w2x'],
   needs: 'node',
   async run(cli, input) {
     const args = { address: input.argument('address'), id: input.argument('id') };
-    await cli.print(await cli.node.call(tokenRevoke, args), ({ id }) => `The token ${id} works no more.`);
+    await cli.print(await cli.node.call(tokenRevoke, args), ({ id }) => `Revoked the token ${id}.`);
   },
 };
 
