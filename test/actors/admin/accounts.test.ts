@@ -17,8 +17,8 @@ void describe('domains, accounts and addresses', () => {
   after(() => world.stop());
 
   void test('a domain is added once, listed, and refuses to go while it has addresses', async () => {
-    assert.match((await world.cli(['domain', 'add', 'One.Example'])).text, /Mail for one\.example is received/);
-    assert.match((await world.cli(['domain', 'add', 'one.example'])).text, /was there already/);
+    assert.match((await world.cli(['domain', 'add', 'One.Example'])).text, /Added the domain one\.example/);
+    assert.match((await world.cli(['domain', 'add', 'one.example'])).text, /already exists; nothing changed/);
     const [row] = await world.json(['domain', 'list']);
     assert.equal(row.domain, 'one.example');
     assert.equal(row.detailSeparator, '+');
@@ -54,7 +54,7 @@ void describe('domains, accounts and addresses', () => {
   void test('an account that exists is refused, and points to passwd', async () => {
     const said = await world.cli(['account', 'add', 'Ann@Two.Example']);
     assert.equal(said.status, 1);
-    assert.match(said.err, /ringpost account passwd ann@two\.example \[accountExists\]/);
+    assert.match(said.err, /ringpost account passwd ann@two\.example.*\[accountExists\]/);
     const changed = await world.json(['account', 'passwd', 'ann@two.example', '--password-stdin'], 'new secret');
     assert.equal(changed.address, 'ann@two.example');
   });
@@ -108,10 +108,7 @@ void describe('domains, accounts and addresses', () => {
   void test('an alias and a forward lead elsewhere; a forward keeps a copy where it is told to', async () => {
     const add = (...words: string[]) => world.json(['address', 'add', ...words]);
     const out = await world.cli(['address', 'add', 'out@two.example', '--to', 'bob@two.example', 'Ann@GMAIL.test']);
-    assert.match(
-      out.text,
-      /goes to bob@two\.example, Ann@GMAIL\.test from now on\.\nAt other servers: Ann@gmail\.test\n/,
-    );
+    assert.match(out.text, /goes to bob@two\.example, Ann@GMAIL\.test\.\nRemote targets: Ann@gmail\.test\n/);
     const kept = ['sales@two.example', '--forward', 'bob@remote.example', '--keep', 'info@two.example'];
     assert.equal((await add(...kept)).created, true);
     assert.equal((await add(...kept)).created, false);
@@ -131,7 +128,7 @@ void describe('domains, accounts and addresses', () => {
     assert.match(await refused('--forward', 'nobody@two.example'), /\[noSuchAddress\]/);
     assert.match(await refused('--forward', 'X@two.example'), /\[aliasLoop\]/);
     assert.match(await refused('--forward', 'a@b.example', '--keep', 'nobody@two.example'), /\[noSuchAccount\]/);
-    assert.match(await refused('--to', 'a@b.example', '--keep', 'ann@two.example'), /--keep is for --forward/);
+    assert.match(await refused('--to', 'a@b.example', '--keep', 'ann@two.example'), /--keep requires --forward/);
     assert.match(await refused('--to', 'a@b.example', '--forward', 'a@b.example'), /not both/);
     assert.match(await refused(), /--to ADDRESS or --forward ADDRESS/);
     await world.json(['address', 'remove', 'gone@two.example']);

@@ -53,7 +53,7 @@ void describe('dkim list, rotate, activate, retire, remove', () => {
       (await signing()).map((selector) => pairOf(selector)),
       [fresh, fresh],
     );
-    assert.match((await world.cli(['dkim', 'activate', 'x.example', fresh])).text, /^It was so already/);
+    assert.match((await world.cli(['dkim', 'activate', 'x.example', fresh])).text, /^Nothing changed/);
 
     assert.match((await world.cli(['dkim', 'remove', 'x.example', fresh])).err, /\[keyActive\]/);
     const removed = await world.cli(['dkim', 'remove', 'x.example', old]);
@@ -67,7 +67,7 @@ void describe('dkim list, rotate, activate, retire, remove', () => {
   void test('the record of a key that never signed can go as soon as the key is removed', async () => {
     const { selectors } = await world.json(['dkim', 'rotate', 'x.example']);
     const { text } = await world.cli(['dkim', 'remove', 'x.example', pairOf(selectors[0])]);
-    assert.match(text, /^Removed\. These records can go: rp\S+\._domainkey\.x\.example, /);
+    assert.match(text, /^Removed\. You can delete these DNS records: rp\S+\._domainkey\.x\.example, /);
   });
 
   void test('one key can be retired; without any, mail is not signed, which the DNS page says', async () => {
@@ -77,11 +77,11 @@ void describe('dkim list, rotate, activate, retire, remove', () => {
       new RegExp(`Signing: ${second}$`, 'm'),
     );
     assert.deepEqual(await signing(), [second]);
-    assert.match((await world.cli(['dkim', 'retire', 'x.example', second as string])).text, /is not signed now/);
+    assert.match((await world.cli(['dkim', 'retire', 'x.example', second as string])).text, /is now unsigned/);
     assert.deepEqual(await signing(), []);
     assert.match(
       (await world.cli(['dns', 'x.example'])).text,
-      /mail of x\.example is not signed: ringpost dkim rotate/,
+      /mail from x\.example is not signed: run "ringpost dkim rotate/,
     );
   });
 

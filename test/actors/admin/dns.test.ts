@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { dnsUnreachable } from '../../../actors/admin/codes.ts';
 import { checkRecords } from '../../../actors/admin/dns/dns-check.ts';
 import { dnsLookup } from '../../../actors/admin/dns/dns-lookup.ts';
 import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from '../../../actors/admin/dns/dns-records.ts';
@@ -45,8 +46,8 @@ void describe('dns: the records', () => {
     const strings = `"${text.slice(0, 255)}" "${text.slice(255)}"`;
     const dkim = (selector: string) => `${selector}._domainkey.example.org. IN TXT ${strings}`;
     assert.deepEqual(lines, [
-      'mail.example.org. IN A <its IPv4 address>',
-      'mail.example.org. IN AAAA <its IPv6 address>',
+      'mail.example.org. IN A <IPv4 address>',
+      'mail.example.org. IN AAAA <IPv6 address>',
       'example.org. IN MX 10 mail.example.org.',
       'example.org. IN TXT "v=spf1 mx -all"',
       dkim('new'),
@@ -68,8 +69,8 @@ void describe('dns: the records', () => {
       sendingHosts: ['store.example.org'],
     }).map(zoneLine);
     for (const line of [
-      'mx2.example.org. IN A <its IPv4 address>',
-      'store.example.org. IN A <its IPv4 address>',
+      'mx2.example.org. IN A <IPv4 address>',
+      'store.example.org. IN A <IPv4 address>',
       'example.org. IN MX 10 mail.example.org.',
       'example.org. IN MX 10 mx2.example.org.',
       'example.org. IN TXT "v=spf1 mx a:store.example.org -all"',
@@ -87,7 +88,7 @@ void describe('dns: the records', () => {
 
   void test('have a retired DKIM key for a week, since mail on the way is signed with it', () => {
     const old = (nowMs: number) => recordsToPublish({ ...facts, nowMs }).find(({ name }) => name.startsWith('old.'));
-    assert.match(old(facts.nowMs - 1)?.why ?? '', /on the way.*leave it until 1970-01-08T00:00:00/);
+    assert.match(old(facts.nowMs - 1)?.why ?? '', /retired key; keep it until 1970-01-08T00:00:00/);
     assert.equal(old(facts.nowMs), undefined);
   });
 
@@ -96,7 +97,7 @@ void describe('dns: the records', () => {
     assert.equal(spf('smtp.example.net:587'), 'v=spf1 mx a:smtp.example.net ~all');
     assert.equal(spf('192.0.2.7:25'), 'v=spf1 mx ip4:192.0.2.7 ~all');
     assert.equal(spf('[2001:db8::1]:25'), 'v=spf1 mx ip6:2001:db8::1 ~all');
-    assert.match(record('spf', { ...facts, relay: 'smtp.example.net:587' }).why, /its provider says/);
+    assert.match(record('spf', { ...facts, relay: 'smtp.example.net:587' }).why, /its provider documents/);
   });
 });
 
@@ -182,6 +183,22 @@ void describe('dns: what is there', () => {
     assert.equal(await both('v=spf1 mx exists:%{i}.spf.example.org -all'), 'unknown');
   });
 
+  void test('an SPF record that needs more than ten lookups cannot be verified', async () => {
+    const misses = (count: number) => Array.from({ length: count }, (_, i) => `a:h${i}.example.net`).join(' ');
+    assert.equal(await spfState(`v=spf1 ${misses(9)} a -all`, {}), 'published');
+    assert.equal(await spfState(`v=spf1 ${misses(10)} a -all`, {}), 'unknown');
+  });
+
+  void test('a lookup that fails inside an SPF include is reported with its own error', async () => {
+    const failure = dnsUnreachable('TXT _spf.example.net', 'ESERVFAIL', null);
+    const lookUp = (type: string, name: string) =>
+      name === '_spf.example.net'
+        ? Promise.reject(failure)
+        : Promise.resolve(type === 'A' ? ['192.0.2.7'] : ['v=spf1 include:_spf.example.net -all']);
+    const [, spf] = await checkRecords([record('host'), record('spf')], lookUp);
+    assert.deepEqual([spf?.state, spf?.cure], ['unknown', failure.message]);
+  });
+
   void test('the SPF of a host name is right when it allows that host', async () => {
     assert.equal(await state('hostSpf', ['v=spf1 a -all']), 'published');
     assert.equal(await state('hostSpf', ['v=spf1 ip4:192.0.2.0/24 -all']), 'published');
@@ -229,18 +246,18 @@ void describe('dns --check against a name server', () => {
     return { ...said, records, isComplete };
   };
 
-  void test('an empty DNS: all is missing, each with its cure, and the status is 1', async () => {
+  void test('an empty DNS: all is missing, each with its fix, and the status is 1', async () => {
     const { status, err, records, isComplete } = await check();
     assert.equal(status, 1);
     assert.equal(isComplete, false);
     assert.match(err, /dnsIncomplete/);
     assert.deepEqual([...new Set(records.map((one) => one.state))], ['missing']);
-    for (const one of records) assert.match(one.cure, /^add: \S/);
+    for (const one of records) assert.match(one.cure, /^publish: \S/);
     const said = await world.cli(['dns', 'x.example', '--check']);
-    assert.match(said.text, /^missing {4}MX {4}x\.example\n {11}cure: add: x\.example\. IN MX 10 mail\.test\.$/m);
+    assert.match(said.text, /^missing {4}MX {4}x\.example\n {11}fix: publish: x\.example\. IN MX 10 mail\.test\.$/m);
     assert.match(
       said.text,
-      /^missing {4}AAAA  mail\.test +\(optional\)\n +cure: add: mail\.test\. IN AAAA <its IPv6 address>$/m,
+      /^missing {4}AAAA  mail\.test +\(optional\)\n +fix: publish: mail\.test\. IN AAAA <IPv6 address>$/m,
     );
   });
 
@@ -278,7 +295,7 @@ void describe('dns --check against a name server', () => {
     assert.equal(said.status, 1);
     assert.match(
       said.text,
-      /^differs {4}MX {4}x\.example +10 old\.example\.\n +cure: put in its place: x\.example\. IN MX 10 mail\.test\.$/m,
+      /^differs {4}MX {4}x\.example +10 old\.example\.\n +fix: replace it with: x\.example\. IN MX 10 mail\.test\.$/m,
     );
     dns.zone.set('MX x.example', ['10 mail.test']);
   });
@@ -305,14 +322,14 @@ void describe('dns --check against a name server', () => {
     const closed = await adminWorld({}, { dnsServers: [dns.address], isOpenToMail: false });
     t.after(() => closed.stop());
     await closed.json(['domain', 'add', 'x.example']);
-    const note = /note: others bring mail to port 25 of mail\.test only, .*smtp\.listen = ":25" in ringpost\.toml/;
+    const note = /note: other servers deliver only to port 25 of mail\.test, .*smtp\.listen = ":25" in ringpost\.toml/;
     assert.match((await closed.cli(['dns', 'x.example'])).text, note);
     assert.match((await closed.cli(['dns', 'x.example', '--check'])).text, note);
     assert.doesNotMatch((await world.cli(['dns', 'x.example'])).text, note);
   });
 
   void test('addresses that mail is sent from by name are to be added to the SPF record', async () => {
-    const note = /note: mail leaves from the addresses named bulk, too .*SPF record.* add ip4:/;
+    const note = /note: mail is also sent from the source addresses bulk .*SPF record.* add an ip4:/;
     assert.doesNotMatch((await world.cli(['dns', 'x.example'])).text, note);
     await world.cli(['set', 'domains.example.net.source', 'bulk']);
     assert.match((await world.cli(['dns', 'x.example'])).text, note);
@@ -328,7 +345,7 @@ void describe('dns --check against a name server', () => {
     const { text, status } = await world.cli(['dns', 'x.example']);
     assert.equal(status, 0);
     assert.match(text, /^x\.example\. IN TXT "v=spf1 mx -all"$/m);
-    assert.match(text, /^; note: the reverse name \(PTR\)/m);
+    assert.match(text, /^; note: the reverse DNS \(PTR\)/m);
     assert.deepEqual(dns.asked, []);
   });
 });

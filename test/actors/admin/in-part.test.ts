@@ -29,19 +29,19 @@ void test('queue drop: recipients for whom the mail is still on its way are coun
   const drop = ['queue', 'drop', '--id', 'm1', '--yes'];
   assert.equal((await world.json(drop)).unplaced, 4);
   story.push(delivered, queued(2));
-  assert.match((await world.cli(drop)).text, /Not among them: 1 recipient of this mail.*repeat this/);
+  assert.match((await world.cli(drop)).text, /Not included: 1 recipient of this message.*repeat the command/);
   story.push(queued(1));
-  assert.doesNotMatch((await world.cli(drop)).text, /Not among them/);
+  assert.doesNotMatch((await world.cli(drop)).text, /Not included/);
 });
 
-void test('trace: while shards do not answer it tells what is known, and that it may not be all', async (t) => {
+void test('trace: while shards do not answer it tells what is known, and that it may be incomplete', async (t) => {
   let isOutage = false;
   const world = await worldOf(t, (argument) => {
     if (isOutage && (argument as { isWhole: boolean }).isWhole) throw tryLater('listIncomplete', 'try again');
     return [accepted];
   });
-  assert.doesNotMatch((await world.cli(['trace', 'm1'])).text, /may not be all/);
+  assert.doesNotMatch((await world.cli(['trace', 'm1'])).text, /may be incomplete/);
   isOutage = true;
-  assert.match((await world.cli(['trace', 'm1'])).text, /accepted[^]*may not be all/);
+  assert.match((await world.cli(['trace', 'm1'])).text, /accepted[^]*may be incomplete/);
   assert.equal((await world.json(['trace', 'm1']))[0].isWhole, false);
 });

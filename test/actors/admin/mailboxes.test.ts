@@ -166,7 +166,7 @@ void describe('mailbox list, show, import, export', () => {
     assert.equal(said.status, 1);
     assert.match(
       said.text,
-      /^0 imported, 1 were there already, 0 refused\.\n1 were imported before and have been deleted/m,
+      /^0 imported, 1 already present, 0 refused\.\n1 were imported before and have been deleted/m,
     );
     assert.match(said.err, /--again.*\[importedBefore\]/);
     const back = { ...noneImported, imported: 1, repeated: 1 };
@@ -289,7 +289,7 @@ void describe('mailbox list, show, import, export', () => {
     await world.json(['mailbox', 'quota', 'eve@x.example', '1']);
     const full = await world.cli(['mailbox', 'import', 'eve@x.example', join(world.directory, 'old.mbox')]);
     assert.equal(full.status, 1);
-    assert.match(full.text, /0 imported, 0 were there already, 4 refused/);
+    assert.match(full.text, /0 imported, 0 already present, 4 refused/);
     assert.match(full.err, /overQuota.*\[partlyImported\]/);
   });
 
@@ -297,7 +297,7 @@ void describe('mailbox list, show, import, export', () => {
     await world.json(['mailbox', 'quota', 'bob@x.example', '2G']);
     const said = await world.cli(['mailbox', 'folders', 'bob@x.example']);
     assert.match(said.text, /Old\/2025\s+4/);
-    assert.match(said.text, /5 mails, .*, quota 2\.0 GiB/);
+    assert.match(said.text, /5 messages, .*, quota 2\.0 GiB/);
     assert.equal((await world.cli(['mailbox', 'quota', 'bob@x.example', 'much'])).status, 2);
   });
 

@@ -50,7 +50,7 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.match(text, /^n1 · Ringpost 0\.1\.0 · 1 problem\n/);
     assert.match(text, /1,234 accepted · 5 refused · 0 pending/);
     assert.match(text, /size 10\.0 MiB · free 1\.0 GiB/);
-    assert.match(text, /! 1 dead letter to decide on\n {2}cure: ringpost dead-letters list\n$/);
+    assert.match(text, /! 1 dead letter to retry or drop\n {2}fix: ringpost dead-letters list\n$/);
     assert.ok(text.split('\n').length <= 24);
     const json = await world.json(['status']);
     assert.equal(json.startedAt, '2023-11-14T22:13:20.000Z');
@@ -76,9 +76,9 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.equal(exit, 0);
     assert.match(text, /^n1 · Ringpost 0\.1\.0 · 2 problems\n/);
     assert.match(text, /^ {2}cluster +1 of 3 nodes alive\n +shards with three copies: 0 of 8\n/m);
-    assert.match(text, /^ {2}queue +not known now/m);
-    assert.match(text, /! 2 dead letters to decide on/, 'those of this node, at least');
-    assert.match(text, /! n2 dead since 14:03:07Z\n {2}cure: start it again\n$/);
+    assert.match(text, /^ {2}queue +unknown: some shards have no leader/m);
+    assert.match(text, /! 2 dead letters to retry or drop/, 'those of this node, at least');
+    assert.match(text, /! n2 dead since 14:03:07Z\n {2}fix: start it again\n$/);
     assert.doesNotMatch(text, /^ {2}shards /m);
     assert.equal((await stopped.json(['status'])).queue, null);
   });

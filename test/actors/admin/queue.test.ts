@@ -153,7 +153,7 @@ void describe('queue: looking', () => {
   void test('domains are summed up, and a paused one says so, also when nothing waits there', async () => {
     assert.match(
       (await world.cli(['queue', 'pause', 'idle.example'])).text,
-      /idle\.example is paused; 0 entries there/,
+      /idle\.example is paused; its queue has 0 entries/,
     );
     assert.match((await world.cli(['queue', 'pause', 'Idle.example'])).text, /was already paused/);
     const rows = await world.json(['queue', 'domains']);
@@ -172,21 +172,21 @@ void describe('queue: looking', () => {
   });
 
   void test('what is in doubt is listed with why, and what was made of it', async () => {
-    assert.match((await world.cli(['queue', 'in-doubt'])).text, /Nothing was in doubt/);
+    assert.match((await world.cli(['queue', 'in-doubt'])).text, /No deliveries were in doubt/);
     await attempt(world, 'c.example', 'inDoubt');
     const [entry] = await world.json(['queue', 'in-doubt']);
     assert.deepEqual([entry.domain, entry.cause, entry.decided], ['c.example', 'noReply', 'hold']);
     assert.match(
       (await world.cli(['queue', 'in-doubt', '--domain', 'c.example'])).text,
-      /sent, and no reply came\s+hold/,
+      /no reply to the final dot\s+hold/,
     );
   });
 
   void test('trace tells in words what became of mail that leaves', async () => {
     const [entry] = await world.json(['queue', 'in-doubt']);
     const { text } = await world.cli(['trace', entry.id]);
-    assert.match(text, /queued\s+waits for c\.example/);
-    assert.match(text, /inDoubt\s+nobody knows whether c\.example has it/);
+    assert.match(text, /queued\s+queued for c\.example/);
+    assert.match(text, /inDoubt\s+unknown whether c\.example accepted it/);
   });
 });
 
@@ -204,7 +204,7 @@ void describe('queue: changing', () => {
     assert.equal(status, 0);
     assert.match(
       text,
-      /^2 entries would be held \(a\.example 2\)\. Nothing was changed\. To do it: the same with --yes\n$/,
+      /^2 entries would be held \(a\.example 2\)\. Nothing was changed\. To apply, repeat the command with --yes\.\n$/,
     );
     assert.deepEqual(await states(), ['queued', 'queued', 'queued']);
   });
@@ -221,23 +221,23 @@ void describe('queue: changing', () => {
     assert.deepEqual(await states(), ['held', 'held', 'queued']);
     const onTerminal = (answer: string) => say(['queue', 'release', '--all', '--data', world.directory], answer, true);
     const refusal = await onTerminal('no\n');
-    assert.match(refusal.err, /2 entries would be released \(a\.example 2\)\. To go on, type yes:/);
+    assert.match(refusal.err, /2 entries would be released \(a\.example 2\)\. Type yes to confirm:/);
     assert.match(refusal.text, /Nothing was changed/);
-    assert.match((await onTerminal('yes\n')).text, /^2 entries are released/);
+    assert.match((await onTerminal('yes\n')).text, /^2 entries were released/);
     assert.deepEqual(await states(), ['queued', 'queued', 'queued']);
   });
 
   void test('a drop can be undone, and says how', async () => {
     const [row] = await world.json(['queue', 'list']);
     const dropped = await world.cli(['queue', 'drop', '--id', row.id, '--yes']);
-    assert.match(dropped.text, /^1 entry is dropped \(a\.example 1\)\.\n.*ringpost queue undrop/);
+    assert.match(dropped.text, /^1 entry was dropped \(a\.example 1\)\.\n.*ringpost queue undrop/);
     assert.equal((await world.json(['queue', 'list'])).length, 2);
     const [gone] = await world.json(['queue', 'list', '--dropped']);
     assert.equal(gone.id, row.id);
     assert.ok(Date.parse(gone.droppedUntil) > Date.now());
     assert.equal((await world.json(['queue', 'undrop', '--id', row.id, '--yes'])).count, 1);
     assert.deepEqual(await states(), ['queued', 'queued', 'queued']);
-    assert.match((await world.cli(['trace', row.id])).text, /dropped\s+taken out of the queue for a\.example unsent/);
+    assert.match((await world.cli(['trace', row.id])).text, /dropped\s+dropped from the queue for a\.example/);
   });
 
   void test('one entry, a sender or an age can be meant; nothing at all cannot', async () => {
@@ -249,7 +249,7 @@ void describe('queue: changing', () => {
     assert.match((await world.cli(['queue', 'retry', '--id', 'nonsense'])).err, /\[noSuchQueued\]/);
     const all = await world.cli(['queue', 'drop', '--yes']);
     assert.equal(all.status, 2);
-    assert.match(all.err, /--domain, --id, --sender, --older or --state, or --all/);
+    assert.match(all.err, /--domain, --id, --sender, --older, --state or --all/);
   });
 
   void test('mail is sent another way, and back', async () => {
@@ -258,10 +258,10 @@ void describe('queue: changing', () => {
     assert.equal((await reroute('--to', 'mx2')).status, 2);
     assert.match(
       (await reroute('--to', '127.0.0.1:2526')).text,
-      /^3 entries are rerouted \(a\.example 2, b\.example 1\)/,
+      /^3 entries were rerouted \(a\.example 2, b\.example 1\)/,
     );
-    assert.match((await reroute('--to', 'none')).text, /^3 entries are rerouted/);
-    assert.match((await reroute('--to', 'none')).text, /^Nothing that waits is meant by that/);
+    assert.match((await reroute('--to', 'none')).text, /^3 entries were rerouted/);
+    assert.match((await reroute('--to', 'none')).text, /^No queue entries match/);
   });
 });
 
@@ -293,7 +293,7 @@ void test('status has the numbers of the queue, and says so when there are too m
     await Promise.all(Array.from({ length: 200 }, (_, i) => enqueue(world, { domain: `d${i}.example` })));
     assert.match(
       (await world.cli(['status'])).text,
-      /199 queued.*\(of the first 200 domains; all: ringpost queue domains\)/,
+      /199 queued.*\(first 200 domains only; see "ringpost queue domains"\)/,
     );
   } finally {
     await world.stop();
@@ -306,7 +306,10 @@ void test('queue pause and resume: for all lanes of a domain, which is one that 
     for (const domain of ['a.example', 'a.example/2', 'a.example/3', 'b.example']) await enqueue(world, { domain });
     const paused = async () =>
       (await world.json(['queue', 'domains'])).filter((row: any) => row.isPaused).map((row: any) => row.domain);
-    assert.match((await world.cli(['queue', 'pause', 'a.example'])).text, /a\.example is paused; 3 entries there/);
+    assert.match(
+      (await world.cli(['queue', 'pause', 'a.example'])).text,
+      /a\.example is paused; its queue has 3 entries/,
+    );
     assert.deepEqual(await paused(), ['a.example', 'a.example/2', 'a.example/3']);
     assert.match((await world.cli(['status'])).text, / 1 paused\n/);
     await world.json(['queue', 'resume', 'a.example']);

@@ -58,13 +58,13 @@ void describe('send', () => {
       rows.map((row) => [row.id, row.domain, row.sender, row.recipients]),
       [[id, 'there.example', 'ann@here.example', ['bob@there.example']]],
     );
-    assert.match((await world.cli(['trace', id])).text, /accepted[^]*queued\s+waits for there\.example/);
+    assert.match((await world.cli(['trace', id])).text, /accepted[^]*queued\s+queued for there\.example/);
   });
 
   void test('a whole mail from a file is sent as it is, with CRLF and what was missing', async () => {
     const path = await file('From: Ann <ann@here.example>\nSubject: whole\n\nline\n');
     const words = ['send', '--from', 'ann@here.example', '--to', 'ann@here.example', '--file', path];
-    assert.match((await world.cli(words)).text, /^[0-9a-z]{26} is taken\. What becomes of it: ringpost trace /);
+    assert.match((await world.cli(words)).text, /^[0-9a-z]{26} accepted\. To follow it: ringpost trace /);
     const raw = await shown();
     assert.match(
       raw,

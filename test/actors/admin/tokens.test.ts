@@ -12,7 +12,7 @@ void test('a token is made, shown once, listed without its secret, and revoked',
   ]);
   assert.match(made.token, /^rp_[0-9a-z]{26}_[0-9a-z]{26}_[0-9a-z]{32}$/);
   const said = await world.cli(['token', 'create', 'ann@example.org']);
-  assert.match(said.text, /^rp_\S+\nShown only now\. Expires: never/);
+  assert.match(said.text, /^rp_\S+\nShown only once\. Expires: never/);
 
   const list = await world.json(['token', 'list', 'ann@example.org']);
   assert.equal(list.length, 2);
@@ -47,7 +47,7 @@ void test('a scope or duration that is none is wrong usage, an account that is n
     const last = words[0] === 'revoke' ? ['x'] : [];
     const said = await world.cli(['token', ...words, 'nobody@example.org', ...last]);
     assert.equal(said.status, 1);
-    assert.match(said.err, /there is no account/);
+    assert.match(said.err, /\[noSuchAccount\]/);
   }
   await world.stop();
 });

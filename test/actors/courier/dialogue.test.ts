@@ -327,7 +327,7 @@ for (const [what, text] of [
     assert.deepEqual([core.resultOf(job)?.outcome, core.resultOf(job)?.enhanced], ['deferred', '4.3.0']);
     assert.equal(server.mails.length, 0);
     const lines = logged.map((line) => JSON.parse(line) as Record<string, unknown>);
-    const said = lines.filter(({ text: said }) => /stored mail could not be read/.test(String(said)));
+    const said = lines.filter(({ text: said }) => /could not read a stored message/.test(String(said)));
     assert.deepEqual(
       said.map(({ level, messageId, domain }) => [level, messageId, domain]),
       [['error', job.mailId, 'there.example']],

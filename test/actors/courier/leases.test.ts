@@ -67,7 +67,7 @@ void test('DATA has two minutes, although the step before it had five', async (t
   await until(() => server.lines.includes('DATA'));
   await pass(2);
   await until(() => core.resultOf(job) !== undefined);
-  assert.equal(core.resultOf(job)?.text, 'the server did not answer in time');
+  assert.equal(core.resultOf(job)?.text, 'timed out waiting for a reply');
 });
 
 void test('a leader that cannot renew: no final dot is sent at the end of the lease', async (t) => {

@@ -139,7 +139,7 @@ void test('a domain that has moved here: a door that wants a PROXY line from us 
   listening.push({ ip: '127.0.0.1', port: world.port, wantsProxyLine: true });
   const waits = await sent(world);
   assert.equal(verdictOf(waits), 'deferred 4.3.5');
-  assert.match(waits.text, /only with a PROXY line: add a listener/);
+  assert.match(waits.text, /only with a PROXY header: add a listener/);
   listening.push({ ip: '127.0.4.1', port: world.port });
   assert.equal((await sent(world)).outcome, 'delivered');
   assert.equal(other.mails.length, 1);
@@ -214,7 +214,7 @@ void test('a job names the source that it is sent from: a pool takes turns, an u
   assert.deepEqual(seen, ['127.0.3.1', '127.0.3.2', '127.0.3.1', '127.0.0.1', '127.0.0.1']);
   const [lost] = (await from('gone')).recipients;
   assert.equal(verdictOf(lost!), 'deferred 4.3.5');
-  assert.match(lost!.text, /does not have the address 192\.0\.2\.77/);
+  assert.match(lost!.text, /does not have the source address 192\.0\.2\.77/);
 });
 
 void test('a relay with a name that only this machine knows', async (t) => {

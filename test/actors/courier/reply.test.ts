@@ -26,7 +26,7 @@ void test('lines of one reply, bytes one by one, bare line feeds', () => {
 void test('each bound of its own: a line, and all lines of a reply', () => {
   assert.match(read(`250 ${'x'.repeat(9_000)}`).wrong ?? '', /line/);
   assert.equal(read(`250-${'x'.repeat(7_000)}\r\n`).wrong, null);
-  assert.match(read(`250-${'x'.repeat(7_000)}\r\n`.repeat(10)).wrong ?? '', /reply has no end/);
+  assert.match(read(`250-${'x'.repeat(7_000)}\r\n`.repeat(10)).wrong ?? '', /the reply is too long/);
   // What was answered does not count for the next one.
   assert.equal(read(`250 ${'x'.repeat(7_000)}\r\n`.repeat(100)).wrong, null);
 });

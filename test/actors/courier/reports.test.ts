@@ -49,7 +49,7 @@ void test('a failure, word by word', () => {
     [
       'From: Mail delivery <mailer-daemon@here.example>',
       'To: <ann@here.example>',
-      'Subject: Undelivered mail: returned to its sender',
+      'Subject: Undelivered mail returned to sender',
       'Date: Tue, 03 Nov 2026 14:03:07 +0000',
       'Message-ID: <r1.report@here.example>',
       'Auto-Submitted: auto-replied',
@@ -61,9 +61,9 @@ void test('a failure, word by word', () => {
       'Content-Type: text/plain; charset=utf-8',
       'Content-Transfer-Encoding: 8bit',
       '',
-      'This is the mail server here.example.',
+      'This is the mail server at here.example.',
       '',
-      'Your mail could not be delivered to the recipients below. It will not be tried again.',
+      'Your message could not be delivered to the recipients below. No further attempts will be made.',
       '',
       '  <bob@there.example> (mx.there.example)',
       '    550 5.1.1 who is that?',
@@ -107,7 +107,7 @@ void test('a stranger does not learn where an address here leads', () => {
     const stranger = { ...envelope, submitter: null };
     const report = textOf(reportOf({ kind, envelope: stranger, recipients: [forwarded, direct] }));
     assert.doesNotMatch(report, /there\.example/);
-    assert.match(report, / {2}<alias@here\.example>\r\n {4}5\.1\.1 this address leads on to another one/);
+    assert.match(report, / {2}<alias@here\.example>\r\n {4}5\.1\.1 this address forwards to another address/);
     assert.match(report, /\r\nFinal-Recipient: rfc822; alias@here\.example\r\nAction: \w+\r\nStatus: 5\.1\.1\r\n\r\n/);
     assert.match(report, /\r\nDiagnostic-Code: smtp; 550 5\.1\.1 no such user/);
   }
@@ -233,7 +233,7 @@ void test('a submission that may work later is tried again; a sender who does no
   core.report('there.example', reportOf({ body: core.body(original) }));
   await until(() => core.reported.includes('r1'));
   assert.equal(tries, 2);
-  assert.ok(logged.some((line) => line.includes('a report is dropped')));
+  assert.ok(logged.some((line) => line.includes('dropped a delivery status notification')));
 });
 
 void test('never a report about a report', async (t) => {

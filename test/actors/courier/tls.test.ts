@@ -70,7 +70,7 @@ void test("a domain's own TLS: its servers must have a good certificate, or get 
   world.core.set('domains.there.example.tls', 'required');
   const { recipients, tls } = await sent(world);
   assert.equal(recipients[0]?.outcome, 'deferred');
-  assert.match(recipients[0]?.text ?? '', /no valid TLS, so nothing was sent/);
+  assert.match(recipients[0]?.text ?? '', /TLS verification failed, so nothing was sent/);
   assert.equal(tls.outcome, '');
   world.core.set('domains.there.example.tls', 'none');
   assert.equal((await sent(world)).tls.outcome, 'none');
@@ -143,7 +143,7 @@ void test('a certificate of a known CA: the password goes to the host that it na
   world.core.set('relay', `not.it:${world.port}`);
   const [refused] = (await sent(world)).recipients;
   assert.deepEqual([refused?.outcome, refused?.enhanced], ['deferred', '4.7.5']);
-  assert.match(refused!.text, /Name the host as its certificate does/);
+  assert.match(refused!.text, /Use the host name in the certificate/);
   assert.equal(
     server.lines.some((line) => line.startsWith('AUTH')),
     false,
