@@ -3,36 +3,56 @@ import type { TestContext } from 'node:test';
 import { type CourierHandle, type CourierOptions, startCourier } from '../../actors/courier/courier.ts';
 import { type CourierLimits, courierLimits } from '../../actors/courier/limits.ts';
 import type { ReportMail } from '../../actors/courier/report-client.ts';
-import { systemClock } from '../../runtime/base/clock.ts';
+import { type Clock, systemClock } from '../../runtime/base/clock.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import { openLogger } from '../../runtime/observe/logger.ts';
 import { CourierCore } from './courier-core.ts';
 import { Remote, type RemoteOptions, type RemoteScript } from './courier-remote.ts';
+import { LoopClock } from './fake-clock.ts';
 import { type FakeDns, startFakeDns } from './fake-dns.ts';
 
-/** Far shorter than real ones, far longer than loopback needs. */
+/**
+ * Limits for a `PacedClock`, on which a 10 s timeout takes about 0.4 s. They cannot simply be short: the SMTP library and the DNS
+ * resolver also apply them in real time, where a starved process would exceed them.
+ */
 export const shortLimits: CourierLimits = {
   ...courierLimits,
-  connectMsMax: 400,
-  greetingMsMax: 400,
-  openMsMax: 600,
-  commandMsMax: 400,
-  dataMsMax: 400,
-  blockMsMax: 400,
-  dotMsMax: 400,
-  quitMsMax: 100,
-  attemptMarginMs: 10,
-  repeatMsMin: 5,
-  repeatMsMax: 40,
-  confirmMsMax: 200,
-  silentMs: 100,
-  dnsMsMax: 400,
-  askAgainMs: 20,
-  resultWaitMs: 50,
+  connectMsMax: 10_000,
+  greetingMsMax: 10_000,
+  openMsMax: 15_000,
+  commandMsMax: 10_000,
+  dataMsMax: 10_000,
+  blockMsMax: 10_000,
+  dotMsMax: 10_000,
+  attemptMarginMs: 250,
+  mailsMs: 12_500,
+  repeatMsMax: 1_000,
+  confirmMsMax: 5_000,
+  askAgainMs: 500,
+  resultWaitMs: 1_250,
+  dnsMsMax: 10_000,
 };
+
+/**
+ * Advances 100 ms per tick of a 4 ms timer, however late the tick is. The event loop polls its sockets between two ticks, so a
+ * 10 s timeout gives a server in this process at least 100 turns to answer, under any load.
+ */
+class PacedClock extends LoopClock {
+  readonly #timer = setInterval(() => this.advance(100), 4);
+
+  override nowMs(): number {
+    return systemClock.nowMs();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+}
 
 export interface CourierWorld {
   readonly core: CourierCore;
+  /** The courier's clock. A scripted server that delays a reply uses it too. */
+  readonly clock: Clock;
   readonly dns: FakeDns;
   readonly courier: CourierHandle;
   /** Reports that were submitted. */
@@ -58,13 +78,15 @@ export async function courierWorld(
   const remotes: Remote[] = [first];
   const submitted: ReportMail[] = [];
   const logged: string[] = [];
+  const paced = new PacedClock();
+  const clock = options.clock ?? paced;
   const courier = startCourier({
     core,
     courier: { node: 'n1', start: 'start' },
     hostname: 'here.example',
     dnsServers: [dns.address],
     connectionsMax: 20,
-    clock: systemClock,
+    clock,
     random: systemRandom,
     log: openLogger({ node: 'n1', level: 'info', sink: (line) => logged.push(line) }),
     submit: (mail) => Promise.resolve(submitted.push(mail)),
@@ -73,11 +95,13 @@ export async function courierWorld(
     ...options,
   });
   t.after(async () => {
-    await courier.stop(200);
+    await courier.stop(5_000);
+    paced.stop();
     await Promise.all([dns.stop(), ...remotes.map((remote) => remote.stop())]);
   });
   return {
     core,
+    clock,
     dns,
     courier,
     submitted,
@@ -94,9 +118,4 @@ export async function courierWorld(
       return remote;
     },
   };
-}
-
-/** For what takes longer than turns of the loop. */
-export async function inTheEnd(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise<void>((resolve) => void systemClock.after(5, resolve));
 }

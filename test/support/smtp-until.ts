@@ -1,14 +1,24 @@
-/** Waits until something is so, for what the loop brings about without telling. */
+/** Waits for conditions that no event or promise announces. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { systemClock } from '../../runtime/base/clock.ts';
 import type { FakeClock } from './fake-clock.ts';
 
-/** @throws {Error} when it is not so after a great many turns of the loop */
-export async function until(isSo: () => boolean, what = 'it'): Promise<void> {
-  for (let turns = 0; turns < 200_000; turns++) {
-    if (isSo()) return;
-    await nextTurn();
+/** Generous, because it only ends a test that would otherwise hang. */
+const waitMsMax = 120_000;
+/** Most conditions hold within a few turns. After these, the wait stops spinning and leaves the CPU to others. */
+const spinningTurnsMax = 2_000;
+
+/**
+ * Resolves once the condition holds. The limit is in time, because no number of loop turns is sure to outlast a timer or a thread.
+ * @throws {Error} when the condition does not hold within two minutes
+ */
+export async function until(isSo: () => boolean | Promise<boolean>, what = isSo.toString()): Promise<void> {
+  const deadlineMs = systemClock.monotonicMs() + waitMsMax;
+  for (let turns = 0; !(await isSo()); turns++) {
+    if (systemClock.monotonicMs() > deadlineMs) throw new Error(`Timed out waiting for ${what}`);
+    if (turns < spinningTurnsMax) await nextTurn();
+    else await new Promise<void>((resolve) => void systemClock.after(1, resolve));
   }
-  throw new Error(`${what} never became so`);
 }
 
 /** Lets the loop go round, for what must not happen meanwhile. */

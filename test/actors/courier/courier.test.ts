@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
-import { courierWorld, inTheEnd, shortLimits } from '../../support/courier-world.ts';
+import { courierWorld, shortLimits } from '../../support/courier-world.ts';
 import { loopTurns, until } from '../../support/smtp-until.ts';
-import { systemClock } from '../../../runtime/base/clock.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
 import type { RemoteScript } from '../../support/courier-remote.ts';
 
 void test('one of two domains hangs: the other one is served meanwhile', async (t) => {
@@ -28,7 +28,7 @@ void test('a domain whose server does not answer has one connection, however muc
 
 void test('dead domains in all places: the silent ones are cut off for those that wait', async (t) => {
   // Hosts that say nothing at all would be waited for ten times as long as the test takes.
-  const limits = { ...shortLimits, greetingMsMax: 8_000, openMsMax: 8_000 };
+  const limits = { ...shortLimits, greetingMsMax: 200_000, openMsMax: 200_000 };
   const { core, remote } = await courierWorld(t, { connectionsMax: 4, limits });
   for (let i = 0; i < 8; i++) {
     await remote(`dead${i}.example`, { CONNECT: 'HANG' });
@@ -117,7 +117,7 @@ void test('stop: what is being sent ends, its result is told, no new mail begins
   const first = core.mail('there.example', { to: 'bob@there.example' });
   await until(() => server.lines.includes('DATA') && core.confirms.length === 1);
   await loopTurns(50);
-  const stopped = courier.stop(5_000);
+  const stopped = courier.stop(120_000);
   const late = core.mail('there.example', { to: 'bob@there.example' });
   answer();
   await stopped;
@@ -128,7 +128,7 @@ void test('stop: what is being sent ends, its result is told, no new mail begins
 
 void test('stop: when the time is up, a mail without a reply is in doubt, and one without a dot is not', async (t) => {
   const { core, remote, courier } = await courierWorld(t, {
-    limits: { ...shortLimits, dotMsMax: 60_000, commandMsMax: 60_000 },
+    limits: { ...shortLimits, dotMsMax: 1_500_000, commandMsMax: 1_500_000 },
   });
   const server = await remote('there.example', { DOT: 'HANG' });
   const other = await remote('other.example', { RCPT: 'HANG' });
@@ -136,15 +136,15 @@ void test('stop: when the time is up, a mail without a reply is in doubt, and on
   const waiting = core.mail('other.example', { to: 'bob@other.example' });
   await until(() => core.confirms.length === 1 && other.lines.some((line) => line.startsWith('RCPT')));
   await loopTurns(20);
-  await courier.stop(300);
+  await courier.stop(7_500);
   assert.equal(core.resultOf(doubtful)?.outcome, 'inDoubt');
   assert.deepEqual(core.attemptOf(waiting)?.recipients, [], 'as if it had not been begun');
   assert.equal(server.mails.length, 0);
 });
 
 void test('an attempt ends before the queue takes it for lost', async (t) => {
-  const limits = { ...shortLimits, dotMsMax: 60_000, commandMsMax: 60_000 };
-  const { core, remote } = await courierWorld(t, { limits, settings: { 'queue.attemptTimeout': '300' } });
+  const limits = { ...shortLimits, dotMsMax: 1_500_000, commandMsMax: 1_500_000 };
+  const { core, remote } = await courierWorld(t, { limits, settings: { 'queue.attemptTimeout': '7500' } });
   await remote('there.example', { MAIL: 'HANG' });
   const jobs = [1, 2, 3].map(() => core.mail('there.example', { to: 'bob@there.example' }));
   await until(() => jobs.every((job) => core.attemptOf(job) !== undefined));
@@ -155,20 +155,20 @@ void test('an attempt ends before the queue takes it for lost', async (t) => {
 });
 
 /** It answers, and takes longer for a mail than results wait for each other. */
-const slow: RemoteScript = {
-  DOT: (socket) => void systemClock.after(70, () => socket.write('250 2.0.0 taken\r\n')),
-};
+const slow = (clock: Clock): RemoteScript => ({
+  DOT: (socket) => void clock.after(1_750, () => socket.write('250 2.0.0 taken\r\n')),
+});
 // A late answer to a dot must not come behind those to the next envelope.
 const oneByOne = { extensions: [] };
-const slowLimits = { ...shortLimits, resultWaitMs: 10 };
+const slowLimits = { ...shortLimits, resultWaitMs: 250 };
 
 void test('a slow server with backlog: each mail has its own time, none is cut off', async (t) => {
-  const settings = { 'queue.attemptTimeout': '1200' };
-  const { core, remote } = await courierWorld(t, { limits: slowLimits, settings });
-  const server = await remote('there.example', slow, oneByOne);
+  const settings = { 'queue.attemptTimeout': '30000' };
+  const { core, remote, clock } = await courierWorld(t, { limits: slowLimits, settings });
+  const server = await remote('there.example', slow(clock), oneByOne);
   core.dialoguesMax = 1;
   const jobs = Array.from({ length: 30 }, () => core.mail('there.example', { to: 'bob@there.example' }));
-  await inTheEnd(() => jobs.every((job) => core.attemptOf(job) !== undefined));
+  await until(() => jobs.every((job) => core.attemptOf(job) !== undefined));
   const others = jobs.filter((job) => core.resultOf(job)?.outcome !== 'delivered');
   assert.deepEqual(
     others.map((job) => core.resultOf(job)?.text),
@@ -179,37 +179,43 @@ void test('a slow server with backlog: each mail has its own time, none is cut o
 
 void test('a slow server with backlog: mailsPerConnection is kept', async (t) => {
   const settings = { 'queue.mailsPerConnection': '7' };
-  const { core, remote } = await courierWorld(t, { limits: slowLimits, settings });
-  const server = await remote('there.example', slow, oneByOne);
+  const { core, remote, clock } = await courierWorld(t, { limits: slowLimits, settings });
+  const server = await remote('there.example', slow(clock), oneByOne);
   core.dialoguesMax = 1;
   const jobs = Array.from({ length: 20 }, () => core.mail('there.example', { to: 'bob@there.example' }));
-  await inTheEnd(() => jobs.every((job) => core.resultOf(job)?.outcome === 'delivered'));
+  await until(() => jobs.every((job) => core.resultOf(job)?.outcome === 'delivered'));
   assert.ok(server.connections >= 3, `${server.connections} connections`);
 });
 
 void test('a slow server with backlog gives way to a small domain', async (t) => {
-  const { core, remote } = await courierWorld(t, { connectionsMax: 2, limits: slowLimits });
-  await remote('big.example', slow, oneByOne);
+  const { core, remote, clock } = await courierWorld(t, { connectionsMax: 2, limits: slowLimits });
+  await remote('big.example', slow(clock), oneByOne);
   await remote('small.example');
   const big = Array.from({ length: 60 }, () => core.mail('big.example', { to: 'bob@big.example' }));
-  await inTheEnd(() => core.results.length > 10);
+  await until(() => core.results.length > 10);
   const small = core.mail('small.example', { to: 'bob@small.example' });
-  await inTheEnd(() => core.attemptOf(small) !== undefined);
+  await until(() => core.attemptOf(small) !== undefined);
   const left = big.filter((job) => core.attemptOf(job) === undefined).length;
   assert.ok(left > 25, `${left} left`);
 });
 
 void test('without renewals, a mail that takes all of its time is cut off alone, and those behind it are not begun with what is left', async (t) => {
-  const limits = { ...shortLimits, attemptMarginMs: 400, resultWaitMs: 10, dotMsMax: 60_000, commandMsMax: 60_000 };
-  const settings = { 'queue.attemptTimeout': '1600' };
-  const { core, remote } = await courierWorld(t, { limits, settings });
+  const limits = {
+    ...shortLimits,
+    attemptMarginMs: 10_000,
+    resultWaitMs: 250,
+    dotMsMax: 1_500_000,
+    commandMsMax: 1_500_000,
+  };
+  const settings = { 'queue.attemptTimeout': '40000' };
+  const { core, remote, clock } = await courierWorld(t, { limits, settings });
   core.dialoguesMax = 1;
   core.refuses = ({ kind }) => (kind === 'renew' ? refused('unknownCommand', 'an older leader') : null);
   const good = (socket: { write(text: string): unknown }) =>
-    void systemClock.after(50, () => socket.write('250 2.0.0 taken\r\n'));
+    void clock.after(1_250, () => socket.write('250 2.0.0 taken\r\n'));
   await remote('there.example', { DOT: [good, good, good, good, good, good, 'HANG', good] }, oneByOne);
   const jobs = Array.from({ length: 9 }, () => core.mail('there.example', { to: 'bob@there.example' }));
-  await inTheEnd(() => jobs.every((job) => core.attemptOf(job) !== undefined));
+  await until(() => jobs.every((job) => core.attemptOf(job) !== undefined));
   const outcomes = jobs.map((job) => core.resultOf(job)?.outcome);
   assert.deepEqual(outcomes.slice(0, 7), [...Array.from({ length: 6 }, () => 'delivered'), 'inDoubt']);
   assert.deepEqual(outcomes.slice(7), ['deferred', 'deferred']);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import type { Behaviour, RemoteVerb } from '../../support/courier-remote.ts';
-import { courierWorld, inTheEnd } from '../../support/courier-world.ts';
+import { courierWorld } from '../../support/courier-world.ts';
 import { until } from '../../support/smtp-until.ts';
 
 /** Writes for ever, as fast as it is read. */
@@ -49,8 +49,8 @@ for (const verb of ['CONNECT', 'EHLO', 'MAIL', 'RCPT', 'DATA', 'DOT'] as const s
       const good = await remote('good.example');
       const bad = core.mail('bad.example', { to: 'bob@bad.example' });
       const other = core.mail('good.example', { to: 'bob@good.example' });
-      await inTheEnd(() => core.resultOf(other)?.outcome === 'delivered');
-      await inTheEnd(() => core.attemptOf(bad) !== undefined);
+      await until(() => core.resultOf(other)?.outcome === 'delivered');
+      await until(() => core.attemptOf(bad) !== undefined);
       const { outcome, text } = core.resultOf(bad)!;
       // Of a flood of good replies one is taken for the answer: the server's own fault. It never fails a mail for good.
       const allowed = verb === 'DOT' ? ['inDoubt', 'delivered'] : ['deferred', 'inDoubt', 'delivered'];

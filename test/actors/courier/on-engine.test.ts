@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { addresses } from '../../../actors/address/protocol.ts';
 import { startCourier } from '../../../actors/courier/courier.ts';
+import { courierLimits } from '../../../actors/courier/limits.ts';
 import { announceMsMax, deliveryDomains, deliveryDueTopic } from '../../../actors/delivery-domain/protocol.ts';
 import { kinds } from '../../../actors/kinds.ts';
 import { localDomains } from '../../../actors/local-domain/protocol.ts';
@@ -25,7 +26,6 @@ import { readBody } from '../../../runtime/store/body-rows.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { type Remote, type RemoteScript, startRemote } from '../../support/courier-remote.ts';
-import { shortLimits } from '../../support/courier-world.ts';
 import { sampleOutgoing, to } from '../../support/queue-bench.ts';
 import { until } from '../../support/smtp-until.ts';
 
@@ -127,7 +127,8 @@ async function realWorld(
     courier: { node: 'n1', start: 's' },
     dnsServers: [],
     connectionsMax: 5,
-    limits: shortLimits,
+    // No server hangs here, so the timeouts are those of production and only the pauses are shorter.
+    limits: { ...courierLimits, askAgainMs: 20, resultWaitMs: 50 },
     log: openLogger({ node: 'n1', level: 'silent' }),
     submit: ({ to, bytes, smtpUtf8, contentHash }) =>
       submit(context, {
@@ -167,11 +168,10 @@ async function realWorld(
 }
 
 async function emptied({ core }: World): Promise<void> {
-  for (;;) {
+  await until(async () => {
     const summary = await core.query(deliveryDomains.ref('there.example'), { kind: 'summary' }, { principal });
-    if (summary.items === 0 && summary.reports === 0) return;
-    await new Promise<void>((resolve) => void systemClock.after(10, resolve));
-  }
+    return summary.items === 0 && summary.reports === 0;
+  });
 }
 
 void test('451, then 250: delivered once', async (t) => {
@@ -199,7 +199,7 @@ void test('550, and the same mail once more: it leaves, and whoever had it has i
   const world = await realWorld(t, { RCPT: ['550 5.1.1 who is that?', '250 ok'] });
   const both = ['bob@there.example', 'ann@here.example'];
   await world.send(both, 'same');
-  await untilSo(async () => (await world.inbox()).length === 2);
+  await until(async () => (await world.inbox()).length === 2);
   await emptied(world);
   for (let again = 0; again < 2; again++) {
     await world.send(both, 'same');
@@ -225,7 +225,7 @@ void test('the line breaks at the final dot: the mail is in the ledger, and is n
   await world.send(['bob@there.example']);
   const ledger = async () =>
     (await world.core.query(there, { kind: 'inDoubt', after: null, limit: 9 }, { principal })).entries;
-  await untilSo(async () => (await ledger()).length > 0);
+  await until(async () => (await ledger()).length > 0);
   const [entry] = await ledger();
   assert.deepEqual(
     [entry?.cause, entry?.decided, entry?.recipients, entry?.mx],
@@ -273,7 +273,3 @@ void test('a domain with lanes: each mail once, and never more connections than 
   const { entries } = await world.core.query(lane, { kind: 'inDoubt', after: null, limit: 9 }, { principal });
   assert.deepEqual(entries, []);
 });
-
-async function untilSo(isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise<void>((resolve) => void systemClock.after(10, resolve));
-}

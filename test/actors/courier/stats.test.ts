@@ -42,12 +42,12 @@ void test('the time on the way is that since the mail joined the queue', async (
 });
 
 void test('what is not tried since the courier stops is no attempt', async (t) => {
-  const limits = { ...shortLimits, commandMsMax: 60_000 };
+  const limits = { ...shortLimits, commandMsMax: 1_500_000 };
   const { core, remote, courier } = await courierWorld(t, { limits });
   const server = await remote('there.example', { MAIL: 'HANG' });
   const job = core.mail('there.example', { to: 'bob@there.example' });
   await until(() => server.lines.some((line) => line.startsWith('MAIL')));
-  await courier.stop(100);
+  await courier.stop(2_500);
   assert.deepEqual(core.attemptOf(job)?.recipients, []);
   const { attempts, attemptSeconds } = courier.stats().counts;
   assert.deepEqual([attempts.deferred, attemptSeconds.count], [0, 0]);
