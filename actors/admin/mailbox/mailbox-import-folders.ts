@@ -79,7 +79,7 @@ export async function importFolders(
     } catch (error) {
       if (!(error instanceof OperationError) || error.code !== 'unknownCommand') throw error;
       report.skip(
-        notMail(path, 'empty folders and subscriptions need a newer node. Fix: restart it after the upgrade'),
+        notMail(path, 'empty folders and subscriptions need a newer node; restart the node after the upgrade'),
       );
       return;
     }

@@ -2,10 +2,10 @@
 import { isUtf8 } from 'node:buffer';
 import { detectEncoding } from '../../../runtime/base/text-file.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
-import { badFile } from '../../../runtime/cli/codes.ts';
 import { readWhole, sourceName } from '../../../runtime/cli/lines.ts';
 import { toUtf8 } from '../../../runtime/cli/text-encoding.ts';
 import { damageOf, withoutPreamble } from '../mailbox/mail-files/message-text.ts';
+import { unreadableSource } from '../mailbox/mail-files/skipped.ts';
 
 const bytesMax = 100 * 1024 * 1024;
 
@@ -25,6 +25,6 @@ export async function readMessage(cli: Cli, path: string): Promise<Uint8Array> {
   const file = await readWhole(path, cli.io, bytesMax);
   const message = withoutPreamble(toUtf8(file, sourceName(path)));
   const damage = damageOf(message, detectEncoding(file).name !== 'utf-8');
-  if (damage !== null) throw badFile(sourceName(path), damage);
+  if (damage !== null) throw unreadableSource(sourceName(path), damage);
   return message;
 }

@@ -11,7 +11,7 @@ const flagBits = [
   [8n, '$Forwarded'],
 ] as const;
 
-const exportInstead = 'Fix: in Apple Mail, choose Mailbox > Export Mailbox and import the result';
+const exportInstead = 'in Apple Mail, choose Mailbox > Export Mailbox and import the result.';
 
 /** @throws {UnreadableFile} */
 export function readEmlx(file: Buffer, fileName: string): FileMessage {
@@ -20,13 +20,11 @@ export function readEmlx(file: Buffer, fileName: string): FileMessage {
   const end = start + Number(lengthLine?.[1]);
   const properties = file.toString('latin1', end);
   if (lengthLine === null || end > file.length || !/^\s*(<\?xml|<plist|$)/.test(properties)) {
-    throw new UnreadableFile(`its first line does not give the length of the message. ${exportInstead}`);
+    throw new UnreadableFile('its first line does not give the length of the message.', exportInstead);
   }
   const message = file.subarray(start, end);
   if (/\.partial\.emlx$/i.test(fileName) && message.includes('X-Apple-Content-Length')) {
-    throw new UnreadableFile(
-      `Apple Mail stores its attachments separately or has not downloaded them. ${exportInstead}`,
-    );
+    throw new UnreadableFile('Apple Mail stores its attachments separately or has not downloaded them.', exportInstead);
   }
   const numberOf = (key: string): string | undefined =>
     new RegExp(`<key>${key}</key>\\s*<(?:integer|real)>(\\d{1,20})`).exec(properties)?.[1];

@@ -15,25 +15,26 @@ import { messageBytesMax, UnreadableFile } from './file-message.ts';
 /** The number of bytes by which a file is recognised. */
 const headBytes = 4_096;
 
-const unpack = 'Fix: unpack it first';
-const convert = 'Fix: convert it to mbox or .eml first';
-const copyWithDovecot = 'Fix: write a plain Maildir with "doveadm backup" and import that';
+const saveAsUtf8 = 'save it as UTF-8.';
+const unpack = 'unpack it first.';
+const convert = 'convert it to mbox or .eml first.';
+const copyWithDovecot = 'write a plain Maildir with "doveadm backup" and import that.';
 
-const unsupported: readonly (readonly [signature: RegExp, reason: string])[] = [
-  [/^CRYPTED\x03\x07/, `it is encrypted by Dovecot's mail_crypt plugin. ${copyWithDovecot}`],
-  [/^2 M[0-9a-f]+ C[0-9a-f]+\n/, `it is in Dovecot's dbox format. ${copyWithDovecot}`],
-  [/^(-----BEGIN PGP MESSAGE|age-encryption\.org\/|Salted__)/, 'it is encrypted. Fix: decrypt it first'],
-  [/^BZh[1-9](1AY&SY|\x17rE8P)/, 'it is compressed with bzip2. Fix: decompress it with bunzip2'],
-  [/^\xfd7zXZ\0/, 'it is compressed with xz. Fix: decompress it with unxz'],
-  [/^\x04\x22\x4d\x18/, 'it is compressed with the lz4 command. Fix: decompress it with unlz4'],
-  [/^PK\x03\x04/, `it is a ZIP archive. ${unpack}`],
-  [/^(7z\xbc\xaf|Rar!\x1a)/, `it is a 7z or RAR archive. ${unpack}`],
-  [/^.{257}ustar(\0|  \0)/s, `it is a tar archive. ${unpack}`],
-  [/^!BDN/, `it is an Outlook .pst or .ost file. ${convert}`],
-  [/^\xd0\xcf\x11\xe0/, `it is an Outlook .msg file or another Office file. ${convert}`],
-  [/^\xcf\xad\x12\xfe/, `it is an Outlook Express .dbx file. ${convert}`],
-  [/^\x01{4}\r?\n/, `it is an MMDF mailbox. ${convert}`],
-  [/^BABYL OPTIONS:/, `it is a Babyl mailbox. ${convert}`],
+const unsupported: readonly (readonly [signature: RegExp, problem: string, fix: string])[] = [
+  [/^CRYPTED\x03\x07/, "it is encrypted by Dovecot's mail_crypt plugin.", copyWithDovecot],
+  [/^2 M[0-9a-f]+ C[0-9a-f]+\n/, "it is in Dovecot's dbox format.", copyWithDovecot],
+  [/^(-----BEGIN PGP MESSAGE|age-encryption\.org\/|Salted__)/, 'it is encrypted.', 'decrypt it first.'],
+  [/^BZh[1-9](1AY&SY|\x17rE8P)/, 'it is compressed with bzip2.', 'decompress it with bunzip2.'],
+  [/^\xfd7zXZ\0/, 'it is compressed with xz.', 'decompress it with unxz.'],
+  [/^\x04\x22\x4d\x18/, 'it is compressed with the lz4 command.', 'decompress it with unlz4.'],
+  [/^PK\x03\x04/, 'it is a ZIP archive.', unpack],
+  [/^(7z\xbc\xaf|Rar!\x1a)/, 'it is a 7z or RAR archive.', unpack],
+  [/^.{257}ustar(\0|  \0)/s, 'it is a tar archive.', unpack],
+  [/^!BDN/, 'it is an Outlook .pst or .ost file.', convert],
+  [/^\xd0\xcf\x11\xe0/, 'it is an Outlook .msg file or another Office file.', convert],
+  [/^\xcf\xad\x12\xfe/, 'it is an Outlook Express .dbx file.', convert],
+  [/^\x01{4}\r?\n/, 'it is an MMDF mailbox.', convert],
+  [/^BABYL OPTIONS:/, 'it is a Babyl mailbox.', convert],
 ];
 
 export interface FileContent {
@@ -54,11 +55,12 @@ export async function openContent(file: AsyncIterable<Uint8Array>): Promise<File
     if (plain !== null) text = new ByteWindow(plain);
   }
   const signature = (await head()).toString('latin1');
-  const reason = unsupported.find(([pattern]) => pattern.test(signature))?.[1];
-  if (reason !== undefined) throw new UnreadableFile(reason);
+  for (const [pattern, problem, fix] of unsupported) {
+    if (pattern.test(signature)) throw new UnreadableFile(problem, fix);
+  }
 
   const encoding = detectEncoding(await head());
-  if (encoding.name === 'utf-32') throw new UnreadableFile(`it is encoded as UTF-32. ${saveAsUtf8}`);
+  if (encoding.name === 'utf-32') throw new UnreadableFile('it is encoded as UTF-32.', saveAsUtf8);
   text.skip(encoding.bomBytes);
   const wasUtf16 = encoding.name !== 'utf-8';
   if (wasUtf16) text = new ByteWindow(fromUtf16(text.rest(), encoding.name));
@@ -80,7 +82,7 @@ function decompressed(input: ByteWindow, signature: string): AsyncIterable<Uint8
 
 function corrupt(format: string, error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof UnreadableFile || 'syscall' in error) return error;
-  return new UnreadableFile(`its ${format} data is truncated or corrupt. Fix: restore the file from a backup`);
+  return new UnreadableFile(`its ${format} data is truncated or corrupt.`, 'restore the file from a backup.');
 }
 
 async function* gunzipped(input: ByteWindow): AsyncGenerator<Uint8Array, void, undefined> {
@@ -97,7 +99,7 @@ async function* decompressedInMemory(
   format: string,
   partsOf: (file: Buffer) => Iterable<Buffer>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const tooLarge = (): Error => new UnreadableFile(`its ${format} data exceeds 256 MiB. Fix: decompress it first`);
+  const tooLarge = (): Error => new UnreadableFile(`its ${format} data exceeds 256 MiB.`, 'decompress it first.');
   const file = await input.peek(messageBytesMax + 1);
   if (file.length > messageBytesMax) throw tooLarge();
   let sizeBytes = 0;
@@ -133,7 +135,7 @@ async function* fromUtf16(chunks: AsyncIterable<Buffer>, name: string): AsyncGen
     try {
       return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
     } catch {
-      throw new UnreadableFile(`it begins as UTF-16 but is not valid UTF-16. ${saveAsUtf8}`);
+      throw new UnreadableFile('it begins as UTF-16 but is not valid UTF-16.', saveAsUtf8);
     }
   };
   for await (const chunk of chunks) yield decode(chunk);

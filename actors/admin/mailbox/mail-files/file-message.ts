@@ -1,4 +1,5 @@
 /** A mail on its way between a file and a mailbox, and the line ends that either wants. */
+import { explained } from '../../../../runtime/base/errors.ts';
 
 /** One message as a file stores it. */
 export interface FileMessage {
@@ -16,11 +17,20 @@ export interface FileMessage {
 /** More than any mail server accepts. It bounds the memory that a corrupt or highly compressed file can take. */
 export const messageBytesMax = 256 * 1024 * 1024;
 
-/** A file cannot be imported. The message gives the cause and the fix, without the path. */
-export class UnreadableFile extends Error {}
+/** A file cannot be imported. The problem does not name the path. */
+export class UnreadableFile extends Error {
+  readonly problem: string;
+  readonly fix: string;
+
+  constructor(problem: string, fix: string) {
+    super(explained({ problem, fix }).text);
+    this.problem = problem;
+    this.fix = fix;
+  }
+}
 
 export const tooLarge = (): UnreadableFile =>
-  new UnreadableFile('it holds a message of more than 256 MiB. Fix: remove that message');
+  new UnreadableFile('it holds a message of more than 256 MiB.', 'remove that message.');
 
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;

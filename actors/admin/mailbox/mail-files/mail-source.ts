@@ -6,7 +6,7 @@
  */
 import { createReadStream, promises as files, type Stats } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { badFile } from '../../../../runtime/cli/codes.ts';
+import { explained } from '../../../../runtime/base/errors.ts';
 import { isKeyword, systemFlags } from '../../../mailbox/protocol.ts';
 import { unknownFormat } from '../../codes.ts';
 import { readEmlx } from './emlx.ts';
@@ -17,7 +17,7 @@ import { maildirInfo, parseMaildirFlags } from './maildir.ts';
 import { readMbox } from './mbox.ts';
 import { isFromLine, isSeparator } from './mbox-from-line.ts';
 import { beginsWithField, countCommonFields, damageOf, leadingBlankBytes, withoutPreamble } from './message-text.ts';
-import { notMail, type Skipped, unreadable } from './skipped.ts';
+import { explainFailure, notMail, type Skipped, unreadable, unreadableSource } from './skipped.ts';
 import { thunderbirdState } from './thunderbird.ts';
 
 export const mailFormats = ['mbox', 'maildir', 'eml'] as const;
@@ -58,13 +58,17 @@ export async function* readMail(path: string, format: MailFormat | null): Items 
   try {
     tree = (await files.stat(path)).isDirectory() ? await scanTree(path) : null;
   } catch (error) {
-    throw badFile(path, unreadable(path, error).reason);
+    throw unreadableSource(path, explainFailure(path, error));
   }
   yield* tree === null ? readSingleFile(path, format) : readTree(tree, format);
 }
 
 async function* readSingleFile(path: string, format: MailFormat | null): Items {
-  if (format === 'maildir') throw badFile(path, 'a Maildir is a directory. Fix: name the one that contains cur/');
+  if (format === 'maildir')
+    throw unreadableSource(path, {
+      problem: 'it is a file, but a Maildir is a directory.',
+      fix: 'give the directory that contains cur/.',
+    });
   const file = { path, folder: null, mboxFolder: null, maildirKeywords: null };
   let hasItems = false;
   try {
@@ -75,7 +79,7 @@ async function* readSingleFile(path: string, format: MailFormat | null): Items {
     }
   } catch (error) {
     if (!(error instanceof UnreadableFile || (error instanceof Error && 'syscall' in error))) throw error;
-    if (!hasItems) throw badFile(path, unreadable(path, error).reason);
+    if (!hasItems) throw unreadableSource(path, explainFailure(path, error));
     yield skip(unreadable(path, error));
   }
   if ((await files.stat(`${path}.sbd`).catch(() => null)) !== null) {
@@ -169,7 +173,7 @@ async function* mboxItems(file: TreeFile, content: FileContent, share: () => num
     }
   } catch (error) {
     if (number === 0 || !(error instanceof UnreadableFile)) throw error;
-    throw new UnreadableFile(`after message ${number}: ${error.message}`);
+    throw new UnreadableFile(`after message ${number}: ${error.problem}`, error.fix);
   }
   if (!hasLabels) yield { kind: 'folder', folder };
 }
@@ -203,14 +207,14 @@ function requireMessage(text: Buffer, { path, maildirKeywords }: TreeFile): void
   if (text.length === 0) return;
   const isBinary = /[\0-\x08\x0e-\x1a]/.test(text.toString('latin1', 0, 512).split(/\r?\n\r?\n/, 1)[0] as string);
   if (isBinary && !beginsWithField(text.subarray(0, 32))) {
-    throw new UnreadableFile('it is binary data, perhaps encrypted or corrupt. Fix: replace it with the plain message');
+    throw new UnreadableFile('it is binary data, perhaps encrypted or corrupt.', 'replace it with the plain message.');
   }
   // A mail server stores whatever a client appends, so text in a Maildir is a message even without a header.
   if (maildirKeywords !== null) return;
   if (!beginsWithField(text))
-    throw new UnreadableFile(`it does not begin with a mail header. Fix: correct it, or ${force}`);
+    throw new UnreadableFile('it does not begin with a mail header.', `correct it, or ${force}.`);
   if (!/\.eml$/i.test(path) && innerSeparator.test(text.toString('latin1'))) {
-    throw new UnreadableFile(`it looks like an mbox without its first "From " line. Fix: add that line, or ${force}`);
+    throw new UnreadableFile('it looks like an mbox without its first "From " line.', `add that line, or ${force}.`);
   }
 }
 
@@ -222,7 +226,7 @@ function* checked(item: SourceItem & { readonly kind: 'message' }, wasUtf16: boo
   if (message.isExpunged === true) return yield item;
   if (bytes.length === 0) return yield skip(notMail(path, `${where}it is empty`));
   const damage = damageOf(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength), wasUtf16);
-  if (damage !== null) return yield skip({ path, reason: `${where}${damage}`, isMail: true });
+  if (damage !== null) return yield skip({ path, reason: `${where}${explained(damage).text}`, isMail: true });
   const system = message.flags.filter((flag) => systemFlags.includes(flag));
   const flags = [...new Set([...system, ...message.flags.filter(isKeyword)])].slice(0, flagsMax).sort();
   const dropped = message.flags.filter((flag) => !flags.includes(flag));

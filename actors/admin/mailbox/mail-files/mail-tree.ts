@@ -11,6 +11,7 @@
  */
 import { promises as files } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { explained } from '../../../../runtime/base/errors.ts';
 import { decodeText } from '../../../../runtime/cli/text-encoding.ts';
 import { UnreadableFile } from './file-message.ts';
 import { folderOfMaildir, parseDovecotKeywords, parseSubscriptions, unescapePart, withoutUtf7 } from './maildir.ts';
@@ -94,7 +95,7 @@ class TreeScan {
     if (this.#visited.has(real)) return;
     this.#visited.add(real);
     if (given.depth > depthMax)
-      throw new UnreadableFile(`it is nested over ${depthMax} deep. Fix: import it separately`);
+      throw new UnreadableFile(`it is nested over ${depthMax} deep.`, 'import it separately.');
     const listing = await this.#list(given.path);
     const { fileNames, directoryNames } = listing;
     const isMaildir = await hasMaildirLayout(given.path, directoryNames);
@@ -150,7 +151,10 @@ class TreeScan {
           else this.tree.files.push({ path: file, folder, mboxFolder: folder, maildirKeywords });
         }
         for (const name of listing.directoryNames) {
-          const reason = `it is a directory inside ${state}/. Fix: import it separately`;
+          const reason = explained({
+            problem: `it is a directory inside ${state}/.`,
+            fix: 'import it separately.',
+          }).text;
           this.#skip({ path: join(path, state, name), reason, isMail: true });
         }
       });
@@ -172,7 +176,7 @@ class TreeScan {
 
   async #readList(path: string): Promise<string[] | null> {
     return await this.#attempt(path, async () => {
-      if ((await files.stat(path)).size > listBytesMax) throw new UnreadableFile('it exceeds 4 MiB. Fix: remove it');
+      if ((await files.stat(path)).size > listBytesMax) throw new UnreadableFile('it exceeds 4 MiB.', 'remove it.');
       return decodeText(await files.readFile(path), basename(path)).split(/\r\n?|\n/);
     });
   }

@@ -43,7 +43,11 @@ export async function* readMbox(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
     const head = await input.peek(lookaheadBytes);
     if (head.length === 0) return;
     const { line, next } = lineAt(head, 0);
-    if (isFirst && !isFromLine(line)) throw new UnreadableFile('an mbox file begins with a line "From …"');
+    if (isFirst && !isFromLine(line))
+      throw new UnreadableFile(
+        'it does not begin with a "From " line, as an mbox file must.',
+        'check the file and --format.',
+      );
     reader ??= new EntryReader(input, line);
     input.skip(next);
     const { bytes, ...state } = takeFlags(await reader.read());

@@ -1,5 +1,6 @@
 /** Recognises the start of a message, and removes what editors and mail clients leave in front of it. */
 import { isAscii } from 'node:buffer';
+import type { Explanation } from '../../../../runtime/base/errors.ts';
 
 const bytesExamined = 4_096;
 /** RFC 5322 §3.6.8, with the obsolete space before the colon. */
@@ -46,15 +47,19 @@ export function withoutPreamble(file: Buffer): Buffer {
  * Returns the cause and the fix when saving the file has damaged a message; otherwise null.
  * @param wasUtf16 the message was converted from UTF-16 to UTF-8
  */
-export function damageOf(message: Buffer, wasUtf16: boolean): string | null {
+export function damageOf(message: Buffer, wasUtf16: boolean): Explanation | null {
   const lines = message.toString('latin1', 0, bytesExamined).split(/\r?\n/, 6);
   const isDoubleSpaced =
     lines.length === 6 &&
     lines.every((line, i) => (i % 2 === 1 ? line === '' : commonField.test(line) || (i > 0 && /^[ \t]+\S/.test(line))));
-  if (isDoubleSpaced) return 'an empty line follows every header line. Fix: undo the line-end conversion of the file';
+  if (isDoubleSpaced)
+    return { problem: 'an empty line follows every header line.', fix: 'undo the line-end conversion of the file.' };
   if (!wasUtf16 || isAscii(message)) return null;
   const charset = /\bcharset="?(?!utf-?8|us-ascii)([\w-]{1,40})/i.exec(message.toString('latin1'))?.[1];
   return charset === undefined
     ? null
-    : `the file is UTF-16, but the message declares charset ${charset}. Fix: save the file as ${charset}`;
+    : {
+        problem: `the file is UTF-16, but the message declares charset ${charset}.`,
+        fix: `save the file as ${charset}.`,
+      };
 }

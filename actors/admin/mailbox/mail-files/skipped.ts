@@ -1,5 +1,5 @@
 /** What an import leaves out, and why. */
-import { OperationError } from '../../../../runtime/base/errors.ts';
+import { type Explanation, explained, OperationError, problemOf, refused } from '../../../../runtime/base/errors.ts';
 import { UnreadableFile } from './file-message.ts';
 
 export interface Skipped {
@@ -11,15 +11,29 @@ export interface Skipped {
 
 export const notMail = (path: string, reason: string): Skipped => ({ path, reason, isMail: false });
 
-/** Describes a failure to read a path. Any other error is a bug and is thrown again. */
-export function unreadable(path: string, error: unknown): Skipped {
-  if (error instanceof UnreadableFile || error instanceof OperationError) {
-    return { path, reason: error.message, isMail: true };
+/** Explains a failure to read a path. Any other error is a bug and is thrown again. */
+export function explainFailure(path: string, error: unknown): Explanation | string {
+  if (error instanceof UnreadableFile) return { problem: error.problem, fix: error.fix };
+  if (error instanceof OperationError) {
+    return error.fix === undefined ? error.message : { problem: problemOf(error.data), fix: error.fix };
   }
   if (!(error instanceof Error && 'syscall' in error)) throw error;
   // Node decodes file names as UTF-8, and cannot open a file by the result when they are not.
-  const reason = path.includes('\ufffd')
-    ? 'its name is not valid UTF-8. Fix: rename it, for example with convmv'
-    : `${error.message}. Fix: check that the path exists and that this user may read it`;
-  return { path, reason, isMail: true };
+  return path.includes('\ufffd')
+    ? { problem: 'its name is not valid UTF-8.', fix: 'rename it, for example with convmv.' }
+    : { problem: `${error.message}.`, fix: 'check that the path exists and that this user may read it.' };
 }
+
+/** The report entry for a file inside the source that cannot be read. */
+export const unreadable = (path: string, error: unknown): Skipped => ({
+  path,
+  reason: explained(explainFailure(path, error)).text,
+  isMail: true,
+});
+
+/** The error for a source path that cannot be read at all. */
+export const unreadableSource = (path: string, why: Explanation | string): OperationError =>
+  refused(
+    'badFile',
+    typeof why === 'string' ? `${path}: ${why}` : { problem: `${path}: ${why.problem}`, fix: why.fix },
+  );
