@@ -1,7 +1,7 @@
 /**
- * The account actor: who may log in, and with what.
+ * The account actor: stores an account and its credentials.
  *
- * Leaves to others: hashing and comparing, which cost more time than a turn has (the asker does it, off the core).
+ * Callers hash and verify passwords outside the core thread, because that takes longer than a turn may.
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';

@@ -1,10 +1,8 @@
 /**
- * Who somebody is that brings an API token and no name.
+ * Authenticates a client by an API token alone. The caller checks the returned scopes.
  *
- * Promises: a wrong token is answered as slowly as a wrong password from the same client would be; a right one always
- * and at once, since whoever guesses cannot come near it: one program with a stale token locks out nobody else behind
- * the same address.
- * Leaves to others: its scopes, which are in the answer.
+ * A wrong token is delayed like a wrong password from the same client. A valid token always succeeds at once, because it cannot
+ * be guessed: one application with a stale token does not lock out others behind the same address.
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Authentication } from './authenticate.ts';

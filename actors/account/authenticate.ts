@@ -1,10 +1,9 @@
 /**
- * Who somebody is that brings a name and a password: one way in for all edges.
+ * Authenticates a client by name and password, for all protocols.
  *
- * Promises: a wrong password, an unknown or disabled account and a credential without the scope are answered alike, and
- * no sooner than the throttle says, so that neither text nor time tells them apart; no password is compared where too many
- * were wrong.
- * Leaves to others: the word of a protocol for each answer; when to hang up.
+ * A wrong password, an unknown or disabled account and a credential without the scope give the same result after the throttle's
+ * delay, so neither text nor timing distinguishes them. No password is compared for a client or account that is locked out. The
+ * caller chooses the protocol reply and decides when to disconnect.
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';

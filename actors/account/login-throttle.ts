@@ -1,12 +1,15 @@
 /**
- * Slows down whoever guesses passwords: failed log-ins are counted per client and per account.
+ * Slows down password guessing by counting failed logins per client and per account.
  *
- * Promises: bounded memory, whatever comes, in which much guessing outlasts little; a client that is not listened to
- * changes nothing in it; no more attempts run at the same time than may fail, and the others wait for them (a program that
- * opens thirty sessions at once guesses nothing); a success forgives the account; who has logged in to an account from a
- * client lately is shut out of it by his own failures there only, not by what others guess here or elsewhere: a client may be
- * an office, in which one program has an old password.
- * Leaves to others: the password itself (`authenticate.ts`), and what a protocol says. Holds per worker, not per cluster.
+ * Memory is bounded, and entries with many failures are evicted last. A locked-out client changes no state. At most as many
+ * attempts run concurrently as may still fail, and the others wait, so a client that opens thirty sessions at once is not
+ * locked out. A success resets the count of the account.
+ *
+ * Failures are easy to provoke, and a client may be an office in which one device has an old password. So an account that
+ * recently logged in from a client is locked out there only by the failures of that pair.
+ *
+ * Counts are per worker thread: a client spread over four threads gets four times the attempts, but no login waits for the
+ * core.
  */
 import { clientOf } from '../../runtime/base/client-network.ts';
 import type { Clock } from '../../runtime/base/clock.ts';

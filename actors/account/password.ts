@@ -1,9 +1,8 @@
 /**
- * Passwords and their hashes: argon2id in one place.
+ * Hashes and verifies passwords with argon2id.
  *
- * Promises: at most two hashes are made at a time in one thread, so that a flood of log-ins costs two cores and
- * 38 MiB at most, whatever waits; verifying takes as long for an account that does not exist as for one that does.
- * Leaves to others: whose password it is, and counting failures (edges).
+ * A thread computes at most two hashes at a time, so a flood of logins costs at most two cores and 38 MiB. Verification takes
+ * as long for an unknown account as for an existing one. `login-throttle.ts` counts failures.
  */
 import { hash, parseOptions, verify } from '@node-rs/argon2';
 import { refused, tryLater } from '../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** The account actor: who may log in. Key: the account id, which never changes. Hashing is the asker's work, off the core. */
+/** The protocol of the account actor. Its key is the account id, which never changes. Callers do the password hashing. */
 import { defineActor } from '../../runtime/actor/actor.ts';
 
 export type Scope = 'mail' | 'submit' | 'api' | 'all';

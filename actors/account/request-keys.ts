@@ -1,14 +1,13 @@
 /**
- * Requests of an account that were made under a key of the client's own, so that repeating one does nothing twice
- * (the `Idempotency-Key` of HTTP).
+ * The idempotency keys of an account (the HTTP `Idempotency-Key` header).
  *
  *      begin   key -> digest of the payload, seed, time          committed before anything is done
  *      (send)  the mail is made of payload, seed and time alone, so a repetition makes the same bytes, and the
  *              fingerprint of mailbox, spool or queue knows them
  *      finish  key -> id of the mail                             from now on the answer itself is known
  *
- * Promises: for a day one key stands for one payload; between `begin` and `finish` anything may crash, and a repetition
- * still makes one mail; what is kept is bounded.
+ * A key is bound to one payload for a day. A repeat creates only one message, even after a crash between `begin` and `finish`.
+ * The number of stored keys is bounded.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';

@@ -1,4 +1,4 @@
-/** Whose token it is. Costs one look at the account and one SHA-256, so it needs no place in the queue for argon2. */
+/** Finds the credential of a token. It costs one account query and one SHA-256, so it bypasses the argon2 queue. */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { type AccountFacts, accounts, type Credential } from './protocol.ts';

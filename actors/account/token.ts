@@ -1,11 +1,8 @@
 /**
- * The text of an API token, `rp_<account id>_<credential id>_<secret>`, and the hash of its secret.
+ * The format of an API token, `rp_<account id>_<credential id>_<secret>`, and the hash of its secret.
  *
- * A token names its account and its credential, so one hash is compared and no list is searched. Its secret is 160 bits
- * of chance, which nobody can guess however fast a guess is: SHA-256 does what argon2 must do for a password, in a
- * thousandth of the time and of the memory.
- *
- * Promises: comparing takes the same time wherever two secrets differ.
+ * A token names its account and credential, so only one hash is compared, in constant time. The secret has 160 random bits and
+ * cannot be guessed at any speed, so SHA-256 is sufficient where a password needs argon2.
  */
 import { hash, timingSafeEqual } from 'node:crypto';
 import { randomText } from '../../runtime/base/ids.ts';

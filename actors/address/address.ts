@@ -1,7 +1,7 @@
 /**
- * The address actor: where mail to one address goes.
+ * The address actor: stores the target of one address.
  *
- * Leaves to others: following aliases (the SMTP edge), the list of a domain's addresses (`local-domain/`).
+ * `routing/` follows aliases, and `local-domain/` lists the addresses of a domain.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';

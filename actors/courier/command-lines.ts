@@ -1,7 +1,7 @@
 /**
- * The envelope of a mail as MAIL and RCPT lines (RFC 5321 §4.1.1.2), with the parameters that the server offers.
+ * Formats an envelope as MAIL and RCPT commands (RFC 5321 §4.1.1.2), with the parameters that the server supports.
  *
- * Promises: nothing of an envelope can end its line or begin another.
+ * No envelope value can end its line or inject another command.
  */
 import type { Job } from '../delivery-domain/protocol.ts';
 import type { RemoteRecipient } from '../mail/outgoing.ts';

@@ -1,6 +1,7 @@
 /**
- * The contents of the mails that a dialogue has in hand: read ahead, so that the next one need not be waited for, and several
- * small ones at once, since each question to the core alone costs a message to its thread and one back.
+ * Reads ahead the contents of the messages that a dialogue holds.
+ *
+ * Small bodies are fetched together, because each request to the core costs a round trip between threads.
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';

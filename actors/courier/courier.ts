@@ -1,11 +1,11 @@
 /**
- * The outbound side of a node: asks delivery domains for mail, runs dialogues, tells results.
+ * The outbound side of a node: fetches jobs from the delivery domains, runs SMTP dialogues and reports the results.
  *
  *     deliveryDue --> [waiting line] --connection free--> begin --> dialogue ... finish --> end --> next in line
  *
- * Promises: fair over domains, a bounded number of connections, of which silent servers keep only a share while others
- * wait; memory by what is active; what was begun is told, however often it takes.
- * Leaves to others: the queue, its schedule and rates (`delivery-domain/`), one dialogue (`dialogue.ts`).
+ * Domains are served fairly from a bounded number of connections. While domains wait, unresponsive servers keep only a share of
+ * them. Memory grows only with active work. The result of every attempt is reported until the queue accepts it.
+ * `delivery-domain/` owns the schedule and the rate limits, and `dialogue.ts` runs one dialogue.
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';

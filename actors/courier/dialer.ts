@@ -1,12 +1,11 @@
 /**
- * The way to a session for one domain: host after host, address after address, with TLS and then (where that is allowed)
- * without.
+ * Opens a session for one domain. Tries each host and each address in turn, with TLS and then, where allowed, without.
  *
  *     dial()  -> a session at the place where it stands, or the next place where there is one, or why there is none
  *     pass()  -> this place is done with
  *     fork()  -> a dialer for the places after this one, for a message that was deferred here
  *
- * Promises: every place is tried once until `dial` gave a session there; what is left is known.
+ * Each destination is tried once, until `dial` returns a session there.
  */
 import type { Way } from '../delivery-domain/policy.ts';
 import { addressesOf, type HopContext, type NextHop, nextHopsOf, type Route, type Verdict } from './next-hops.ts';

@@ -1,12 +1,11 @@
 /**
- * One dialogue with the servers of a domain: mail after mail over one connection, until there is no more.
+ * One dialogue with the servers of a domain: sends messages over one connection until none are left.
  *
  *     jobs --> [dial] --> transaction, transaction ... --> results --finish--> next jobs
  *
- * Promises: every job has a result, whatever the servers do, and before its lease ends; a recipient for which a server certainly
- * did not accept the message goes to the next place where there is one; at most the mails of one answer are in hand, and one more
- * for each time that results were told in between.
- * Leaves to others: who may open one (`courier.ts`), repeating a `finish` that was not taken (its doors).
+ * Every job gets a result before its lease ends, whatever the servers do. A recipient that a server certainly did not accept
+ * goes on to the next server, if there is one. The dialogue holds at most one batch of messages, plus one for each time it
+ * reported results in between. `courier.ts` decides when a dialogue may start, and `queue-client.ts` repeats a failed `finish`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../runtime/base/clock.ts';

@@ -1,8 +1,8 @@
 /**
- * Which domain gets the next connection. Pure: no clock, no calls.
+ * Decides which domain gets the next connection. Pure.
  *
- * Promises: a domain that has none is before one that has, and whoever waits longest is next; a domain whose servers have not answered yet has one connection and no more, so
- * that one that hangs costs one; only what waits or is served is kept.
+ * A domain without a connection goes first, and then the one that has waited longest. A domain whose servers have not replied
+ * yet gets only one connection, so a hanging server costs one. Only waiting and active domains take memory.
  */
 export interface Served {
   /** Dialogues, and those that are being asked for. */

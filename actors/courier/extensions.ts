@@ -1,4 +1,4 @@
-/** What a server offers (RFC 5321 §4.1.1.1): the lines of its EHLO reply behind the first. */
+/** Parses the extensions that a server advertises in its EHLO reply (RFC 5321 §4.1.1.1). */
 
 export interface Extensions {
   readonly pipelining: boolean;

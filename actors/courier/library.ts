@@ -1,7 +1,8 @@
 /**
- * The only importer of nodemailer. What is taken from it: the way from a connection to a session - greeting, EHLO or HELO,
- * STARTTLS with all that must be thrown away around it (RFC 3207 §4.2), AUTH. Transactions are ours (`transaction.ts`): the
- * library's put one ORCPT on all recipients, cannot be asked before the final dot, and are sent one verb at a time.
+ * Wraps nodemailer, which only opens sessions: greeting, EHLO or HELO, STARTTLS with its state reset (RFC 3207 §4.2), and AUTH.
+ *
+ * Transactions are ours (`transaction.ts`), because nodemailer's put one ORCPT on all recipients, cannot pause before the final
+ * dot, and do not pipeline.
  */
 import type { Socket } from 'node:net';
 import addressparser from 'nodemailer/lib/addressparser';

@@ -1,6 +1,6 @@
 /**
- * Every bound of the courier, with its reason. Times are those of RFC 5321 §4.5.3.2 where it names one; each is the whole
- * time of one reply, however it drips in. Tests hand in shorter ones.
+ * The limits of the courier, with their reasons. Timeouts follow RFC 5321 §4.5.3.2 where it names one. Each covers a complete
+ * reply, however slowly it arrives.
  */
 export interface CourierLimits {
   /** For one address: a host that is down answers nothing at all, so the other hosts should have their turn soon. */

@@ -1,7 +1,8 @@
 /**
- * The place and the permits that a queue has from its site (`delivery-domain/site.ts`): asked for before mail is, renewed as the
- * dialogue goes on, given back behind it. A queue that is its own site needs none: it counts in the turn that begins an
- * attempt.
+ * The connection slot and rate permits that a queue borrows from its site (`delivery-domain/site.ts`).
+ *
+ * They are requested before the mail, renewed during the dialogue and returned after it. A queue that is its own site needs no
+ * loan, because it counts them in the turn that begins an attempt.
  */
 
 /** Asks the site; null: it could not be asked. */

@@ -1,7 +1,7 @@
 /**
- * The bytes of one mail on their way out: prefix and body, whole where they are small, in pieces where they are not.
+ * Reads the prefix and body of an outbound message: at once if it is small, otherwise in pieces.
  *
- * Promises: of a large body two pieces are in memory at a time.
+ * At most two pieces of a large body are in memory at a time.
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Job } from '../delivery-domain/protocol.ts';

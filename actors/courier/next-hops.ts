@@ -1,8 +1,8 @@
 /**
- * Which hosts take mail for a domain, in the order in which they are tried (RFC 5321 §5.1, RFC 7505).
+ * Finds the hosts that accept mail for a domain, in the order to try them (RFC 5321 §5.1, RFC 7505).
  *
- * Promises: never ourselves, but for a domain that has moved here while its mail was waiting; a domain that takes no mail or does not exist is known as such before a connection is made,
- * and a DNS that does not answer is never taken for that.
+ * This server is never a next hop, unless the domain became local while its mail was queued. A null MX or a missing domain is
+ * detected before any connection. A DNS failure is never mistaken for either.
  */
 import { isIP } from 'node:net';
 import { errorData } from '../../runtime/base/errors.ts';

@@ -1,8 +1,8 @@
 /**
- * From an address to a session on which mail may be sent: connection, greeting, EHLO, STARTTLS, AUTH.
+ * Opens an SMTP session to one address: connection, greeting, EHLO, STARTTLS, AUTH.
  *
- * Promises: settles within the limits whatever the server does; a failure says which step it was.
- * Leaves to others: which address comes next, and whether the same one is tried without TLS (`dialer.ts`).
+ * It ends within the limits whatever the server does, and a failure names its step. `dialer.ts` chooses the next address and
+ * decides whether to retry without TLS.
  */
 import { connect, isIP, type Socket } from 'node:net';
 import type { Clock } from '../../runtime/base/clock.ts';

@@ -1,7 +1,7 @@
 /**
- * Results as the turns of a queue can take them: what is told in one `finish`. Pure.
+ * Splits results into parts that fit one `finish` turn of the queue. Pure.
  *
- * A remote server chooses the texts, so their bytes are bounded as the recipients are.
+ * Remote servers choose the reply texts, so both their bytes and the number of recipients are bounded.
  */
 import type { AttemptResult } from '../delivery-domain/protocol.ts';
 import type { CourierLimits } from './limits.ts';

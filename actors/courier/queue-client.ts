@@ -1,9 +1,8 @@
 /**
- * Asks the queues for mail, and tells them what came of it.
+ * Fetches jobs from the queues and reports results to them.
  *
- * Promises: results are told until they are taken, however often it takes; a queue that shares the limits of a site is asked for no
- * more than that has lent.
- * Leaves to others: which queue has its turn (`domain-scheduler.ts`), sending (`dialogue.ts`).
+ * A result is repeated until the queue accepts it. A queue that shares the limits of a site is asked for no more than the site
+ * has lent. `domain-scheduler.ts` chooses the queue, and `dialogue.ts` sends.
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';

@@ -1,7 +1,7 @@
 /**
- * Replies of a remote server (RFC 5321 §4.2), cut out of its bytes.
+ * Parses the replies of a remote server (RFC 5321 §4.2).
  *
- * Promises: bounded memory and time linear in what came, whatever it is; a text holds no control characters and is cut.
+ * Memory is bounded and time is linear for any input. Reply texts are truncated and contain no control characters.
  */
 import type { RecipientResult } from '../delivery-domain/protocol.ts';
 import type { CourierLimits } from './limits.ts';

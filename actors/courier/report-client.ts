@@ -1,10 +1,8 @@
 /**
- * Sees to it that senders hear what became of their mail: each report of a queue becomes a DSN, once it is accepted the
- * queue is told.
+ * Submits each pending report of a queue as a DSN, and notifies the queue once the DSN is accepted.
  *
- * Promises: a few at a time; one that could not be submitted is tried again when the queue brings it up again; a sender who
- * does not exist gets none, and nobody gets a report about that.
- * Leaves to others: what a DSN looks like (`reports.ts`), keeping reports until then (the queue).
+ * Concurrency is bounded. A failed submission is retried when the queue offers the report again. A report for a sender who does
+ * not exist is dropped without a further report. `reports.ts` formats the DSN.
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';

@@ -1,10 +1,8 @@
 /**
- * What the DNS says, as a port, with a memory of bounded size in front of it.
+ * The courier's DNS resolver, with a bounded cache.
  *
- * Promises: an answer is kept for its time to live and no longer (within bounds), what does not exist likewise; many who
- * ask the same at the same time are one question.
- * Leaves to others: what an answer means for mail (`next-hops.ts`); DNSSEC: `authenticated` is false until a resolver
- * that validates answers here.
+ * Positive and negative answers are cached for their TTL, within limits. Concurrent identical lookups share one query.
+ * `next-hops.ts` interprets the answers. DNSSEC is not validated, so `authenticated` is always false.
  */
 import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../runtime/base/clock.ts';

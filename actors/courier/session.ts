@@ -1,10 +1,8 @@
 /**
- * One connection to a remote server on which mail may be sent: commands out, replies in, in order (RFC 2920).
+ * One open SMTP connection: writes commands and matches replies to them in order (RFC 2920).
  *
- * Promises: what is expected is always answered, by a reply or by one with `code` 0 that says why none came; a reply
- * that nobody expects, an unreadable one or a late one ends the session; nothing that the server does makes it wait or
- * grow beyond its bounds.
- * Leaves to others: what is said (`transaction.ts`), how the connection came about (`open-session.ts`).
+ * Every expected reply is delivered, or replaced by one with `code` 0 that gives the reason. An unsolicited, malformed or late
+ * reply ends the session. Waiting time and memory are bounded whatever the server does. `transaction.ts` chooses the commands.
  */
 import type { Socket } from 'node:net';
 import type { Clock } from '../../runtime/base/clock.ts';

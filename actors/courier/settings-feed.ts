@@ -1,4 +1,4 @@
-/** The cluster's settings as they are now, with the secrets that only a node may read. */
+/** Follows the current cluster settings, including the secrets that only a node may read. */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';

@@ -1,8 +1,8 @@
 /**
- * The addresses of this node that mail can be sent from, by name (`courier.sources`). Several of one name are a pool.
+ * The named source addresses of this node (`courier.sources`).
  *
- * Promises: those of a pool take turns; a name that this node does not have, or not in the family of the other address, means
- * the usual address, so that mail does not wait for a node that has it.
+ * Addresses with the same name form a pool and are used round-robin. If this node has no address of that name and IP version,
+ * the default address is used, so that mail does not wait for another node.
  */
 import { isIP } from 'node:net';
 import type { SourceAddress } from '../../runtime/config/sources.ts';

@@ -1,4 +1,4 @@
-/** What a courier counts, and how that crosses a thread. */
+/** The counters of the courier, and their form for transfer between threads. */
 import { CounterFamily, Histogram } from '../../runtime/observe/counters.ts';
 import { flatCounts } from '../../runtime/observe/flat-counts.ts';
 import { courierMetrics } from './metrics.ts';

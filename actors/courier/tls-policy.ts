@@ -1,9 +1,9 @@
 /**
- * Which TLS a host must or may have. A port: MTA-STS (RFC 8461) and DANE (RFC 7672) will answer it later.
+ * Decides which TLS a host requires. MTA-STS (RFC 8461) and DANE (RFC 7672) would plug in here.
  *
- * `opportunistic` does not check the certificate (RFC 7435): who could forge it could as well leave out the STARTTLS.
- * Where STARTTLS or the handshake fails, the same host is tried once more in clear. Verified it must be where a password
- * follows, and where a setting requires TLS; on loopback nobody is on the way who could pretend to be another.
+ * `opportunistic` does not verify the certificate (RFC 7435), because an attacker who can forge one can also strip STARTTLS. If
+ * STARTTLS or the handshake fails, the host is retried in clear text. The certificate is verified when a password follows or a
+ * setting requires TLS, except on loopback, where nothing can intercept the connection.
  */
 export type TlsMode = 'none' | 'opportunistic' | 'required' | 'implicit';
 

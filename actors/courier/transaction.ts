@@ -1,11 +1,11 @@
 /**
- * One mail to all its recipients over a session: MAIL, RCPT, DATA, the bytes, the final dot.
+ * One SMTP transaction: MAIL, RCPT, DATA, the message and the final dot.
  *
  *     begin()  -> MAIL RCPT RCPT [DATA]      one write where the server pipelines; may follow the dot of the mail before
  *     finish() -> (DATA) 354, confirmed, bytes and dot, reply
  *
- * Promises: each recipient has one result; the dot goes out only after `confirm` said go and at least one recipient was
- * accepted; when it went out and no answer came, all accepted ones are in doubt, and in no other case is any.
+ * Each recipient gets one result. The dot is sent only after `confirm` has agreed and at least one recipient was accepted. The
+ * accepted recipients are in doubt if, and only if, the dot was sent and no reply came.
  */
 import type { Job, RecipientResult } from '../delivery-domain/protocol.ts';
 import { isInternational, isSendable, mailLine, rcptLine } from './command-lines.ts';

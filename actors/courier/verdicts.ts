@@ -1,4 +1,4 @@
-/** What became of an attempt, as the queue is told. */
+/** The outcome of an attempt, as it is reported to the queue. */
 import type { AttemptResult, Job, RecipientResult } from '../delivery-domain/protocol.ts';
 import { noReply, type Reply, resultOf } from './reply.ts';
 

@@ -1,9 +1,8 @@
 /**
- * A mail as it goes over the wire behind DATA (RFC 5321 §4.5.2).
+ * Encodes a message for DATA (RFC 5321 §4.5.2), without the final dot.
  *
- * Promises: every line ends with CRLF and no bare CR or LF is left, so that no server behind ours can read an end where
- * there is none (SMTP smuggling); a line that begins with a dot gets another; pieces may be cut anywhere.
- * Leaves to others: the final dot.
+ * Every line ends with CRLF and no bare CR or LF remains, so a later server cannot find a false end of data (SMTP smuggling).
+ * Leading dots are doubled. The input may be split anywhere.
  */
 import { isAscii } from 'node:buffer';
 

@@ -1,9 +1,8 @@
 /**
- * Mails of a domain that rests because no server answers. Hardly any of them is tried, so their age alone decides when their
- * senders hear of the delay, and when they are given up.
+ * Sends delay notices for, and expires, the messages of an unreachable domain.
  *
- * Promises: each mail is looked at once for either, in the order in which they came, a page a turn.
- * Leaves to others: mails of a domain that answers, whose attempts bring all this (`results.ts`).
+ * Few of these messages are attempted, so their age alone decides. Each is visited once per purpose, oldest first, one page per
+ * turn. For a reachable domain, `results.ts` does the same after each attempt.
  */
 import { expire, lastWords, warnOfDelay } from './expiry.ts';
 import type { DeliveryPolicy } from './protocol.ts';

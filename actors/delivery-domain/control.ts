@@ -1,8 +1,8 @@
 /**
- * What operators do with items: in pages, one a turn, so that a queue of a million never stops the others.
+ * Operator commands on queue items. They run one page per turn, so a large queue does not block other actors.
  *
- * Promises: `preview` counts what the same command would change now and changes nothing; a drop can be undone until its
- * time is up. What is being attempted is left alone (but for its next route): its mail may be on its way already.
+ * `preview` counts what the command would change and changes nothing. A drop can be undone until its deadline. An item that is
+ * being attempted may already be delivered, so only its next route can change.
  */
 import { Continue } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';

@@ -1,11 +1,8 @@
 /**
- * The delivery-domain actor: the queue, the schedule and the rates of mail for one remote domain, and the record of
- * every attempt.
+ * The delivery-domain actor: the queue, retry schedule, rate limits and attempt records for one remote domain.
  *
- * Promises: what `protocol.ts` says. Nothing here looks through the queue: what is due, late or dropped is found by
- * index rows.
- * Leaves to others: talking to servers (`courier/`), writing DSNs (`courier/reports.ts`), what the settings say
- * (`policy.ts`; whoever asks brings it).
+ * `protocol.ts` states the contract. Due, late and dropped items are found through index rows, never by a scan. `courier/`
+ * talks to the servers and formats DSNs. Each request carries the policy (`policy.ts`).
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, View } from '../../runtime/actor/actor.ts';

@@ -1,6 +1,7 @@
 /**
- * Attempts of which nobody knows whether the remote server has the mail (plan P5): written into the ledger, whatever the
- * policy, and then retried, held or dropped as the policy says.
+ * Handles attempts whose outcome is unknown: the remote server may or may not have accepted the message.
+ *
+ * Each is written to the in-doubt ledger, and then retried, held or dropped according to the policy.
  */
 import { expire, isTooOld, retryMs } from './expiry.ts';
 import { enterLedger } from './memory.ts';

@@ -1,8 +1,8 @@
 /**
- * A mail joins the queue: from an edge by command, or from a spool by notice.
+ * Adds a message to the queue, by a command from an edge or by a notice from a spool.
  *
- * Promises: what a spool brings is never refused (plan §9); a mail that was given to this queue within a day is not taken
- * a second time, recipient by recipient, but for those who were given up since then; a mail for many is split into items of `itemRecipientsMax`.
+ * A message from a spool is never refused, because its sender has already been acknowledged. A repeat within a day is dropped
+ * per recipient, except for recipients that have failed since. Recipients are split into items of `itemRecipientsMax`.
  */
 import { refused } from '../../runtime/base/errors.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';

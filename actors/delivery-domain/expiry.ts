@@ -1,4 +1,4 @@
-/** Mails that are given up because of their age (RFC 5321 §4.5.4.1), and when a mail is tried again. */
+/** Expires messages by age (RFC 5321 §4.5.4.1), and schedules retries. */
 import { forgetMail } from './memory.ts';
 import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';

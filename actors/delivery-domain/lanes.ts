@@ -1,7 +1,8 @@
 /**
- * The queues of a hot domain. One actor runs on one node, so a domain to which more mail goes than a node can send has
- * several (`domains.<domain>.lanes`): its own, which takes all mail and hands most of it on, and its other lanes, which are led, and
- * sent from, wherever their shards are.
+ * Splits the queue of a busy domain into sub-queues, called lanes (`domains.<domain>.lanes`).
+ *
+ * An actor runs on one node, which limits its throughput. The domain's own queue accepts all mail and passes most of it on to
+ * the other lanes, each of which is sent from the node that leads its shard.
  *
  *     example.com      takes all mail, knows resends, lends places and permits (`site.ts`); sends its share
  *     example.com/2    sends what it was handed, with permits of example.com

@@ -1,6 +1,4 @@
-/**
- * What a delivery domain remembers: mails that it was given (a day at least, two at most), and the ledger (30 days).
- */
+/** The records that outlive a queue item: duplicate fingerprints (one to two days) and the in-doubt ledger (30 days). */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { siteOf } from './lanes.ts';
 import { deliveryDomains } from './protocol.ts';

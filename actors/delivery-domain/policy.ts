@@ -1,9 +1,8 @@
 /**
- * What the cluster's settings say about mail for one remote domain. Whoever asks a delivery domain brings it along, since
- * a handler cannot ask.
+ * Derives the delivery policy of one remote domain from the cluster settings.
  *
- * Promises: a setting that is missing or malformed counts as its default; never throws.
- * Leaves to others: what may be set (`settings/`).
+ * A handler cannot query the settings actor, so each request carries the policy. A missing or malformed setting counts as its
+ * default; nothing here throws. `settings/` validates values.
  */
 import { parseHostPort } from '../mail/host-port.ts';
 import { domainOf, lanesMax, siteOf } from './lanes.ts';

@@ -1,15 +1,15 @@
 /**
- * The delivery-domain actor: the queue of mail for one remote domain. Key: the domain in lower-case A-labels, or
- * `[192.0.2.1]` for an address literal. A hot domain has more than one (`lanes.ts`).
+ * The protocol of the delivery-domain actor: the outbound queue of one remote domain. Its key is the domain in lower-case
+ * A-labels, or `[192.0.2.1]` for an address literal. A busy domain has several queues (`lanes.ts`).
  *
  *     spool, edge -- enqueue --> [queue] <-- begin / finish -- courier -- SMTP --> remote server
  *                                   |            ^ announce: there is something to do
  *                                   +-- reports --> courier writes DSNs, which are ordinary mail
  *
- * A courier asks for work (`begin`): what it gets was committed as *begun* before the answer left. It asks again right
- * before each final dot (`confirm`), and tells what came of it (`finish`, which also brings the next mails). What is
- * begun and never finished enters the in-doubt ledger when its time is up, or when the courier that began it is gone.
- * A long attempt extends its time (`renew`) and reports finished recipients before it tries another server (`settle`).
+ * A courier requests work with `begin`; the attempts are committed before the response is sent. It calls `confirm` before each
+ * final dot, and reports results with `finish`, which also returns the next messages. An unfinished attempt enters the in-doubt
+ * ledger when its lease ends or its courier has restarted. A long attempt extends its lease (`renew`) and reports finished
+ * recipients before it tries another server (`settle`).
  */
 import { type BodyRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { DsnRequest, DsnWishes } from '../mail/dsn-wishes.ts';

@@ -1,4 +1,4 @@
-/** What can be asked of a delivery domain without changing it. */
+/** The read-only queries of a delivery domain. */
 import type { View } from '../../runtime/actor/actor.ts';
 import {
   type DeliveryDomainAnswers,

@@ -1,12 +1,12 @@
 /**
- * How deep and how old the queues of this node are, for its metrics: sums over all delivery domains, and the longest queues.
+ * The depth and age of this node's queues, for metrics: totals over all delivery domains, and the longest queues.
  *
  *     a commit -- changed --> unread --+-- a scrape reads some of them --> known domains --> sums
  *     after the start: a walk over all -+
  *
- * Promises: the mail that waited for the start goes before its count; a domain is read once after a start, and then only when it changed; a scrape reads at most `readsMax` of them
- * and both make room for other work in between; a domain whose queue is empty takes no memory; `ringpost_queue_complete`
- * says whether the sums are those of all domains.
+ * After a start, delivery has priority over counting. A domain is read once after a start and then only when it has changed. A
+ * scrape reads at most `readsMax` domains, and both the scrape and the first pass yield to other work. An empty queue takes no
+ * memory. `ringpost_queue_complete` tells whether the totals cover all domains.
  */
 import type { QueryRequest, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';

@@ -1,8 +1,8 @@
 /**
- * A delivery domain opened for one turn: its head, its items, and the counters that every change keeps right.
+ * A delivery domain opened for one turn: its head row, items and counters.
  *
- * Promises: an item is in exactly one state, its index row says the same as its state row, and the head's numbers are
- * those of the rows; `save` writes the head and sets the timer.
+ * An item is in exactly one state, its index row matches its state row, and the counters match the rows. `save` writes the head
+ * and sets the timer.
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { invariant } from '../../runtime/base/invariant.ts';

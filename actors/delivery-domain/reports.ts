@@ -1,6 +1,8 @@
 /**
- * What the sender must be told (RFC 3461 §4.1, RFC 3464). A report is a row until a courier has written the mail that
- * says it; nothing is said of a mail with a null reverse-path (RFC 5321 §4.5.5).
+ * Pending delivery status notifications (RFC 3461 §4.1, RFC 3464).
+ *
+ * A report is a row until a courier has submitted it as a message. A message with a null reverse-path gets none (RFC 5321
+ * §4.5.5).
  */
 import { wantsReport } from '../mail/dsn-wishes.ts';
 import type { DeliveryDomainNotice, DeliveryPolicy, RecipientResult, Report } from './protocol.ts';

@@ -1,4 +1,4 @@
-/** What came of an attempt, recipient by recipient, and what becomes of the item. */
+/** Applies the per-recipient results of an attempt to its queue item. */
 import { enterDoubt } from './doubt.ts';
 import { expire, isTooOld, retryMs, type Settled, warnOfDelay } from './expiry.ts';
 import { forgetMail } from './memory.ts';

@@ -1,9 +1,8 @@
 /**
- * What a delivery domain keeps: the keys of its rows, and what is in each.
+ * The stored rows of a delivery domain: their keys and values.
  *
- * An item is two rows: what never changes (envelope, recipients, prefix) and its state, so that an attempt writes a hundred
- * bytes and not the whole of it. Everything that is looked for by time has an index row of its own that begins with the
- * time; the queue is never passed through to find what is due.
+ * An item is two rows, one immutable (envelope, recipients, prefix) and one for its state, so that an attempt writes only about
+ * a hundred bytes. Each lookup by time has an index row that starts with the time, so finding due items never scans the queue.
  */
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';

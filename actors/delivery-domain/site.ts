@@ -1,9 +1,8 @@
 /**
- * A queue as a site: it lends places (dialogues at a time) and permits (attempts a minute) to queues that share its limits.
+ * A site is a queue that lends connection slots and rate permits to the queues that share its limits.
  *
- * Promises: what is lent and what the queue takes itself are counted as one; a place that nobody gives back is free again when
- * its time is up; who was refused is told when there is room.
- * Leaves to others: asking (couriers do, before they ask the borrower for mail).
+ * Loans and the site's own use count against the same limits. A slot that is not returned is freed when its lease ends. A
+ * refused borrower is notified when capacity is free. Couriers request the loan before they ask the borrower for mail.
  */
 import { keepDialogue } from './doubt.ts';
 import {

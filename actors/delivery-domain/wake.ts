@@ -1,9 +1,9 @@
 /**
- * When a delivery domain has to look at itself again, and when something may be tried now.
+ * Computes the next timer of a delivery domain, and whether its rate limit allows an attempt now.
  *
- * The rate limit is the generic cell rate algorithm (ITU-T I.371): attempts are due evenly, and one may come up to a second
- * early, which makes up for those that come late. So over time the rate is exact, and in any 60 s there is at most one
- * attempt, and those of one second, more than `perMinute`.
+ * The limit uses the generic cell rate algorithm (ITU-T I.371): attempts are evenly spaced, and one may start up to a second
+ * early to make up for late ones. The long-term rate is exact. Any 60 s exceed `perMinute` by at most one attempt plus those of
+ * one second.
  */
 import type { Queue } from './queue.ts';
 import type { HeadRow } from './rows.ts';

@@ -1,8 +1,8 @@
 /**
- * A courier asks for work, and tells what came of it.
+ * Hands jobs to a courier and records their results.
  *
- * Promises: an attempt is committed as begun before its job leaves; the policy's concurrency and rate hold for all
- * couriers together; a domain whose servers cannot be reached is tried by one dialogue with one mail at a time.
+ * An attempt is committed before its job is returned. The concurrency and rate limits hold across all couriers. An unreachable
+ * domain is probed with one connection and one message at a time.
  */
 import { age } from './age.ts';
 import { endLostDialogues, keepDialogue, timeOut } from './doubt.ts';

@@ -1,7 +1,7 @@
 /**
- * Makes key pairs, and names them.
+ * Generates and names DKIM key pairs.
  *
- * Promises: nothing waits for an RSA key (50 to 200 ms of a processor): it is made in Node's pool of threads.
+ * An RSA key takes 50 to 200 ms of CPU, so it is generated in Node's thread pool.
  */
 import { generateKeyPair } from 'node:crypto';
 import { promisify } from 'node:util';

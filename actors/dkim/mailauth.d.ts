@@ -1,4 +1,4 @@
-/** The part of mailauth that we use, for which it brings no types. `signature.ts` says why no more of it. */
+/** Types for mailauth's body hash, for which it ships none. `signature.ts` explains why its signer is not used. */
 declare module 'mailauth/lib/dkim/body/relaxed.js' {
   /** RFC 6376 §3.4.4 and §3.7: canonicalises a body and hashes it. */
   export class RelaxedHash {

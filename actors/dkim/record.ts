@@ -1,4 +1,4 @@
-/** The TXT record by which others check our signatures. */
+/** The TXT record with which receivers verify our signatures. */
 import type { NewDkimKey } from '../local-domain/protocol.ts';
 
 type PublicKey = Pick<NewDkimKey, 'algorithm' | 'publicKeyBase64'>;

@@ -1,9 +1,8 @@
 /**
- * The fields of a header in DKIM's relaxed form.
+ * Canonicalises header fields in DKIM's relaxed form. Never throws.
  *
- * Promises: never throws; bytes stay what they are, since all text here is Latin-1: a field in UTF-8 (RFC 6532) or in no
- * known charset is signed as it stands.
- * Leaves to others: where fields begin and end (`mail/header-fields.ts`).
+ * All text here is Latin-1, so bytes are preserved: a field in UTF-8 (RFC 6532) or in an unknown charset is signed unchanged.
+ * `mail/header-fields.ts` splits the header into fields.
  */
 import { type HeaderField, headerFields } from '../mail/header-fields.ts';
 

@@ -1,10 +1,9 @@
 /**
- * Signs mail that leaves: the keys of its domain, and the signatures made with them.
+ * Signs outbound mail with the active keys of a domain (RFC 6376, RFC 8463), in the caller's thread.
  *
- * Promises: runs where it is called, so an edge calls it in its own thread; a mail costs one look-up of keys in ten seconds
- * and domain, and 0.4 ms for both signatures of 10 KiB, nearly all of it RSA; the keys of `domainsMax` domains are kept at
- * most. A change of keys is heard of within ten seconds, which both records in the DNS outlast.
- * Leaves to others: which domain signs (the one of From, `routing/`), keys and their states (`local-domain/`).
+ * The keys of at most `domainsMax` domains are cached for ten seconds, so a key change takes effect within that time; both the
+ * old and the new DNS record outlast it. `routing/` chooses the signing domain (that of From), and `local-domain/` stores the
+ * keys.
  */
 import { createPrivateKey } from 'node:crypto';
 import { type OperationError, tryLater } from '../../runtime/base/errors.ts';

@@ -1,13 +1,12 @@
 /**
- * DKIM-Signature lines for one message: relaxed/relaxed, one for each key.
+ * Builds the DKIM-Signature fields of one message: relaxed/relaxed, one per key.
  *
- * Promises: the same input has the same RSA and Ed25519 signatures; the body is hashed once for all keys; a message without
- * From gets none, since no verifier would take it (RFC 6376 §5.4).
- * Leaves to others: whose keys (`sign.ts`).
+ * The same input gives the same RSA and Ed25519 signatures. The body is hashed once for all keys. A message without From is not
+ * signed, because no verifier would accept the signature (RFC 6376 §5.4).
  *
- * Of mailauth only the hash of bodies is used. Its `dkimSign` cannot name a field once more than it is there, and takes
- * 1.5 to 1.7 ms for a mail of 10 KiB with both keys, since it reads the private keys anew each time, where this takes 0.35
- * and the two bare signatures 0.33. Loading it costs each thread 100 ms and 31 MB; the hash alone 3 MB.
+ * Only mailauth's body hash is used. Its `dkimSign` cannot oversign, so a second From could be added in transit unnoticed. It
+ * also parses the private keys again for each message, which makes it over four times slower, and loading it costs each thread
+ * about ten times the memory. The tests verify our signatures with mailauth and opendkim.
  */
 import { createHash, type KeyObject, sign } from 'node:crypto';
 import { RelaxedHash } from 'mailauth/lib/dkim/body/relaxed.js';

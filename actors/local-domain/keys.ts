@@ -1,9 +1,8 @@
 /**
- * The DKIM keys of a domain: part of the local-domain actor.
+ * The DKIM keys of a domain, as part of the local-domain actor.
  *
- * Promises: at most one key of an algorithm signs, so that a mail has two signatures at most; a key that signs is not
- * removed.
- * Leaves to others: making keys and signing (`dkim/`), the records in the DNS (`actors/admin/dns/dns.ts`).
+ * At most one key per algorithm is active, so a message has at most two signatures. An active key cannot be removed. `dkim/`
+ * generates keys and signs, and `admin/dns/` prints their DNS records.
  */
 import type { Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';

@@ -1,8 +1,8 @@
 /**
- * The local-domain actor: a domain that we receive for.
+ * The local-domain actor: a domain for which this cluster accepts mail.
  *
- * Promises: `postmaster` leads somewhere from the first account on (RFC 5321 §4.5.1), as long as an account is left.
- * Leaves to others: where each address goes (`address/`), the list of all domains (`settings/`).
+ * `postmaster` has a target as long as the domain has an account (RFC 5321 §4.5.1). `address/` stores the target of each
+ * address, and `settings/` lists the domains.
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
