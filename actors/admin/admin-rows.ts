@@ -7,7 +7,7 @@ import { deadLettersAdmin } from './status/dead-letters.ts';
 import { dkimAdmin } from './domain/dkim.ts';
 import { dnsAdmin } from './dns/dns.ts';
 import { domainAdmin } from './domain/domain.ts';
-import { mailboxAdmin } from './mailbox/mailbox.ts';
+import { mailboxAdmin } from './mailbox/mailbox-cli.ts';
 import { mailboxImportFolders } from './mailbox/mailbox-import-folders.ts';
 import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
 import { queueAdmin } from './queue/queue-admin.ts';

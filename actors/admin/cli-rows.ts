@@ -1,17 +1,17 @@
 /** The mail subcommands in the order of the help, and a description of each command group. */
 import type { CliRow } from '../../runtime/cli/cli-row.ts';
-import { accountCli } from './account/account.ts';
+import { accountCli } from './account/account-cli.ts';
 import { accountImportCli } from './account/account-import.ts';
 import { accountSetCli } from './account/account-set.ts';
-import { addressCli } from './address/address.ts';
+import { addressCli } from './address/address-cli.ts';
 import { deadLettersCli } from './status/dead-letters.ts';
 import { dkimCli } from './domain/dkim.ts';
 import { dnsCli } from './dns/dns.ts';
 import { domainCli } from './domain/domain.ts';
-import { mailboxCli } from './mailbox/mailbox.ts';
+import { mailboxCli } from './mailbox/mailbox-cli.ts';
 import { mailboxExportCli } from './mailbox/mailbox-export.ts';
 import { mailboxImportCli } from './mailbox/mailbox-import.ts';
-import { queueCli } from './queue/queue.ts';
+import { queueCli } from './queue/queue-cli.ts';
 import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
 import { settingsCli } from './settings/settings.ts';

@@ -7,7 +7,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { type Address, parseAddress } from '../mail/address.ts';
 import { formatHostPort, type HostPort } from '../mail/host-port.ts';
-import { addAccount } from './account/account-life.ts';
+import { addAccount } from './account/account-lifecycle.ts';
 import { defaultQuotaBytes, readablePassword } from './account/account-admin.ts';
 import { targetOf } from './directory.ts';
 import { addDomain } from './domain/domain.ts';

@@ -7,8 +7,8 @@ import type { Random } from '../../../runtime/base/random.ts';
 import { accounts } from '../../account/protocol.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
-import { addAccount, passwordCredential, removeAccount } from './account-life.ts';
-import { mapBounded } from '../bounded.ts';
+import { addAccount, passwordCredential, removeAccount } from './account-lifecycle.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { emptyPassword } from '../codes.ts';
 import { accountOf, ask, listArgs, listPage, query, requireDomain, settingOf, targetOf } from '../directory.ts';
 

@@ -10,7 +10,7 @@ import { addresses, type AddressTarget, mailboxBehind } from '../../address/prot
 import { localDomains } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
-import { mapBounded } from '../bounded.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { addressOfAccount, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {
   accountOf,
@@ -54,7 +54,7 @@ export const addressAdd = adminRow({
     const { created } = await ask(context, addresses.ref(address.normalised), claim);
     // Behind the claim, since it tells the address at once when the mailbox is full; also on a repetition.
     await tellMailbox(context, target, 'addAddress', address);
-    // Again: a removal of an account that passed by meanwhile took it for a stray (`actors/admin/account/account-life.ts`).
+    // Again: a removal of an account that passed by meanwhile took it for a stray (`actors/admin/account/account-lifecycle.ts`).
     await ask(context, localDomains.ref(address.domain), reserve);
     return { address: address.normalised, created, targets: args.targets, elsewhere };
   },

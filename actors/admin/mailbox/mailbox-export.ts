@@ -5,7 +5,7 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { Folder } from '../../mailbox/protocol.ts';
 import { noSuchFolder, severalFolders } from '../codes.ts';
-import { decodeFrames, type Frame } from './frames.ts';
+import { decodeFrames, type Frame } from './message-frames.ts';
 import { isDirectoryTarget, openTarget } from './mail-files/mail-target.ts';
 import { mailFormats } from './mail-files/mail-source.ts';
 import { mailboxSummary } from './mailbox-admin.ts';

@@ -9,7 +9,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
-import { encodeFrameHead } from './frames.ts';
+import { encodeFrameHead } from './message-frames.ts';
 import { type MailFormat, mailFormats, readMail, type SourceItem } from './mail-files/mail-source.ts';
 import { importFolders, type SourceFolders } from './mailbox-import-folders.ts';
 import { ImportReport } from './mailbox-import-report.ts';

@@ -12,7 +12,7 @@ import { headerFacts } from '../../mail/header-facts.ts';
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import { mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
 import { mailboxOf, query } from '../directory.ts';
-import { decodeFrames, encodeFrameHead, type Frame } from './frames.ts';
+import { decodeFrames, encodeFrameHead, type Frame } from './message-frames.ts';
 import { messageBytes, requireFolder } from './mailbox-admin.ts';
 
 /** Appends of one batch that wait for their commit together: they share it. */

@@ -8,7 +8,7 @@ import {
   type QueueItem,
   type QueueSummary,
 } from '../../delivery-domain/protocol.ts';
-import { mapBounded } from '../bounded.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
 import {
@@ -24,7 +24,7 @@ import {
   queueSelection,
   queuesOf,
   readPage,
-} from './queue-reading.ts';
+} from './queue-pages.ts';
 
 export type ListedItem = { readonly domain: string } & QueueItem;
 

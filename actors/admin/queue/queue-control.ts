@@ -10,7 +10,7 @@ import { domainOf } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemFilter } from '../../delivery-domain/protocol.ts';
 import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
-import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-reading.ts';
+import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 
 const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute'] as const;

@@ -4,7 +4,7 @@ import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
-import type { QueueSelection } from './queue-reading.ts';
+import type { QueueSelection } from './queue-pages.ts';
 
 export const selectionOptions: readonly OptionSpec[] = [
   { flags: 'select by recipient domain', summary: 'for this domain' },

@@ -21,7 +21,7 @@ const send = adminRow({
   }),
   async run(context, args, upload) {
     // What composes, signs and commits is loaded by the node, not by each command.
-    const { sendMail } = await import('./send-mail.ts');
+    const { sendMail } = await import('./send-message.ts');
     const { mailId, resend } = await sendMail(context, args, upload);
     return { id: mailId, resend };
   },

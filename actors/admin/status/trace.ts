@@ -8,7 +8,7 @@ import { mailboxBehind } from '../../address/protocol.ts';
 import { deliveryDomains } from '../../delivery-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
-import { mapBounded } from '../bounded.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { noTrace } from '../codes.ts';
 import { query, targetOf } from '../directory.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile, stat, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { decodeFrames } from '../../../actors/admin/mailbox/frames.ts';
+import { decodeFrames } from '../../../actors/admin/mailbox/message-frames.ts';
 import { type ExportHead, mailboxExport } from '../../../actors/admin/mailbox/mailbox-transfer.ts';
 import { mailboxOf } from '../../../actors/admin/directory.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';

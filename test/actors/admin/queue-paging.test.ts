@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { queueAdmin } from '../../../actors/admin/queue/queue-admin.ts';
-import { queueCursor, readPage } from '../../../actors/admin/queue/queue-reading.ts';
+import { queueCursor, readPage } from '../../../actors/admin/queue/queue-pages.ts';
 import type { QueueItem } from '../../../actors/delivery-domain/protocol.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';

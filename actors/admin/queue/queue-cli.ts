@@ -16,7 +16,7 @@ import {
   queueShow,
   queueSummaries,
 } from './queue-admin.ts';
-import type { QueueCursor, QueuePage } from './queue-reading.ts';
+import type { QueueCursor, QueuePage } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 
 /** Row after row, a page of the node's at a time. */

@@ -10,7 +10,7 @@ import { domainOf, lanesMax } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
-import { mapBounded } from '../bounded.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';
 

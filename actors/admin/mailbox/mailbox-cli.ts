@@ -3,7 +3,7 @@ import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { quotaOption } from '../account/account.ts';
+import { quotaOption } from '../account/account-cli.ts';
 import {
   type ListedMessage,
   mailboxList,

@@ -20,7 +20,7 @@ import { addresses } from '../../address/protocol.ts';
 import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
-import { mapBounded } from '../bounded.ts';
+import { mapBounded } from '../map-bounded.ts';
 import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
 import { ask, query, domainEntries, domainPolicy, domainsOf, findEntry, targetOf } from '../directory.ts';
 
