@@ -94,7 +94,7 @@ void describe('queue: looking', () => {
   after(() => world.stop());
 
   void test('nothing waits, and the list says so', async () => {
-    assert.equal((await world.cli(['queue', 'list'])).text, 'Nothing waits.\n');
+    assert.equal((await world.cli(['queue', 'list'])).text, 'No queued messages.\n');
     assert.deepEqual(await world.json(['queue', 'list']), []);
     assert.deepEqual(await world.json(['queue', 'domains']), []);
   });

@@ -7,7 +7,6 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip, zstdDecompressSync } from 'node:zlib';
 import { detectEncoding } from '../../../../runtime/base/text-file.ts';
-import { saveAsUtf8 } from '../../../../runtime/cli/text-encoding.ts';
 import { ByteWindow } from './byte-window.ts';
 import { dovecotLz4Blocks, dovecotLz4Magic } from './dovecot-lz4.ts';
 import { messageBytesMax, UnreadableFile } from './file-message.ts';

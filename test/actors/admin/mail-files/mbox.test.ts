@@ -124,7 +124,7 @@ void test('mbox: a file that is none is refused by name', async () => {
   const reading = async (): Promise<void> => {
     for await (const _ of readMbox(sliced(Buffer.from('hello\n'), 10)));
   };
-  await assert.rejects(reading, /an mbox file begins with/);
+  await assert.rejects(reading, /does not begin with a "From " line/);
 });
 
 void test('line ends: CRLF is made of LF once, and undone', () => {
