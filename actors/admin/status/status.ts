@@ -11,7 +11,15 @@ import { domainOf } from '../../delivery-domain/lanes.ts';
 import { ifUnknown } from '../directory.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 
-/** What `core.inspect('status')` answers. */
+export interface StatusProblem {
+  /** Stable, for scripts. */
+  readonly code: string;
+  readonly what: string;
+  /** The fix. `cure` is its public name in JSON. */
+  readonly cure: string;
+}
+
+/** The result of `core.inspect('status')`. */
 export interface NodeStatus {
   readonly node: string;
   readonly version: string;
@@ -26,7 +34,7 @@ export interface NodeStatus {
   readonly pending: number;
   /** Of the shards that this node holds; in the admin API's answer of all, where all have a leader. */
   readonly deadLetters: number;
-  readonly problems: readonly { readonly what: string; readonly cure: string }[];
+  readonly problems: readonly StatusProblem[];
 }
 
 /** Mail that waits for other servers, of the first `queuesSummedMax` domains that have a queue. */
@@ -77,7 +85,7 @@ async function clusterSummary({ core }: AdminContext): Promise<ClusterSummary> {
 function deadLetterProblems(count: number): NodeStatus['problems'] {
   if (count === 0) return [];
   const what = `${count >= deadLettersCountedMax ? 'at least ' : ''}${formatPlural(count, 'dead letter')} to retry or drop`;
-  return [{ what, cure: 'ringpost dead-letters list' }];
+  return [{ code: 'deadLetters', what, cure: 'ringpost dead-letters list' }];
 }
 
 const nodeStatus = adminRow({
@@ -94,20 +102,28 @@ const nodeStatus = adminRow({
     ]);
     const deadLetters = letters?.length ?? status.deadLetters;
     const problems = [...status.problems, ...deadLetterProblems(deadLetters), ...cluster.problems];
-    return { ...status, deadLetters, problems, cluster: cluster.lines, queue, nowMs: context.clock.nowMs() };
+    return {
+      ...status,
+      deadLetters,
+      problems,
+      cluster: cluster.lines,
+      clusterHealth: cluster.health ?? null,
+      queue,
+      nowMs: context.clock.nowMs(),
+    };
   },
 });
 
 export const statusAdmin = [nodeStatus];
 
-export interface WholeStatus extends NodeStatus {
+export interface StatusScreen extends NodeStatus {
   readonly nowMs: number;
   readonly cluster: readonly string[];
   /** Null: not known now. */
   readonly queue: QueueNumbers | null;
 }
 
-export function formatStatus(status: WholeStatus): string {
+export function formatStatus(status: StatusScreen): string {
   const { problems } = status;
   const facts: [string, string][] = [
     [

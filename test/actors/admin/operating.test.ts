@@ -55,6 +55,10 @@ void describe('status, settings, dead letters, quick start', () => {
     const json = await world.json(['status']);
     assert.equal(json.startedAt, '2023-11-14T22:13:20.000Z');
     assert.equal(json.pending, 0);
+    assert.deepEqual(
+      [json.problems.map(({ code }: { code: string }) => code), json.clusterHealth],
+      [['deadLetters'], null],
+    );
   });
 
   void test('status has the lines of the cluster, its problems, and a queue that is not known when shards have no leader', async (t) => {
@@ -65,7 +69,10 @@ void describe('status, settings, dead letters, quick start', () => {
       },
       clusterSummary: () => ({
         lines: ['1 of 3 nodes alive', 'shards with three copies: 0 of 8'],
-        problems: [{ what: 'n2 dead since 14:03:07Z', cure: 'start it again' }],
+        problems: [
+          { code: 'nodeDown', nodes: ['n2'], shards: [], what: 'n2 dead since 14:03:07Z', cure: 'start it again' },
+        ],
+        health: { isHealthy: false, faultTolerance: 0 },
       }),
       actors: () => {
         throw tryLater('listIncomplete', 'the list would not be whole');
@@ -80,7 +87,10 @@ void describe('status, settings, dead letters, quick start', () => {
     assert.match(text, /! 2 dead letters to retry or drop/, 'those of this node, at least');
     assert.match(text, /! n2 dead since 14:03:07Z\n {2}fix: start it again\n$/);
     assert.doesNotMatch(text, /^ {2}shards /m);
-    assert.equal((await stopped.json(['status'])).queue, null);
+    const { queue, problems, clusterHealth } = await stopped.json(['status']);
+    assert.equal(queue, null);
+    assert.deepEqual([problems[1].code, problems[1].nodes], ['nodeDown', ['n2']]);
+    assert.deepEqual(clusterHealth, { isHealthy: false, faultTolerance: 0 });
   });
 
   void test('without a node on the directory it says so, with the cure', async () => {
