@@ -28,7 +28,7 @@ export const mailboxExportCli: readonly CliRow[] = [
     ],
     options: [
       { flags: '--format <name>', summary: `${mailFormats.join(', ')} (default: mbox)` },
-      { flags: 'export only this folder', summary: 'only one folder' },
+      { flags: '--folder <name>', summary: 'export only this folder' },
       { flags: '--as-received', summary: 'omit the headers that this server added (Return-Path, Received)' },
       { flags: '--progress', summary: 'show progress even when standard error is not a terminal' },
     ],

@@ -7,7 +7,7 @@ import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import type { QueueSelection } from './queue-pages.ts';
 
 export const selectionOptions: readonly OptionSpec[] = [
-  { flags: 'select by recipient domain', summary: 'for this domain' },
+  { flags: '--domain <domain>', summary: 'select by recipient domain' },
   { flags: '--id <id>', summary: 'select by message id or entry id' },
   { flags: '--sender <address>', summary: 'select by envelope sender; "<>" for bounces' },
   { flags: '--older <duration>', summary: 'select entries queued for at least this long, e.g. 2h' },

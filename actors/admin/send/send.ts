@@ -39,8 +39,8 @@ export const sendCli: readonly CliRow[] = [
       'once the message is stored durably. Sending the same message with the same Message-ID again within a day does not duplicate it.',
     options: [
       { flags: '--from <address>', summary: 'sender address, which also receives bounces' },
-      { flags: 'recipient addresses', summary: 'who gets it', isRepeatable: true },
-      { flags: 'subject line', summary: 'its subject' },
+      { flags: '--to <addresses...>', summary: 'recipient addresses', isRepeatable: true },
+      { flags: '--subject <text>', summary: 'subject line' },
       { flags: '--file <path>', summary: 'complete message to send (.eml)' },
     ],
     examples: [
