@@ -142,7 +142,7 @@ function stateCli(verb: 'activate' | 'retire', row: typeof dkimActivate, done: s
       const answer = await cli.node.call(row, keyOf(input));
       await cli.print(answer, ({ domain, changed, retired, active }) =>
         [
-          changed.length === 0 ? 'It was so already.' : 'Nothing changed.',
+          changed.length === 0 ? 'Nothing changed.' : `${done} ${changed.join(', ')} within ten seconds.`,
           ...(retired.length === 0 ? [] : [`Retired: ${retired.join(', ')}. Keep their DNS records for a week.`]),
           active.length === 0 ? `Mail from ${domain} is now unsigned.` : `Signing: ${active.join(', ')}`,
         ].join('\n'),

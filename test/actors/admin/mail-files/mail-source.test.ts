@@ -60,7 +60,7 @@ void test('Maildir: a linked folder is read once, and a link that cannot be foll
   await symlink('new', join(root, '.Work', 'new'));
   const { messages, missing } = await read(root);
   assert.deepEqual(messages, ['. top', 'Archive old', 'Work work']);
-  assert.match(missing.join('\n'), /^\.Old: ENOENT.*\n\.Work\/new: ELOOP.*this user may read it$/);
+  assert.match(missing.join('\n'), /^\.Old: ENOENT.*\n\.Work\/new: ELOOP.*this user may read it\.$/);
 });
 
 void test("Maildir: Dovecot's keywords are read per folder, and its subscriptions in both versions", async (t) => {
@@ -210,7 +210,7 @@ void test('a mixed directory: every file is read or reported, and --format selec
   const causes = [
     /^e\.pst: .*Outlook/,
     /^f\.eml: .*mail header/,
-    /^g\.mbox: .*begins with/,
+    /^g\.mbox: it does not begin with a "From " line/,
     /^h: .*without its first/,
     /UTF-8/,
   ];
@@ -225,7 +225,7 @@ void test('a mixed directory: every file is read or reported, and --format selec
 
 void test('an mbox with a damaged start is reported as missing mail, whatever its name', async (t) => {
   const root = await fileTree(t, { Inbox: 'overwritten', 'Inbox.msf': '', 'old.txt': `My mail\n${entry('one')}` });
-  assert.match((await read(root)).missing.join('\n'), /^Inbox: an mbox file begins.*\nold\.txt: an mbox file begins/);
+  assert.match((await read(root)).missing.join('\n'), /^Inbox: it does not begin with a "From " line.*\nold\.txt: it does not begin with a "From " line/);
 });
 
 void test('mbox and .eml files give the same messages however they were saved', async (t) => {
