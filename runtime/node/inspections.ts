@@ -69,6 +69,8 @@ async function status(facts: NodeFacts, startedAtMs: number) {
 }
 
 interface Problem {
+  /** Stable, for scripts that read `status --json`. */
+  readonly code: string;
   readonly what: string;
   readonly cure: string;
 }
@@ -77,12 +79,17 @@ function problems({ core, edges }: NodeFacts): Problem[] {
   const found: Problem[] = [];
   if (core.guard.isLow()) {
     found.push({
+      code: 'lowSpace',
       what: `the node rejects new mail and replicas: ${core.guard.describe()}`,
       cure: 'free up space on the disk of the data directory, or lower store.freeBytesMin',
     });
   }
   for (const name of edges.down) {
-    found.push({ what: `worker ${name} is down and is being restarted`, cure: 'see the log of this node' });
+    found.push({
+      code: 'workerDown',
+      what: `worker ${name} is down and is being restarted`,
+      cure: 'see the log of this node',
+    });
   }
   return found;
 }

@@ -225,7 +225,10 @@ void test('a mixed directory: every file is read or reported, and --format selec
 
 void test('an mbox with a damaged start is reported as missing mail, whatever its name', async (t) => {
   const root = await fileTree(t, { Inbox: 'overwritten', 'Inbox.msf': '', 'old.txt': `My mail\n${entry('one')}` });
-  assert.match((await read(root)).missing.join('\n'), /^Inbox: it does not begin with a "From " line.*\nold\.txt: it does not begin with a "From " line/);
+  assert.match(
+    (await read(root)).missing.join('\n'),
+    /^Inbox: it does not begin with a "From " line.*\nold\.txt: it does not begin with a "From " line/,
+  );
 });
 
 void test('mbox and .eml files give the same messages however they were saved', async (t) => {
