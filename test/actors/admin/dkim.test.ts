@@ -57,7 +57,7 @@ void describe('dkim list, rotate, activate, retire, remove', () => {
 
     assert.match((await world.cli(['dkim', 'remove', 'x.example', fresh])).err, /\[keyActive\]/);
     const removed = await world.cli(['dkim', 'remove', 'x.example', old]);
-    const [, until = ''] = /leave these records in the DNS until (\S+): /.exec(removed.text) ?? [];
+    const [, until = ''] = /keep these DNS records until (\S+): /.exec(removed.text) ?? [];
     const days = (Date.parse(until) - Date.now()) / 86_400_000;
     assert.ok(days > 6.9 && days <= 7, removed.text);
     assert.match(removed.text, new RegExp(`: ${old}-\\w+\\._domainkey\\.x\\.example, `));

@@ -97,7 +97,7 @@ void describe('status, settings, dead letters, quick start', () => {
     const empty = await mkdtemp(join(tmpdir(), 'ringpost-empty-'));
     const said = await say(['status', '--data', empty]);
     assert.equal(said.status, 1);
-    assert.match(said.err, new RegExp(`there is no node in ${empty}.*\\[notRunning\\]`));
+    assert.match(said.err, new RegExp(`There is no node in ${empty}.*\\[notRunning\\]`));
     const json = await say(['status', '--json', '--data', empty]);
     assert.equal(JSON.parse(json.err).error.code, 'notRunning');
     await rm(empty, { recursive: true });
