@@ -23,9 +23,9 @@ import type { Verdict } from './next-hops.ts';
 import { noReply, type Reply } from './reply.ts';
 import { Session } from './session.ts';
 import { Transaction, type TransactionEnd } from './transaction.ts';
-import { attemptResult, nowhere, type Place, stopping, wholeResult } from './verdicts.ts';
+import { attemptResult, nowhere, type Place, stopping, uniformResult } from './verdicts.ts';
 
-export interface DialogueDoors {
+export interface DialogueCallbacks {
   /** Never throws; false also when nobody could say it. */
   readonly confirm: (job: Job) => Promise<boolean>;
   readonly renew: LeaseOptions['renew'];
@@ -60,7 +60,7 @@ export interface DialogueContext {
 export class Dialogue {
   readonly #domain: string;
   readonly #context: DialogueContext;
-  readonly #doors: DialogueDoors;
+  readonly #callbacks: DialogueCallbacks;
   readonly #contents: Contents;
   #jobs: Job[] = [];
   readonly #leases: Leases;
@@ -87,13 +87,13 @@ export class Dialogue {
   #mailsOfConnection = 0;
   #mails = 0;
 
-  constructor(domain: string, context: DialogueContext, doors: DialogueDoors) {
+  constructor(domain: string, context: DialogueContext, callbacks: DialogueCallbacks) {
     this.#domain = domain;
     this.#context = context;
-    this.#doors = doors;
-    this.#contents = new Contents(context.core, context.limits.pieceBytes, doors.unreadable);
+    this.#callbacks = callbacks;
+    this.#contents = new Contents(context.core, context.limits.pieceBytes, callbacks.unreadable);
     const { clock, limits } = context;
-    this.#leases = new Leases({ clock, limits, leaseMs: doors.attemptMsMax, renew: doors.renew });
+    this.#leases = new Leases({ clock, limits, leaseMs: callbacks.attemptMsMax, renew: callbacks.renew });
   }
 
   async run(first: readonly Job[]): Promise<void> {
@@ -119,9 +119,9 @@ export class Dialogue {
 
   /** Mails that it may ask for. */
   #roomLeft(): number {
-    if (this.#isClosedThere || this.#verdict !== null || this.#stop !== null || !this.#doors.mayGoOn()) return 0;
+    if (this.#isClosedThere || this.#verdict !== null || this.#stop !== null || !this.#callbacks.mayGoOn()) return 0;
     const inHand = this.#jobs.length + (this.#sending === null ? 0 : 1);
-    return Math.max(0, this.#doors.mailsPerConnection() - this.#mailsOfConnection - inHand);
+    return Math.max(0, this.#callbacks.mailsPerConnection() - this.#mailsOfConnection - inHand);
   }
 
   /** Silent: a server is waited for that did not say anything for so long, and may be cut off without doubt. */
@@ -156,7 +156,7 @@ export class Dialogue {
       this.#sending = null;
       this.#leases.drop(job);
       this.#contents.drop(job);
-      this.#doors.ended(job, result);
+      this.#callbacks.ended(job, result);
       this.#note(result);
     }
   }
@@ -186,7 +186,7 @@ export class Dialogue {
       // One mail may be at fault; where the next one fares no better, it is the server.
       const isOfMail = hadSession && !this.#isCutOff;
       this.#isCutOff ||= hadSession;
-      return wholeResult(job, outcome, reply, isOfMail ? { ...place(), hadSession } : place());
+      return uniformResult(job, outcome, reply, isOfMail ? { ...place(), hadSession } : place());
     };
     for (;;) {
       if (this.#stop === stopping) return attemptResult(job, [], place());
@@ -199,7 +199,7 @@ export class Dialogue {
       const loading = this.#contents.load(job);
       this.#contents.loadAhead(this.#jobs);
       const content = await loading;
-      if (content === null) return wholeResult(job, 'deferred', unreadable, place());
+      if (content === null) return uniformResult(job, 'deferred', unreadable, place());
       const session = await this.#sessionFor(job);
       if (!(session instanceof Session)) {
         const isSecond = this.#isCutOff;
@@ -215,7 +215,7 @@ export class Dialogue {
       this.#begun = null;
       const isBegun = begun?.job === job && begun.session === session;
       const offered = await this.#contentFor(session, job, content);
-      if (offered === null) return wholeResult(job, 'deferred', unreadable, place());
+      if (offered === null) return uniformResult(job, 'deferred', unreadable, place());
       const transaction = isBegun ? begun.transaction : this.#transaction(session, job, offered);
       const end = await this.#complete(transaction, job, () => this.#beginNext(session, job));
       if (!end.isUntouched) {
@@ -234,18 +234,18 @@ export class Dialogue {
   }
 
   #transaction(session: Session, job: Job, content: MailContent): Transaction {
-    const limits = stepLimits(this.#context.limits, this.#doors.attemptMsMax(), content.sizeBytes);
+    const limits = stepLimits(this.#context.limits, this.#callbacks.attemptMsMax(), content.sizeBytes);
     return new Transaction(session, job, content, limits);
   }
 
   async #complete(transaction: Transaction, job: Job, behindDot?: () => void): Promise<TransactionEnd> {
     const end = await transaction.finish({
-      confirm: async () => (await this.#doors.confirm(job)) && this.#leases.hasTime(job),
+      confirm: async () => (await this.#callbacks.confirm(job)) && this.#leases.hasTime(job),
       dotGoesOut: () => {
         this.#isDotOut = true;
         behindDot?.();
       },
-      unreadable: (error) => this.#doors.unreadable(job, error),
+      unreadable: (error) => this.#callbacks.unreadable(job, error),
     });
     this.#isDotOut = false;
     return end;
@@ -265,7 +265,7 @@ export class Dialogue {
       dialer = next;
       if (rest.recipients.length < result.recipients.length) {
         // Committed first: if this node died at the next server, the queue would send to these recipients again.
-        if (!(await this.#doors.settle(job, result))) break;
+        if (!(await this.#callbacks.settle(job, result))) break;
         result = { ...result, recipients: result.recipients.filter(isDeferred), hadSession: true };
       }
       this.#leave();
@@ -316,7 +316,7 @@ export class Dialogue {
   }
 
   async #sessionFor(job: Job): Promise<Session | Verdict> {
-    const leg: Leg = { route: job.route, source: job.source, way: this.#doors.way() };
+    const leg: Leg = { route: job.route, source: job.source, way: this.#callbacks.way() };
     if (this.#dialer === null || !isSameLeg(leg, this.#dialer.leg)) {
       this.#leave();
       const way = job.route === null ? leg.way : rerouted(job.route, leg.way);
@@ -337,7 +337,7 @@ export class Dialogue {
     this.#openingSinceMs = null;
     if (session instanceof Session) {
       this.#session = session;
-      this.#doors.reached();
+      this.#callbacks.reached();
       if (this.#over !== null) session.end(this.#over);
     }
     return session;
@@ -353,7 +353,7 @@ export class Dialogue {
 
   #dialerContext(): DialerContext {
     const { dialer, clock, hostname, isLoopback } = this.#context;
-    const limits = stepLimits(this.#context.limits, this.#doors.attemptMsMax(), 0);
+    const limits = stepLimits(this.#context.limits, this.#callbacks.attemptMsMax(), 0);
     const holds = (cut: (() => void) | null): void => {
       this.#cutOpen = cut;
     };
@@ -400,7 +400,7 @@ export class Dialogue {
   async #finish(mailsMax: number): Promise<readonly Job[]> {
     const results = this.#results;
     this.#results = [];
-    const work = await this.#doors.finish(results, mailsMax);
+    const work = await this.#callbacks.finish(results, mailsMax);
     if (work === null || work.dialogue === null) this.#isClosedThere = true;
     return work?.jobs ?? [];
   }

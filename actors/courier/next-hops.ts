@@ -16,10 +16,10 @@ import type { Answer, MxRecord, Resolver } from './resolver.ts';
 export interface OwnNames {
   readonly hostname: string;
   /** Where this node takes mail itself, one row an address. */
-  readonly listening: readonly Door[];
+  readonly listening: readonly OwnListener[];
 }
 
-export interface Door {
+export interface OwnListener {
   readonly ip: string;
   readonly port: number;
   /** From us, too: it is for proxies on this machine. */
@@ -38,7 +38,7 @@ export interface Listening {
 export function doorsOf(
   listening: readonly Listening[],
   own: readonly { readonly address: string; readonly family: string }[],
-): Door[] {
+): OwnListener[] {
   return listening.flatMap(({ host, port, proxiesTrusted }) => {
     const all = own.filter(({ family }) => host === '::' || family === 'IPv4').map(({ address }) => address);
     return (host === '::' || host === '0.0.0.0' ? all : [host]).map((ip) => {
@@ -134,13 +134,14 @@ async function hopsOf(domain: string, records: readonly MxRecord[], context: Hop
   };
 }
 
-/** New mail for a domain of ours never comes here; what was queued before it was one is handed in at our own door. */
+/** New mail for a domain of ours never comes here; what was queued before it was one is handed in at our own listener. */
 async function itIsUs(domain: string, { isOurs, own }: HopContext): Promise<Route<NextHop[]>> {
   try {
     if (await isOurs(domain)) {
-      const doors = own.listening.filter(({ wantsProxyLine }) => wantsProxyLine !== true);
-      const door = doors.find(({ ip }) => ip === '127.0.0.1') ?? doors[0];
-      if (door !== undefined) return { ok: true, value: [{ host: door.ip, port: door.port, isOwnListener: true }] };
+      const listeners = own.listening.filter(({ wantsProxyLine }) => wantsProxyLine !== true);
+      const listener = listeners.find(({ ip }) => ip === '127.0.0.1') ?? listeners[0];
+      if (listener !== undefined)
+        return { ok: true, value: [{ host: listener.ip, port: listener.port, isOwnListener: true }] };
       if (own.listening.length > 0) {
         const fix = 'add a listener without proxyProtocol to smtp.listen, or set a route';
         return deferred(

@@ -25,7 +25,7 @@ import type { CourierLimits } from './limits.ts';
 import { Loan } from './loan.ts';
 import { partsOf } from './parts.ts';
 
-export interface QueueDeskOptions {
+export interface QueueClientOptions {
   readonly core: CoreApi;
   readonly courier: CourierId;
   readonly principal: Principal;
@@ -50,9 +50,9 @@ export interface Begun {
 }
 
 export class QueueClient {
-  readonly #o: QueueDeskOptions;
+  readonly #o: QueueClientOptions;
 
-  constructor(options: QueueDeskOptions) {
+  constructor(options: QueueClientOptions) {
     this.#o = options;
   }
 

@@ -27,7 +27,7 @@ export interface ReportMail {
 /** Accepts it as a mail of its own, with `notify` never. @throws {OperationError} */
 export type SubmitReport = (mail: ReportMail) => Promise<unknown>;
 
-export interface ReportDeskOptions {
+export interface ReportClientOptions {
   readonly core: CoreApi;
   readonly clock: Clock;
   readonly limits: CourierLimits;
@@ -47,7 +47,7 @@ interface Task {
 }
 
 export class ReportClient {
-  readonly #o: ReportDeskOptions;
+  readonly #o: ReportClientOptions;
   /** By domain: ids of what waits or is being written. */
   readonly #inHand = new Map<string, Set<string>>();
   #count = 0;
@@ -55,7 +55,7 @@ export class ReportClient {
   #running = 0;
   #isStopping = false;
 
-  constructor(options: ReportDeskOptions) {
+  constructor(options: ReportClientOptions) {
     this.#o = options;
   }
 

@@ -35,7 +35,7 @@ interface Envelope {
   readonly data: Reply | null;
 }
 
-export interface TransactionDoors {
+export interface TransactionCallbacks {
   /** Whether the attempt still stands: asked right before the dot. Never throws. */
   readonly confirm: () => Promise<boolean>;
   /** The dot is being written: the next mail's envelope may follow in the same packet. */
@@ -71,10 +71,10 @@ export class Transaction {
     if (this.#offered.length > 0) this.#envelope ??= this.#exchange();
   }
 
-  async finish(doors: TransactionDoors): Promise<TransactionEnd> {
+  async finish(callbacks: TransactionCallbacks): Promise<TransactionEnd> {
     this.begin();
     const { results, isUntouched } =
-      this.#envelope === null ? { results: [], isUntouched: false } : await this.#offer(this.#envelope, doors);
+      this.#envelope === null ? { results: [], isUntouched: false } : await this.#offer(this.#envelope, callbacks);
     let next = 0;
     const all = this.#job.recipients.map(({ address }, at) => {
       const refusal = this.#refusals[at] ?? null;
@@ -83,7 +83,7 @@ export class Transaction {
     return { results: all, isUntouched, isAborted: this.#isAborted };
   }
 
-  async #offer(envelope: Promise<Envelope>, doors: TransactionDoors): Promise<OfferEnd> {
+  async #offer(envelope: Promise<Envelope>, callbacks: TransactionCallbacks): Promise<OfferEnd> {
     const session = this.#session;
     const { mail, recipients, data: early } = await envelope;
     if (!isPositive(mail)) {
@@ -107,7 +107,7 @@ export class Transaction {
       const reply = data.code >= 200 && data.code < 400 ? session.endedBy! : data;
       return this.#ended(recipients, reply, reply.code === 0 || reply.code === 421);
     }
-    return this.#ended(recipients, ...(await this.#send(doors)));
+    return this.#ended(recipients, ...(await this.#send(callbacks)));
   }
 
   async #exchange(): Promise<Envelope> {
@@ -136,7 +136,7 @@ export class Transaction {
   }
 
   /** The reply to the dot, what it means where there is none, and whether the mail is untouched. */
-  async #send({ confirm, dotGoesOut, unreadable }: TransactionDoors): Promise<[Reply, boolean, 'inDoubt' | null]> {
+  async #send({ confirm, dotGoesOut, unreadable }: TransactionCallbacks): Promise<[Reply, boolean, 'inDoubt' | null]> {
     const session = this.#session;
     const wire = new WireBytes();
     const lineLimit = new LineLimit();

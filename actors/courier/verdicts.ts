@@ -18,7 +18,12 @@ export function attemptResult(job: Job, recipients: readonly RecipientResult[], 
 }
 
 /** All recipients alike. */
-export function wholeResult(job: Job, outcome: RecipientResult['outcome'], reply: Reply, place: Place): AttemptResult {
+export function uniformResult(
+  job: Job,
+  outcome: RecipientResult['outcome'],
+  reply: Reply,
+  place: Place,
+): AttemptResult {
   return attemptResult(
     job,
     job.recipients.map(({ address }) => resultOf(address, reply, outcome)),

@@ -16,7 +16,7 @@ export interface MailToSend {
   readonly subject: string | null;
 }
 
-interface WholeMail {
+interface CompleteMessage {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly isInternational: boolean;
 }
@@ -28,7 +28,7 @@ export async function sendMail(
   content: Uint8Array,
 ): Promise<{ readonly mailId: string; readonly resend: boolean }> {
   const sender = parseSender(from).normalised;
-  const { bytes, isInternational } = await wholeMail(context, { from, to, subject }, content);
+  const { bytes, isInternational } = await completeMessage(context, { from, to, subject }, content);
   const locals = [sender, ...to].map((address) => address.slice(0, address.lastIndexOf('@')));
   return await submit(context, {
     reversePath: sender,
@@ -44,7 +44,7 @@ export async function sendMail(
   });
 }
 
-async function wholeMail(context: AdminContext, mail: MailToSend, content: Uint8Array): Promise<WholeMail> {
+async function completeMessage(context: AdminContext, mail: MailToSend, content: Uint8Array): Promise<CompleteMessage> {
   const { clock, random, hostname } = context;
   const [nowMs, id] = [clock.nowMs(), timeOrderedId(clock.nowMs(), random)];
   const messageId = `${id}@${hostname}`;

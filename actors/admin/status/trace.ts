@@ -24,7 +24,7 @@ export interface InspectedEvent {
   readonly detail: Readonly<Record<string, string | number | boolean | null>>;
 }
 
-export interface MailStory {
+export interface MessageTrace {
   readonly mailId: string;
   /** False: some shards did not answer, and what they know is missing. */
   readonly isWhole: boolean;
@@ -48,7 +48,7 @@ const outboundWords: Readonly<Record<string, (domain: string) => string>> = {
   rerouted: (domain) => `route to ${domain} changed`,
 };
 
-const storiesAtOnceMax = 8;
+const tracesAtOnceMax = 8;
 /** Mails that a Message-ID may name: a resend after a day, a mail to several spools. */
 const foundMax = 20;
 /** All events may have to be read. Less than an inspection may take. */
@@ -59,16 +59,16 @@ const trace = adminRow({
   permission: 'trace.read',
   summary: 'Trace a message, or the latest messages of an address',
   args: z.strictObject({ subject: z.string().min(1).max(1_000), limit: z.int().min(1).max(100) }),
-  async run(context, { subject, limit }): Promise<readonly MailStory[]> {
+  async run(context, { subject, limit }): Promise<readonly MessageTrace[]> {
     const mailIds = await mailIdsOf(context, subject, limit);
-    const tell = (isWhole: boolean): Promise<readonly MailStory[]> =>
-      mapBounded(mailIds, storiesAtOnceMax, (mailId) => storyOf(context, mailId, isWhole));
-    const stories = await tell(true).catch((error: unknown) => {
+    const tell = (isWhole: boolean): Promise<readonly MessageTrace[]> =>
+      mapBounded(mailIds, tracesAtOnceMax, (mailId) => traceOf(context, mailId, isWhole));
+    const traces = await tell(true).catch((error: unknown) => {
       // During an outage a partial trace is useful, as long as it is marked as partial.
       if (error instanceof OperationError && error.code === 'listIncomplete') return tell(false);
       throw error;
     });
-    const known = stories.filter((story) => story.events.length > 0);
+    const known = traces.filter((one) => one.events.length > 0);
     if (known.length === 0) throw noTrace(subject);
     return known;
   },
@@ -119,7 +119,7 @@ function addressOrNull(text: string): Address | null {
   }
 }
 
-async function storyOf(context: AdminContext, mailId: string, isWhole: boolean): Promise<MailStory> {
+async function traceOf(context: AdminContext, mailId: string, isWhole: boolean): Promise<MessageTrace> {
   const events = (await context.core.inspect('events', { subject: mailId, isWhole })) as readonly InspectedEvent[];
   const inOrder = [...events].sort((a, b) => a.atMs - b.atMs);
   return {
@@ -133,7 +133,7 @@ async function storyOf(context: AdminContext, mailId: string, isWhole: boolean):
 
 const inPart = '  This trace may be incomplete: some shards are unavailable. See "ringpost cluster status".';
 
-function formatStory({ mailId, isWhole, events }: MailStory): string {
+function formatTrace({ mailId, isWhole, events }: MessageTrace): string {
   const width = Math.max(...events.map(({ kind }) => kind.length));
   const lines = events.map(({ at, kind, actor, key, detail }) => {
     const words = actor === deliveryDomains.kind ? outboundWords[kind]?.(key) : undefined;
@@ -163,8 +163,8 @@ export const traceCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli, input) {
       const limit = Math.min(100, input.wholeNumber('last', 1) ?? 10);
-      const stories = await cli.node.call(trace, { subject: input.argument('id-or-address'), limit });
-      await cli.print(stories, (all) => all.map(formatStory).join('\n\n'));
+      const traces = await cli.node.call(trace, { subject: input.argument('id-or-address'), limit });
+      await cli.print(traces, (all) => all.map(formatTrace).join('\n\n'));
     },
   },
 ];

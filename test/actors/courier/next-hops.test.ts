@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test, type TestContext } from 'node:test';
-import { type Door, doorsOf } from '../../../actors/courier/next-hops.ts';
+import { type OwnListener, doorsOf } from '../../../actors/courier/next-hops.ts';
 import { dnsResolver } from '../../../actors/courier/resolver.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -131,7 +131,7 @@ void test('a domain that has moved here waits while nobody can say so, or the no
 });
 
 void test('a domain that has moved here: a door that wants a PROXY line from us is none for its mail', async (t) => {
-  const listening: Door[] = [];
+  const listening: OwnListener[] = [];
   const world = await courierWorld(t, { listening });
   const other = await world.remote('other.example', {}, { ip: '127.0.4.1' });
   world.dns.zone.set('MX there.example', ['10 here.example']);
