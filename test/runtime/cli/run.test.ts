@@ -47,7 +47,7 @@ void test('a socket path that is too long for the system is refused with the cur
 void test('account remove asks a person first, and does nothing without the word', async () => {
   const said = await say(['account', 'remove', 'ann@x.example', '--data', 'nowhere'], 'no\n', true);
   assert.equal(said.status, 1);
-  assert.match(said.err, /type the address: .*\[notConfirmed\]/s);
+  assert.match(said.err, /Type the address to confirm: .*\[notConfirmed\]/s);
 });
 
 void test('tables: aligned by the widest of the first rows, and safe for a terminal', async () => {
