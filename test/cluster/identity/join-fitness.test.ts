@@ -32,7 +32,7 @@ void test('a wrong clock and a version that does not fit are refused with the cu
   for (const [meshProtocol, message] of [
     [[2, 3], /too new to communicate with n1/],
     [[0, 0], /too old to communicate with n1/],
-    ['any', /no request to join/],
+    ['any', /Invalid join request/],
   ] as const) {
     await assert.rejects(answerJoin({ ...request, facts: { ...request.facts, meshProtocol } }, member), { message });
   }
