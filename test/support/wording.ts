@@ -3,7 +3,7 @@
  * After rewording one of these messages, change it here.
  */
 export const wording = {
-  quickstartReady: /in another terminal/i,
+  quickstartReady: /another terminal/,
   waitingForNodes: /wait(s|ing) for (the )?other/,
   settingDeferred: (key: string): RegExp => new RegExp(`${key} will be set when enough other nodes are running`),
   corruption: /damaged|checksum|corrupt/i,
