@@ -46,7 +46,7 @@ function namesOfErrorCode(code: string): string[] {
   ];
 }
 
-const errorConstructors = new Set(['refused', 'tryLater']);
+const errorConstructors = new Set(['refused', 'tryLater', 'refusal']);
 
 /** Error codes have no table, so they are read from the syntax trees of all product files. */
 function errorCodes(): string[] {
