@@ -8,7 +8,8 @@ import { anchorsOf, examplesOf, inlineCodeOf, manualPages, relativeLinksOf } fro
 
 const repository = readRepository();
 const pages = manualPages(repository);
-const markdownFiles = repository.files.filter(({ path }) => path.endsWith('.md'));
+/** Notes on stored test data may name files of the version that wrote the data. */
+const markdownFiles = repository.files.filter(({ path }) => path.endsWith('.md') && !path.startsWith('test/data/'));
 const fileAt = (path: string): SourceFile | undefined => repository.files.find((file) => file.path === path);
 const exists = (path: string): boolean =>
   repository.files.some((file) => file.path === path || file.path.startsWith(path.replace(/\/?$/, '/')));

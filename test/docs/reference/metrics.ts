@@ -1,0 +1,15 @@
+/** The reference of metrics, from the table that `/metrics` uses. */
+import { metrics } from '../../../runtime/composition/metrics.ts';
+import { describeMetrics } from '../../../runtime/observe/metrics.ts';
+import { code, page, table } from './page.ts';
+
+export function metricsPage(): string {
+  const rows = [...describeMetrics(metrics)]
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, type, label, help }) => [code(name), type, label ? code(label) : '', help]);
+  return page('Metrics', [
+    'Each node serves its own metrics at `/metrics` on `http.listen`, in the Prometheus text format. Every series also has the label\n' +
+      '`node`. Counters start at zero when the node starts. [Monitoring](../monitoring.md) says which ones to alert on.',
+    table(['metric', 'type', 'label', 'meaning'], rows),
+  ]);
+}
