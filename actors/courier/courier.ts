@@ -11,7 +11,7 @@ import type { Principal } from '../../runtime/actor/actor.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
-import type { SourceAddress } from '../../runtime/config/sources.ts';
+import type { SourceAddress } from './config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { domainOf } from '../delivery-domain/lanes.ts';

@@ -5,7 +5,7 @@
  * the default address is used, so that mail does not wait for another node.
  */
 import { isIP } from 'node:net';
-import type { SourceAddress } from '../../runtime/config/sources.ts';
+import type { SourceAddress } from './config.ts';
 
 export class Sources {
   readonly #pools = new Map<string, string[]>();

@@ -5,9 +5,6 @@ import { badFile } from './codes.ts';
 
 const encodingFix = 'save it as UTF-8.';
 
-/** The same advice, to follow the reason why a file was skipped. */
-export const saveAsUtf8 = 'Save it as UTF-8';
-
 /**
  * Removes a BOM and converts UTF-16 to UTF-8. Other bytes are returned unchanged.
  * @param source the file name, for errors

@@ -1,7 +1,7 @@
 /**
- * What is counted on hot paths: plain numbers in memory, without a library.
+ * Counters and histograms for hot paths: plain numbers in memory, without a library.
  *
- * Leaves to others: which metrics there are (`metric-table.ts`), how they are shown (`metrics.ts`).
+ * Leaves to others: declaring metrics (`metric-table.ts`) and reporting them (`metrics.ts`).
  */
 
 /** One number that only grows. */

@@ -5,9 +5,8 @@ import { checkRecords } from '../../../actors/admin/dns/dns-check.ts';
 import { dnsLookup } from '../../../actors/admin/dns/dns-lookup.ts';
 import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from '../../../actors/admin/dns/dns-records.ts';
 import type { DkimKeyFacts } from '../../../actors/local-domain/protocol.ts';
-import { configKeys } from '../../../runtime/config/keys.ts';
-import { loadConfig } from '../../../runtime/config/load.ts';
-import { isOpenToMail } from '../../../runtime/config/listeners.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
+import { isOpenToMail } from '../../../actors/edge/config.ts';
 import { type FakeDns, startFakeDns } from '../../support/fake-dns.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
@@ -315,7 +314,8 @@ void describe('dns --check against a name server', () => {
   });
 
   void test('a node that others cannot bring mail to says so, with and without --check', async (t) => {
-    const isOpen = (listen: string) => isOpenToMail(loadConfig({ sets: [`smtp.listen=${listen}`] }).config.smtp.listen);
+    const isOpen = (listen: string) =>
+      isOpenToMail(configSchema.load({ sets: [`smtp.listen=${listen}`] }).config.smtp.listen);
     assert.deepEqual(['off', '127.0.0.1:2525', ':2525', '127.0.0.1:25'].map(isOpen), [false, false, false, false]);
     assert.deepEqual([':25', '127.0.0.1:2525, 192.0.2.7:25'].map(isOpen), [true, true]);
 
@@ -336,7 +336,8 @@ void describe('dns --check against a name server', () => {
     await world.cli(['set', 'relay', 'smtp.example.net:587']);
     assert.doesNotMatch((await world.cli(['dns', 'x.example'])).text, note);
     for (const key of ['relay', 'domains.example.net.source']) await world.cli(['set', key, '--default']);
-    const { does } = configKeys({ hostname: 'mail.test', cores: 1 }).find(({ key }) => key === 'courier.sources') ?? {};
+    const { does } =
+      configSchema.keys({ hostname: 'mail.test', cores: 1 }).find(({ key }) => key === 'courier.sources') ?? {};
     assert.match(does ?? '', /SPF/);
   });
 

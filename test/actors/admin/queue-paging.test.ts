@@ -12,6 +12,7 @@ import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { directoryOf } from '../../runtime/store/temporary-directory.ts';
+import { configSchema } from '../../../runtime/composition/config.ts';
 
 const itemOf = (number: number): QueueItem => ({
   itemId: String(number).padStart(26, '0'),
@@ -70,7 +71,7 @@ async function listed(
     isInTerminal: false,
     environment: {},
   };
-  const spec = { rows: mailCliRows, nouns: mailNouns, version: '1', io, ...chance };
+  const spec = { configSchema, rows: mailCliRows, nouns: mailNouns, version: '1', io, ...chance };
   const status = await runCli(['queue', 'list', ...words, '--data', data], spec);
   await api.stop(0);
   assert.equal(status, 0);
