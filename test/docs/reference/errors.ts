@@ -34,7 +34,7 @@ const descriptions: Readonly<Record<string, string>> = {
   badPasswordHash: 'Says why the password hash cannot be used.',
   badRequest: 'Names the invalid part of the request.',
   badToken: 'Says what is wrong with the join token.',
-  workerLost: 'Names the worker thread that stopped.',
+  workerLost: 'Says why a worker thread ended while it was starting.',
   wrongUsage: 'Names the wrong or missing argument of the command.',
 };
 
