@@ -4,12 +4,12 @@ import type { Logger } from '../../runtime/observe/logger.ts';
 import type { ClusterEvents } from '../cluster.ts';
 import type { StatusReporter } from '../admin/status/status-reporter.ts';
 
-type ToldEvents = Pick<
+type LoggedEvents = Pick<
   ClusterEvents,
   'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led'
 >;
 
-export function toldEvents(log: Logger, reporting: StatusReporter): ToldEvents {
+export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEvents {
   return {
     refused: (from, what, err) => {
       if (!reporting.refusedFrame(from, what)) return;

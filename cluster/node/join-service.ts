@@ -31,14 +31,14 @@ const againMs = 1_000;
 
 export class JoinService {
   readonly #o: JoinServiceOptions;
-  /** Takes what a joiner posted. */
-  readonly door: ReturnType<typeof openJoinEndpoint>;
+  /** Answers a join request. */
+  readonly endpoint: ReturnType<typeof openJoinEndpoint>;
   #cancel = (): void => undefined;
 
   constructor(options: JoinServiceOptions) {
     this.#o = options;
     const { commands, clock, log, identity, planOf, staleToken } = options;
-    this.door = openJoinEndpoint({
+    this.endpoint = openJoinEndpoint({
       commands,
       clock,
       planOf,

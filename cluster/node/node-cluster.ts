@@ -19,40 +19,70 @@ import type { Readings } from '../../runtime/observe/metric-table.ts';
 import { type AboutNode, aboutNode } from '../membership/node-description.ts';
 import { Cluster } from '../cluster.ts';
 import { linkCut } from '../membership/codes.ts';
-import { dialled } from './peer-addresses.ts';
 import { EvictionDetector } from './eviction-detector.ts';
 import { Gossip } from '../membership/gossip/gossip.ts';
 import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
 import { seedLookup } from '../membership/gossip/seed-lookup.ts';
-import { servedAlone } from './single-node-ready.ts';
 import { Seeds } from '../membership/gossip/seeds.ts';
 import { AuthorityKeeper } from '../identity/authority-keeper.ts';
 import { foundCluster, openIdentity, settleFounding } from '../identity/founding.ts';
-import { type Identity, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
+import { type Identity, type MemberAddress, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { rememberedOf } from '../identity/remembered-map.ts';
 import { JoinService } from './join-service.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
-import type { CopySettings, NodeClusterOptions } from './node-cluster-options.ts';
 import { mailHostsOf } from '../membership/metadata/duties.ts';
 import { judgeFeatures, ownFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
 import { FreeSpaceWatch } from '../placement/free-space-watch.ts';
-import { SpareCopies } from '../admin/status/spare-copies.ts';
+import { SpareReplicaMonitor } from '../admin/status/spare-replica-monitor.ts';
 import { MetadataClient } from '../membership/metadata-client.ts';
 import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-promotion.ts';
 import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
 import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
 import { readingsOf } from './readings.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
-import { toldEvents } from './event-logging.ts';
+import { loggedEvents } from './event-logging.ts';
 import { clusterApi } from '../admin/api.ts';
 import { clusterPort } from '../../runtime/node/cluster-port.ts';
+import type { ActorKind } from '../../runtime/actor/actor.ts';
+import type { ClusterConfig } from '../membership/config.ts';
+import type { Logger } from '../../runtime/observe/logger.ts';
+import { metadataShard } from '../../runtime/actor/shard.ts';
+import type { PeerPlaces } from '../mesh/peer.ts';
+import type { GroupHost } from '../replication/host.ts';
 
-/** As long as the settings are not known. */
+export interface NodeClusterOptions {
+  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'dns' | 'smtp' | 'hostname'>;
+  /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
+  readonly isDefaultListen: boolean;
+  readonly version: string;
+  /** What this program can do (`cluster/membership/metadata/features.ts`). */
+  readonly features: readonly string[];
+  readonly kinds: readonly ActorKind[];
+  /** Kinds of actors whose changes other nodes are told of. */
+  readonly hintedKinds: readonly string[];
+  readonly log: Logger;
+  /** Makes the listeners refuse new sessions, until it is called with null. */
+  readonly closeFor: (reason: string | null) => void;
+  /** Called when this leaving node has handed over all its replicas and should stop. */
+  readonly movedOff: () => void;
+  /** Restarts the node with the same arguments. */
+  readonly restart: () => void;
+}
+
+/** The cluster-wide replication settings. */
+export interface CopySettings {
+  /** Downtime after which a node's replicas are rebuilt elsewhere. 0 disables that. */
+  readonly repairAfterMs: number;
+  /** Rate limit for receiving snapshots. With 0, they use the capacity that mail leaves free. */
+  readonly copyBytesPerSecond: number;
+}
+
+/** Applies until the cluster settings are known. */
 const repairAfterMsDefault = 15 * 60_000;
 /** Copies of a shard in a new cluster. */
 const replicasOfNewCluster = 3;
@@ -70,7 +100,7 @@ export class NodeCluster {
   readonly #commands: MetadataClient;
   readonly #reporting: StatusReporter;
   readonly #operating: MemberOperations;
-  readonly #spares: SpareCopies;
+  readonly #spares: SpareReplicaMonitor;
   readonly #room: FreeSpaceWatch;
   readonly #keeper: AuthorityKeeper;
   readonly #joining: JoinService;
@@ -79,7 +109,7 @@ export class NodeCluster {
   readonly #promotions: PromotionCoordinator;
   #identity: Identity;
   #map: ClusterMap | null = null;
-  readonly #disowning: EvictionDetector;
+  readonly #eviction: EvictionDetector;
   #writing: Promise<void> = Promise.resolve();
   #copySettings: CopySettings = { repairAfterMs: repairAfterMsDefault, copyBytesPerSecond: 0 };
 
@@ -99,7 +129,7 @@ export class NodeCluster {
     const { clock, self, shardCount, directory } = parts;
     const own = { clock, self, version: o.version, incarnation: marks.incarnation, meshAddress: address };
     this.#reporting = new StatusReporter({ ...own, shardCount, clusterId: directory.header.clusterId });
-    this.#disowning = new EvictionDetector({
+    this.#eviction = new EvictionDetector({
       self,
       fatal: parts.fatal,
       turnedAway: () => this.cluster.turnedAway(),
@@ -124,7 +154,7 @@ export class NodeCluster {
       staleToken: (refusal) => void this.#reporting.refused('a joining node', refusal),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
     });
-    this.#spares = new SpareCopies({
+    this.#spares = new SpareReplicaMonitor({
       clock,
       log: o.log,
       status: () => this.cluster.host.status(),
@@ -174,7 +204,7 @@ export class NodeCluster {
     }
     node.#findPeers();
     node.#seeds.start();
-    await servedAlone(node.cluster.host, parts);
+    await untilServedAlone(node.cluster.host, parts);
     return node;
   }
 
@@ -185,7 +215,7 @@ export class NodeCluster {
       clusterApi.ledGroups.handledBy((which) => this.#reporting.ledHere(which === 'lacking')),
       clusterApi.createJoinToken.handledBy((order) => this.#joining.create(order)),
       clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#map)),
-      // `withWholeReports` has added the report by now.
+      // `withMergedReports` has added the report by now.
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
@@ -298,7 +328,7 @@ export class NodeCluster {
     const mapped = this.#map?.nodes.filter(({ state }) => state !== 'removed');
     const others = (mapped ?? this.#identity.nodes).filter(({ id }) => id !== this.#parts.self);
     const found = { dial: mesh.dial, seeds: this.#seeds.addresses };
-    this.#transport.peersAre(others.map((node) => dialled(node, found, this.#gossip.addressesOf(node.id))));
+    this.#transport.peersAre(others.map((node) => placesToDial(node, found, this.#gossip.addressesOf(node.id))));
   }
 
   #newSeeds(): Seeds {
@@ -359,10 +389,10 @@ export class NodeCluster {
       },
       known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
       // One that is let in by a map of the older generation would be refused by this very node.
-      join: () => (this.#map?.generation === this.#generation ? this.#joining.door : null),
+      join: () => (this.#map?.generation === this.#generation ? this.#joining.endpoint : null),
       misbehaved: (peer, reason) => void this.#reporting.refused(peer, linkCut(reason)),
       refused: (refusal) => {
-        if (!this.#promotions.follows(refusal)) this.#disowning.refused(refusal);
+        if (!this.#promotions.follows(refusal)) this.#eviction.refused(refusal);
       },
     });
   }
@@ -396,7 +426,7 @@ export class NodeCluster {
               this.#transport.identityChanged();
             },
       events: {
-        ...toldEvents(log, this.#reporting),
+        ...loggedEvents(log, this.#reporting),
         mapChanged: (map) => this.#mapChanged(map),
         movedOff: () => this.#o.movedOff(),
         gone: (isKnown) => this.#gone(isKnown),
@@ -426,9 +456,31 @@ export class NodeCluster {
       incarnation: this.#marks.incarnation,
       helloOf: (peer) => this.#transport.helloOf(peer),
       changed: () => this.#findPeers(),
-      refused: (from, reason) => toldEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),
+      refused: (from, reason) => loggedEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),
     });
     transport.listen(gossip);
     return gossip;
   }
+}
+
+/** The addresses to dial for a peer: `mesh.dial` if it names the peer, else its known and gossiped addresses, then the seeds. */
+function placesToDial(
+  { id, address }: MemberAddress,
+  { dial, seeds }: Pick<ClusterConfig['mesh'], 'dial' | 'seeds'>,
+  gossiped: readonly string[],
+): PeerPlaces {
+  const fixed = dial.filter(({ node }) => node === id).map((each) => each.address);
+  if (fixed.length > 0) return { node: id, addresses: fixed, isFixed: true };
+  const known = [address, ...gossiped].filter((each) => each !== '');
+  return { node: id, addresses: [...new Set(known)], elsewhere: seeds };
+}
+
+/** Waits until a single node has elected itself. Resolves at once if there are other voters or a promotion is pending. */
+async function untilServedAlone(
+  host: GroupHost,
+  { self, shardCount, clock }: Pick<CoreParts, 'self' | 'shardCount' | 'clock'>,
+): Promise<void> {
+  const last = metadataShard(shardCount);
+  if (host.isHalted || !host.status().every(({ configuration }) => configuration.voters.length === 1)) return;
+  while (host.leader(last) === self && !host.serves(last)) await new Promise<void>((resolve) => clock.soon(resolve));
 }

@@ -3,12 +3,12 @@ import type { ReadingsOf } from '../../runtime/observe/metric-table.ts';
 import type { clusterMetrics } from './metrics.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
-import type { SpareCopies } from '../admin/status/spare-copies.ts';
+import type { SpareReplicaMonitor } from '../admin/status/spare-replica-monitor.ts';
 
 export function readingsOf(
   transport: WebSocketTransport,
   host: GroupHost,
-  spares: SpareCopies,
+  spares: SpareReplicaMonitor,
 ): ReadingsOf<typeof clusterMetrics> {
   const { lanes, links } = transport.stats();
   const all = Object.entries(lanes);

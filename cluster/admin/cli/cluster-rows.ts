@@ -35,7 +35,7 @@ export const clusterRows: readonly CliRow[] = [
     summary: 'Show the health of the cluster, its problems and their fixes',
     details:
       'Shows the view of the node you run it on. --json adds fields for scripts: isHealthy, faultTolerance, shard counts by state ' +
-'and by number of replicas, and a code with the affected nodes and shards for each problem.',
+      'and by number of replicas, and a code with the affected nodes and shards for each problem.',
     examples: ['ringpost cluster status', 'ringpost cluster status --json --data /var/lib/ringpost'],
     needs: 'node',
     async run(cli) {

@@ -123,7 +123,7 @@ export class Trial {
     for (;;) {
       const status = await this.#status(node);
       this.#io.progress(progressOf(status, this.nodes.length));
-      if (isWhole(status, this.nodes.length)) return status;
+      if (isFullyReplicated(status, this.nodes.length)) return status;
       await this.#pause();
     }
   }
@@ -172,7 +172,7 @@ export class Trial {
 const ofNode = ({ dataDirectory }: TrialNode): readonly string[] => ['--data', dataDirectory];
 
 /** All nodes are there and live, and each shard is led and has its copies. */
-export function isWhole({ nodes, shards, goal }: TrialStatus, count: number): boolean {
+export function isFullyReplicated({ nodes, shards, goal }: TrialStatus, count: number): boolean {
   const alive = nodes.filter((node) => node.alive).length;
   return alive === count && goal === count && shards.atGoal === shards.total && shards.served === shards.total;
 }

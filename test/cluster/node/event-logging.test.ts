@@ -5,7 +5,7 @@ import { ChannelMultiplexer, channel } from '../../../cluster/mesh/channel-multi
 import { meshSettings } from '../../../cluster/mesh/settings.ts';
 import type { TransportEvents } from '../../../cluster/mesh/transport.ts';
 import { StatusReporter } from '../../../cluster/admin/status/status-reporter.ts';
-import { toldEvents } from '../../../cluster/node/event-logging.ts';
+import { loggedEvents } from '../../../cluster/node/event-logging.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { id, nowMs, sample } from '../admin/cli/sample-report.ts';
 
@@ -20,7 +20,7 @@ function refusingNode() {
   const cluster = { host: { status: none }, liveness: { peers: none } };
   reporting.of(cluster as never, { refusals: none, links: none } as never, { table: none } as never);
   const lines: string[] = [];
-  const events = toldEvents({ warn: (_fields: object, line: string) => lines.push(line) } as never, reporting);
+  const events = loggedEvents({ warn: (_fields: object, line: string) => lines.push(line) } as never, reporting);
   const status = (): string =>
     statusScreen({ ...sample({ nodes: 'n1 n2 n3' }), nowMs: clock.nowMs(), refusals: reporting.report(null).refusals });
   return { clock, lines, events, status };

@@ -4,7 +4,7 @@ import { goneText, instructions } from '../../../../cluster/admin/local-cluster/
 import { layoutOf, setsOf } from '../../../../cluster/admin/local-cluster/layout.ts';
 import { parseOptions, UsageError } from '../../../../cluster/admin/local-cluster/options.ts';
 import { formatEnd } from '../../../../cluster/admin/local-cluster/programs.ts';
-import { isWhole, progressOf, type TrialStatus } from '../../../../cluster/admin/local-cluster/trial.ts';
+import { isFullyReplicated, progressOf, type TrialStatus } from '../../../../cluster/admin/local-cluster/trial.ts';
 import { configSchema } from '../../../../runtime/composition/config.ts';
 
 const layout = layoutOf({ directory: './data', offset: 0 });
@@ -43,7 +43,7 @@ void test('options: a directory and an offset, or a word that says what is wrong
 });
 
 void test('it waits for all nodes, all leaders and all copies', () => {
-  assert.ok(isWhole(status(), 3));
+  assert.ok(isFullyReplicated(status(), 3));
   const shards = { total: 256, served: 256, atGoal: 256 };
   const dead = [
     { id: 'n1', alive: true, leads: 256 },
@@ -55,7 +55,7 @@ void test('it waits for all nodes, all leaders and all copies', () => {
     { shards: { ...shards, atGoal: 255 } },
     { shards: { ...shards, served: 255 } },
   ]) {
-    assert.ok(!isWhole(status(not), 3), JSON.stringify(not));
+    assert.ok(!isFullyReplicated(status(not), 3), JSON.stringify(not));
   }
   assert.match(progressOf(status({ goal: 1 }), 3), /· 0 of 256 with 3 replicas$/);
   assert.equal(

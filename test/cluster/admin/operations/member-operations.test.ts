@@ -7,7 +7,7 @@ import { AbsenceWatch } from '../../../../cluster/placement/absence.ts';
 import { Departure } from '../../../../cluster/placement/departure.ts';
 import { MemberOperations } from '../../../../cluster/admin/operations/member-operations.ts';
 import { FreeSpaceWatch } from '../../../../cluster/placement/free-space-watch.ts';
-import { SpareCopies } from '../../../../cluster/admin/status/spare-copies.ts';
+import { SpareReplicaMonitor } from '../../../../cluster/admin/status/spare-replica-monitor.ts';
 import type { MemberOrder } from '../../../../cluster/admin/operations/orders.ts';
 import type { MetadataClient } from '../../../../cluster/membership/metadata-client.ts';
 import type { GroupStatus } from '../../../../cluster/replication/status.ts';
@@ -245,7 +245,7 @@ void test('when the last spare copy is gone the log says so once, and once when 
       },
     }) as unknown as GroupStatus;
   const groups = [group('leader', 'n1', 'n2', 'n3'), group('follower', 'n1', 'n2', 'n3'), group('leader', 'n1', 'n2')];
-  const spares = new SpareCopies({
+  const spares = new SpareReplicaMonitor({
     clock,
     log: { info: say, warn: say },
     status: () => groups,

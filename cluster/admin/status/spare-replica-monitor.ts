@@ -11,19 +11,19 @@ import { keepsUp } from '../../placement/next-move.ts';
 import { moverSettings } from '../../placement/settings.ts';
 import { PeriodicCheck } from '../../placement/periodic-check.ts';
 
-export interface SpareCopiesOptions {
+export interface SpareReplicaMonitorOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn'>;
   readonly status: () => readonly Pick<GroupStatus, 'role' | 'configuration' | 'committed' | 'followers'>[];
   readonly isAlive: (node: NodeId) => boolean;
 }
 
-export class SpareCopies {
-  readonly #o: SpareCopiesOptions;
+export class SpareReplicaMonitor {
+  readonly #o: SpareReplicaMonitorOptions;
   readonly #looks: PeriodicCheck;
   #isLacking = false;
 
-  constructor(options: SpareCopiesOptions) {
+  constructor(options: SpareReplicaMonitorOptions) {
     this.#o = options;
     this.#looks = new PeriodicCheck(options.clock, () => this.#look());
   }
