@@ -67,11 +67,6 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it creates and checks the data directory',
   },
-  {
-    place: 'actors/edge/smtp/socket-shortcuts.ts',
-    effects: ['files', 'network'],
-    because: 'it reads and writes a socket past its stream',
-  },
   { place: 'runtime/store/journal-file.ts', effects: ['files'], because: 'it writes the journal' },
   { place: 'runtime/store/directory-lock.ts', effects: ['files'], because: 'it locks the data directory' },
   {

@@ -8,10 +8,8 @@
  *
  * `session.ts` interprets the lines. `data-scan.ts` parses the content of DATA.
  */
-import type { Socket } from 'node:net';
 import type { DataScan } from './data-scan.ts';
 import { SMTPStream } from './library.ts';
-import { lendReads } from './socket-shortcuts.ts';
 
 export interface LineHost {
   /** Receives a command line in Latin-1, without its line end. Returns false to pause input until `resume()`. */
@@ -33,7 +31,6 @@ export interface LineHost {
 }
 
 const linesPerTurnMax = 100;
-const nothing = Buffer.alloc(0);
 
 export class LineReader extends SMTPStream {
   readonly #host: LineHost;
@@ -56,7 +53,6 @@ export class LineReader extends SMTPStream {
     this.#host = host;
     this.#lineBytesMax = lineBytesMax;
     this.#skipBytesMax = skipBytesMax;
-    this.once('pipe', (socket: Socket) => lendReads(socket, (lent) => this.#takeLent(lent)));
   }
 
   get isReadingData(): boolean {
@@ -76,33 +72,16 @@ export class LineReader extends SMTPStream {
 
   override _write(chunk: Buffer, _encoding: string, next: () => void): void {
     if (this.isClosed) return next();
-    this.#begin(chunk, next);
-  }
-
-  /** Discards an unterminated last line, which the library would run as a command (RFC 5321 §2.3.8). */
-  override _flushData(): void {
-    if (!this.isClosed) this.#host.inputEnded();
-  }
-
-  /** Processes a borrowed read buffer. Returns false if earlier input is still pending. */
-  #takeLent(lent: Buffer): boolean {
-    if (this.isClosed || this.#isHeld || this.writableLength > 0) return false;
-    this.#begin(lent, null);
-    const held = this.#chunk;
-    if (held === null) return true;
-    const at = this.#at;
-    // An empty chunk lets `resume` finish normally. The remainder is queued in the stream, which applies back-pressure.
-    this.#chunk = nothing;
-    if (at < held.length) this.write(Buffer.from(held.subarray(at)));
-    return true;
-  }
-
-  #begin(chunk: Buffer, next: (() => void) | null): void {
     this.#chunk = this.#carry === null ? chunk : Buffer.concat([this.#carry, chunk]);
     this.#carry = null;
     this.#at = 0;
     this.#next = next;
     this.#run();
+  }
+
+  /** Discards an unterminated last line, which the library would run as a command (RFC 5321 §2.3.8). */
+  override _flushData(): void {
+    if (!this.isClosed) this.#host.inputEnded();
   }
 
   #run(): void {
@@ -164,7 +143,7 @@ export class LineReader extends SMTPStream {
     this.#at = chunk.length;
     const rest = chunk.length - at;
     if (!this.#isSkipping && rest <= this.#lineBytesMax) {
-      // Copy it, because the chunk may be borrowed or large.
+      // Copy it, so that a large chunk is not retained.
       this.#carry = Buffer.from(chunk.subarray(at));
       return;
     }

@@ -20,7 +20,6 @@ import { type LineHost, LineReader } from './line-reader.ts';
 import type { SmtpListenerServer } from './listener.ts';
 import { type Reply, replies, replyText } from './replies.ts';
 import { type ReplyListener, ReplyQueue } from './reply-queue.ts';
-import { writeText } from './socket-shortcuts.ts';
 import { countIn } from './stats.ts';
 import { verbs } from './verbs.ts';
 
@@ -397,7 +396,7 @@ export class SmtpSession extends SMTPConnection implements Dialogue, LineHost, R
     if (this.#out === '') return;
     const out = this.#out;
     this.#out = '';
-    if (!this._upgrading && this._socket.writable) writeText(this._socket, out);
+    if (!this._upgrading && this._socket.writable) this._socket.write(out, 'latin1');
   }
 
   #noteTls(): void {
