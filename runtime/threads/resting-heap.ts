@@ -98,7 +98,7 @@ export const ownHeap: Heap = {
   collect() {
     // A "last-resort" collection also releases pages, as when memory runs out.
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    // V8 sets its next allocation limit when a collection ends, so finish with a regular one.
+    // A node keeps measurably more memory without this second, regular collection.
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'regular' });
   },
   trim: trimMalloc,
