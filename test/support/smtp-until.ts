@@ -14,7 +14,10 @@ const spinningTurnsMax = 2_000;
  */
 export async function until(isSo: () => boolean | Promise<boolean>, what = isSo.toString()): Promise<void> {
   const deadlineMs = systemClock.monotonicMs() + waitMsMax;
-  for (let turns = 0; !(await isSo()); turns++) {
+  for (let turns = 0; ; turns++) {
+    const result = isSo();
+    // A plain boolean is not awaited: some tests depend on the order of microtasks after the check.
+    if (result instanceof Promise ? await result : result) return;
     if (systemClock.monotonicMs() > deadlineMs) throw new Error(`Timed out waiting for ${what}`);
     if (turns < spinningTurnsMax) await nextTurn();
     else await new Promise<void>((resolve) => void systemClock.after(1, resolve));
