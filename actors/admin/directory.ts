@@ -3,7 +3,6 @@ import { z } from 'zod';
 import type { ActorRef, AnswerTo, Protocol } from '../../runtime/actor/actor.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
-import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { accounts } from '../account/protocol.ts';
 import { type AddressTarget, addresses } from '../address/protocol.ts';
 import { type DomainAddress, type DomainPolicy, localDomains } from '../local-domain/protocol.ts';
@@ -12,6 +11,7 @@ import { addressRoute } from '../mail/refusals.ts';
 import { remoteAddress } from '../routing/recipient-router.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { noSuchAccount, noSuchAddress, noSuchDomain, notAMailbox } from './codes.ts';
+import type { AdminContext } from './admin-context.ts';
 
 const pageAddresses = 1_000;
 

@@ -4,13 +4,13 @@
  * It runs on every restart. A repeat changes nothing and does not show the password again.
  */
 import { OperationError } from '../../runtime/base/errors.ts';
-import type { AdminContext } from '../../runtime/cli/admin-row.ts';
 import { type Address, parseAddress } from '../mail/address.ts';
 import { formatHostPort, type HostPort } from '../mail/host-port.ts';
 import { addAccount } from './account/account-lifecycle.ts';
 import { defaultQuotaBytes, readablePassword } from './account/account-admin.ts';
 import { targetOf } from './directory.ts';
 import { addDomain } from './domain/domain.ts';
+import type { AdminContext } from './admin-context.ts';
 
 /** RFC 6761 §6.3: `localhost` names never reach the DNS, so nobody else's mail is ever at this address. */
 export const quickstartAddress = 'you@localhost.localdomain';

@@ -6,8 +6,16 @@
 import { generateKeyPair } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Random } from '../../runtime/base/random.ts';
-import type { KeyPair, KeyPairKind } from '../../runtime/cli/admin-row.ts';
 import type { NewDkimKey } from '../local-domain/protocol.ts';
+
+export type KeyPairKind = 'rsa' | 'ed25519';
+
+export interface KeyPair {
+  /** PKCS #8. */
+  readonly privateKeyPem: string;
+  /** SubjectPublicKeyInfo. */
+  readonly publicKeyDer: Uint8Array;
+}
 
 /** RFC 8301 §3.2: at least 1,024 and better 2,048; longer ones do not fit into a DNS answer over UDP. */
 const modulusLength = 2_048;

@@ -5,7 +5,7 @@
  *     imap       ports 143, 993, if configured
  *     pop3       ports 110, 995, if configured
  */
-import { clientServicesOf } from '../../runtime/config/client-services.ts';
+import { clientServicesOf } from './client-services.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
 import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';

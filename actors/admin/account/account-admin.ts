@@ -1,6 +1,5 @@
 /** The admin API endpoints for accounts. `account-lifecycle.ts` has the steps of creation and removal. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
@@ -11,6 +10,7 @@ import { addAccount, passwordCredential, removeAccount } from './account-lifecyc
 import { mapBounded } from '../map-bounded.ts';
 import { emptyPassword } from '../codes.ts';
 import { accountOf, ask, listArgs, listPage, query, requireDomain, settingOf, targetOf } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** Accounts of one call that are made, or looked at, at the same time. */
 const accountsAtOnceMax = 64;

@@ -14,7 +14,6 @@
  * list or the address holds the ids. A disabled account that lost its address looks like an interrupted removal, and a new owner of
  * the address must not get the old owner's mail, so the operator must decide with `--keep-mail`.
  */
-import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { type Credential, accounts } from '../../account/protocol.ts';
 import { addresses } from '../../address/protocol.ts';
 import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
@@ -23,6 +22,7 @@ import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
 import { ask, query, domainEntries, domainPolicy, domainsOf, findEntry, targetOf } from '../directory.ts';
+import type { AdminContext } from '../admin-context.ts';
 
 export interface NewAccount {
   readonly address: Address;

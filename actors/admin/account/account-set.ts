@@ -1,10 +1,10 @@
 /** `ringpost account set`: the options of an account. */
 import { z } from 'zod';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { accounts } from '../../account/protocol.ts';
 import { accountOf, ask } from '../directory.ts';
+import { adminRow } from '../admin-context.ts';
 
 const accountSet = adminRow({
   name: 'account-set',

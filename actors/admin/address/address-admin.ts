@@ -4,7 +4,6 @@
  * The primary address of an account is managed by `../account/account-lifecycle.ts`.
  */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { accounts } from '../../account/protocol.ts';
 import { addresses, type AddressTarget, mailboxBehind } from '../../address/protocol.ts';
 import { localDomains } from '../../local-domain/protocol.ts';
@@ -23,6 +22,7 @@ import {
   requireDomain,
   targetOf,
 } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** A list that is longer is a mailing list, which is another thing. */
 const targetsMax = 100;

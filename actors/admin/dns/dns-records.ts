@@ -4,7 +4,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { dkimRecordName, dkimRecordText, txtStrings } from '../../dkim/record.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
-import { type ClientService, localHost } from '../../../runtime/config/client-services.ts';
+import { type ClientService, localHost } from '../../edge/client-services.ts';
 import type { DkimKeyFacts, DkimKeyState } from '../../local-domain/protocol.ts';
 
 export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'TXT' | 'SRV' | 'PTR';

@@ -1,6 +1,5 @@
 /** `ringpost dns`: prints the DNS records that a domain needs, or checks them. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
@@ -12,6 +11,7 @@ import { ifUnknown, query, requireDomain } from '../directory.ts';
 import { type CheckedRecord, checkRecords, isComplete } from './dns-check.ts';
 import { dnsLookup } from './dns-lookup.ts';
 import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from './dns-records.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 const shownMax = 60;
 

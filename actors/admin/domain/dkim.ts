@@ -1,6 +1,5 @@
 /** `ringpost dkim …`: lists and rotates the signing keys of a domain. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
@@ -10,6 +9,7 @@ import { type DkimKeyFacts, type DkimKeyState, localDomains } from '../../local-
 import { parseDomain } from '../../mail/address.ts';
 import { ask, query, requireDomain } from '../directory.ts';
 import { dkimRecord, leftUntilMs, zoneLine } from '../dns/dns-records.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 const domainArgs = z.strictObject({ domain: z.string() });
 const keyArgs = z.strictObject({ domain: z.string(), selector: z.string() });

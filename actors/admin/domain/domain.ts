@@ -1,6 +1,5 @@
 /** `ringpost domain …`: the local domains, for which this server accepts mail. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -10,6 +9,7 @@ import { type Address, formatAddress, parseAddress, parseDomain, splitDetail } f
 import { clusterSettings } from '../../settings/protocol.ts';
 import { unknownPolicyTarget } from '../codes.ts';
 import { ask, domainPolicy, domainsOf, query, requireDomain, settingOf, targetOf } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 const policySchema = z.strictObject({
   catchAll: z.string().nullable().optional(),

@@ -1,9 +1,9 @@
 /** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
 import { noSuchFolder, noSuchMessage } from '../codes.ts';
 import { ask, mailboxOf, query } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** Bytes that are read of a body, and sent, at a time. */
 const sliceBytes = 1024 * 1024;

@@ -1,12 +1,12 @@
 /** The last step of an import: creates the source's empty folders and subscribes folders. It is safe to repeat. */
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError } from '../../../runtime/base/errors.ts';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
 import { ask, mailboxOf, query } from '../directory.ts';
 import { notMail } from './mail-files/skipped.ts';
 import type { ImportReport } from './mailbox-import-report.ts';
+import { adminRow } from '../admin-context.ts';
 
 const foldersPerCallMax = 200;
 

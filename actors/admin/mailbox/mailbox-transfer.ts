@@ -7,13 +7,13 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { type ErrorData, errorData } from '../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import { mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
 import { mailboxOf, query } from '../directory.ts';
 import { decodeFrames, encodeFrameHead, type Frame } from './message-frames.ts';
 import { messageBytes, requireFolder } from './mailbox-admin.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** Appends of one batch that wait for their commit together: they share it. */
 const appendsAtOnceMax = 64;

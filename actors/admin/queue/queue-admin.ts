@@ -1,6 +1,5 @@
 /** The admin API endpoints that read and pause the outbound queues. `queue-control.ts` changes entries. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import {
   deliveryDomains,
@@ -25,6 +24,7 @@ import {
   queuesOf,
   readPage,
 } from './queue-pages.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 export type ListedItem = { readonly domain: string } & QueueItem;
 

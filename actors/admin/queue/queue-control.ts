@@ -1,6 +1,5 @@
 /** `ringpost queue retry|hold|release|drop|undrop|reroute`: previews a change, then applies it once it is confirmed. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -12,6 +11,7 @@ import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 const actions = ['retry', 'hold', 'release', 'drop', 'undrop', 'reroute'] as const;
 export type QueueAction = (typeof actions)[number];

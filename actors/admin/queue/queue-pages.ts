@@ -4,7 +4,6 @@
  * An entry that exists during the whole listing appears exactly once, even when the queue changes meanwhile.
  */
 import { z } from 'zod';
-import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { domainOf, lanesMax } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery-domain/protocol.ts';
@@ -13,6 +12,7 @@ import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';
+import type { AdminContext } from '../admin-context.ts';
 
 /** Most that one page looks at, so that it is there soon also when little of it is wanted. */
 const rowsPerPage = 500;

@@ -1,6 +1,5 @@
 /** The node's side of `ringpost send`: builds a complete message from the input and submits it. */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { parseSender } from '../../mail/address.ts';
 import { authorsOf } from '../../mail/authors.ts';
 import { completeHeader } from '../../mail/complete-header.ts';
@@ -8,6 +7,7 @@ import { compose } from '../../mail/compose.ts';
 import { readRawMessage } from '../../mail/raw-message.ts';
 import { submit } from '../../routing/submit.ts';
 import { noAuthor } from '../codes.ts';
+import type { AdminContext } from '../admin-context.ts';
 
 export interface MailToSend {
   readonly from: string;

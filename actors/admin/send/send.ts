@@ -1,9 +1,9 @@
 /** `ringpost send`: submits a message from the command line. The node's side is `send-message.ts`. */
 import { z } from 'zod';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readMessage, readText } from './send-input.ts';
+import { adminRow } from '../admin-context.ts';
 
 /** One commit takes all recipients; the engine's bound on a turn is the same. */
 const recipientsMax = 1_000;

@@ -1,6 +1,5 @@
 /** `ringpost set|get|settings`: the cluster-wide settings that control mail handling. */
 import { z } from 'zod';
-import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -8,6 +7,7 @@ import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { clusterSettings, formatSetting, settingWarning } from '../../settings/protocol.ts';
 import { ask, query } from '../directory.ts';
+import { adminRow } from '../admin-context.ts';
 
 const historyLinesMax = 100;
 

@@ -1,14 +1,14 @@
 /** Runs the quick start on the core thread of a starting node. Only `quickstart` loads this file and its cryptography. */
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
-import { clientServicesOf } from '../../../runtime/config/client-services.ts';
+import { clientServicesOf } from '../../edge/client-services.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { hashPassword, requirePasswordHash } from '../../account/password.ts';
 import { makeKeyPair } from '../../dkim/key-pair.ts';
 import { isOpenToMail, type MailConfig } from '../../edge/config.ts';
 import { type QuickstartOptions, quickstart } from '../quickstart.ts';
+import type { AdminContext } from '../admin-context.ts';
 
 /** Creates the first domain and account unless they exist, and returns the instructions to print. */
 export async function createFirstAccount(

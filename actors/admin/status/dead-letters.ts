@@ -1,10 +1,10 @@
 /** `ringpost dead-letters …`: notices between actors that failed permanently. They are kept until an operator retries or drops them. */
 import { z } from 'zod';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** An element of what `core.inspect('deadLetters', { limit })` answers. */
 export interface InspectedDeadLetter {

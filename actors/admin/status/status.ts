@@ -3,13 +3,13 @@ import { z } from 'zod';
 import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatDuration, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
 import { clusterPort, type ClusterSummary } from '../../../runtime/node/cluster-port.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { ifUnknown } from '../directory.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 export interface StatusProblem {
   /** Stable, for scripts. */

@@ -1,7 +1,6 @@
 /** `ringpost trace`: the history of a message, from the events that actors record in the same write as each change. */
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
 import { mailboxBehind } from '../../address/protocol.ts';
@@ -11,6 +10,7 @@ import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { noTrace } from '../codes.ts';
 import { query, targetOf } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 /** An element of what `core.inspect('events', { subject })` answers, oldest first. */
 export interface InspectedEvent {

@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
-import { type AdminContext, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
@@ -10,6 +9,7 @@ import { formatTime } from '../../../runtime/cli/units.ts';
 import { accounts, type ListedCredential } from '../../account/protocol.ts';
 import { formatToken, hashTokenSecret, newTokenSecret } from '../../account/token.ts';
 import { accountOf, ask, query } from '../directory.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
 
 const scopes = ['api', 'submit', 'mail', 'all'] as const;
 const scopeOption = scopes.join('|');

@@ -10,10 +10,11 @@ import { createAdaptorServer } from '@hono/node-server';
 import { type Context, Hono } from 'hono';
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { errorData, type OperationError, refused } from '../../../runtime/base/errors.ts';
-import type { AdminContext, AdminRow, Permission } from '../../../runtime/cli/admin-row.ts';
 import { listenPrivately } from './private-socket.ts';
 import { readBody } from './request-body.ts';
 import { closeServer } from './server-close.ts';
+import type { AdminContext } from '../../admin/admin-context.ts';
+import type { AdminRow, Permission } from '../../../runtime/cli/admin-row.ts';
 
 export interface AdminCommands extends Omit<AdminContext, 'principal'> {
   readonly rows: readonly AdminRow[];

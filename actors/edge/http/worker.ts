@@ -2,7 +2,7 @@
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
-import type { ClientService } from '../../../runtime/config/client-services.ts';
+import type { ClientService } from '../client-services.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { startAdminApi } from './admin-api.ts';

@@ -17,7 +17,6 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { limits } from '../../../runtime/base/limits.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import type { AdminContext, KeyPair } from '../../../runtime/cli/admin-row.ts';
 import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { nodeNouns, nodeRows } from '../../../runtime/cli/node-rows.ts';
@@ -28,6 +27,8 @@ import { readBody } from '../../../runtime/store/body-rows.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { configSchema } from '../../../runtime/composition/config.ts';
+import type { AdminContext } from '../../../actors/admin/admin-context.ts';
+import type { KeyPair } from '../../../actors/dkim/key-pair.ts';
 
 export type Inspection = (argument: unknown) => unknown;
 

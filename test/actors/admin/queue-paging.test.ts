@@ -8,11 +8,11 @@ import type { QueueItem } from '../../../actors/delivery-domain/protocol.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import type { AdminContext } from '../../../runtime/cli/admin-row.ts';
 import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { directoryOf } from '../../runtime/store/temporary-directory.ts';
 import { configSchema } from '../../../runtime/composition/config.ts';
+import type { AdminContext } from '../../../actors/admin/admin-context.ts';
 
 const itemOf = (number: number): QueueItem => ({
   itemId: String(number).padStart(26, '0'),

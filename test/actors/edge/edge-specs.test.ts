@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { edgeSpecs } from '../../../actors/edge/edge-specs.ts';
 import type { SmtpWorkerConfig } from '../../../actors/edge/smtp/worker.ts';
-import { clientServicesOf } from '../../../runtime/config/client-services.ts';
+import { clientServicesOf } from '../../../actors/edge/client-services.ts';
 import { configSchema } from '../../../runtime/composition/config.ts';
 
 function doors(...sets: string[]): string[] {

@@ -6,7 +6,7 @@
  */
 import { type Context, Hono } from 'hono';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import type { ClientService } from '../../../../runtime/config/client-services.ts';
+import type { ClientService } from '../../client-services.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { localDomains } from '../../../local-domain/protocol.ts';
 import { parseDomain } from '../../../mail/address.ts';

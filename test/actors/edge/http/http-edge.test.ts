@@ -15,10 +15,10 @@ import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { AdminClient } from '../../../../runtime/cli/admin-client.ts';
-import { adminRow } from '../../../../runtime/cli/admin-row.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
+import { adminRow } from '../../../../actors/admin/admin-context.ts';
 
 const firstCertificate = await selfSigned('first.example.org');
 

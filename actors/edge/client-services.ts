@@ -4,8 +4,8 @@
  * Promises: nothing that this node does not listen for; what only this machine can reach is told only where there is
  * nothing else, as when somebody tries things out.
  */
-import type { Listener } from './listeners.ts';
-import { isLoopback } from './loopback.ts';
+import type { Listener } from '../../runtime/config/listeners.ts';
+import { isLoopback } from '../../runtime/config/loopback.ts';
 
 export interface ClientService {
   readonly protocol: 'imap' | 'pop3' | 'submission';

@@ -1,0 +1,34 @@
+/** The context of the admin endpoints for mail: what every endpoint gets, plus passwords, keys and facts about this node. */
+import type { ZodType, input as InputOf } from 'zod';
+import {
+  type AdminRow,
+  adminRow as endpoint,
+  type EndpointContext,
+  type EndpointDefinition,
+} from '../../runtime/cli/admin-row.ts';
+import type { KeyPair, KeyPairKind } from '../dkim/key-pair.ts';
+import type { ClientService } from '../edge/client-services.ts';
+
+export interface AdminContext extends EndpointContext {
+  /** The name of this node in messages. */
+  readonly hostname: string;
+  /** Returns an argon2id hash in PHC string form. Only a few run at a time. */
+  hashPassword(password: string): Promise<string>;
+  /** @throws {OperationError} `badPasswordHash` when an imported hash is unusable */
+  checkPasswordHash(hash: string): void;
+  /** Runs off this thread. */
+  makeKeyPair(kind: KeyPairKind): Promise<KeyPair>;
+  /** Name servers, as `192.0.2.1` or `192.0.2.1:53`. Empty means those of the machine. */
+  readonly dnsServers: readonly string[];
+  /** The services that this node offers to mail clients. */
+  readonly clientServices: readonly ClientService[];
+  /** True when this node listens on port 25 beyond loopback. */
+  readonly isOpenToMail: boolean;
+}
+
+/** Declares an admin endpoint that runs with an `AdminContext`. */
+export function adminRow<Schema extends ZodType, Answer>(
+  definition: EndpointDefinition<Schema, Answer, AdminContext>,
+): AdminRow<InputOf<Schema>, Answer, AdminContext> {
+  return endpoint(definition);
+}
