@@ -64,7 +64,13 @@ function codesCreatedBy(node: Node): string[] {
       fields.set(property.key.name, property.value);
     }
   }
-  return fields.has('text') ? literalsOf(fields.get('code')) : [];
+  return fields.has('text') || node.properties.some(isExplanation) ? literalsOf(fields.get('code')) : [];
+}
+
+/** Matches `...explained(…)`, which supplies the `text` field. */
+function isExplanation(node: Node): boolean {
+  if (node.type !== 'SpreadElement' || node.argument.type !== 'CallExpression') return false;
+  return node.argument.callee.type === 'Identifier' && node.argument.callee.name === 'explained';
 }
 
 function literalsOf(node: Node | undefined): string[] {
