@@ -169,11 +169,14 @@ void test('a notice to an impossible key becomes a dead letter, and the node goe
   await world.settle();
   const codes = listDeadLetters(world.store, 10).map(({ error }) => error.code);
   assert.deepEqual(codes, ['badActorKey', 'badActorKey']);
-  await assert.rejects(async () => {
-    const [letter] = listDeadLetters(world.store, 1);
-    const retried = world.engine.retryDeadLetter(letter!.shard, letter!.index);
-    await Promise.all([retried, world.settle()]);
-  }, { code: 'badActorKey' });
+  await assert.rejects(
+    async () => {
+      const [letter] = listDeadLetters(world.store, 1);
+      const retried = world.engine.retryDeadLetter(letter!.shard, letter!.index);
+      await Promise.all([retried, world.settle()]);
+    },
+    { code: 'badActorKey' },
+  );
   assert.deepEqual(world.fatals, []);
 });
 
