@@ -59,7 +59,7 @@ export class JoinService {
     const expiresMs = clock.nowMs() + expiresInMs;
     const order = { secretHash: secretHashOf(secret), expiresMs, lifeMs: expiresInMs };
     await commands.ask(theCluster, { kind: 'createToken', ...order });
-    // The first is the one that this node's door shows a certificate of.
+    // The first one signed the certificate that this node's listener presents.
     return { token: formatToken({ caHash: caHash(identity().caCertificate), secret }), expiresMs, address: address() };
   }
 

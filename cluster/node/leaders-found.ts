@@ -27,7 +27,7 @@ export async function leadersFound(cluster: LeaderView, clock: Clock): Promise<v
 }
 
 function areFound(cluster: LeaderView, shards: readonly ShardId[]): boolean {
-  return cluster.liveness.peers().length === 0 || shards.every(isReachedIn(cluster));
+  return cluster.liveness.peers().length === 0 || shards.every(reachabilityIn(cluster));
 }
 
 const watchMs = 1_000;
@@ -46,7 +46,7 @@ export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: strin
   let cancel: () => void;
   const look = (): void => {
     cancel = clock.after(watchMs, look);
-    if (shards.some(isReachedIn(cluster))) {
+    if (shards.some(reachabilityIn(cluster))) {
       if (looksWithout !== null && looksWithout >= cutOffLooks) tell(null);
       looksWithout = 0;
     } else if (looksWithout !== null && ++looksWithout === cutOffLooks) tell(cutOffText);
@@ -56,7 +56,7 @@ export function watchCutOff(cluster: LeaderView, clock: Clock, tell: (why: strin
 }
 
 /** Whether a shard is served here, or led by a node that answers. */
-function isReachedIn(cluster: LeaderView): (shard: ShardId) => boolean {
+function reachabilityIn(cluster: LeaderView): (shard: ShardId) => boolean {
   const peers = cluster.liveness.peers();
   const answers = (leader: NodeId | null): boolean =>
     peers.some(({ node, status }) => node === leader && status === 'alive');

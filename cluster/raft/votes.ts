@@ -1,8 +1,8 @@
 /**
  * The voter's side of an election: to whom this member would give or gives its vote.
  *
- * Guarantees: one vote a term [R §3.4]; none for a log that ends earlier than the own [R §3.6.1]; whoever hears a living
- * leader refuses and does not even take the term over [R §4.2.3], unless that leader itself asked [R §3.10].
+ * Guarantees: one vote a term [R §3.4]; none for a log that ends before its own [R §3.6.1]; a member that hears from a
+ * leader rejects the request and does not adopt its term [R §4.2.3], unless that leader itself asked [R §3.10].
  *
  * A damaged member votes by the true end of its log: it has acked up to there, and lost payloads, not positions.
  *

@@ -54,7 +54,7 @@ function services(...sets: string[]): string[] {
   return clientServicesOf(config).map(({ protocol, host, port, tls }) => `${protocol} ${host}:${port} ${tls}`);
 }
 
-void test('listeners: mail programs are told of what is there, and of TLS from the first byte before STARTTLS', () => {
+void test('listeners: mail clients are told of what is there, and of TLS from the first byte before STARTTLS', () => {
   assert.deepEqual(services(), []);
   assert.deepEqual(
     services('submission.listen=:587', 'submissions.listen=:465', 'pop3s.listen=192.0.2.1:1995', 'imap.listen=:143'),
@@ -67,7 +67,7 @@ void test('listeners: mail programs are told of what is there, and of TLS from t
   );
 });
 
-void test('listeners: mail programs are told of what only this machine reaches where there is nothing else', () => {
+void test('listeners: mail clients are told of what only this machine reaches where there is nothing else', () => {
   assert.deepEqual(services('submission.listen=127.0.0.1:587'), ['submission localhost:587 starttls']);
   assert.deepEqual(services('submission.listen=127.0.0.1:587', 'pop3.listen=:110'), [
     'pop3 mail.example.org:110 starttls',

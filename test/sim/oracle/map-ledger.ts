@@ -1,5 +1,5 @@
 /**
- * What nodes know of the cluster: one history of maps for all, in which a name is bound to its key for ever; and what
+ * What nodes know of the cluster: one history of maps for all, in which a name is bound to its key permanently; and what
  * follows from a map is the same on every node.
  */
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';

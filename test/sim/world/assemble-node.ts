@@ -1,6 +1,6 @@
 /**
  * A node out of the real parts, on a disk, a clock and a network of the world's: what `runtime/node/core.ts` and
- * `cluster/node/node-cluster.ts` put together, around the same `Cluster`. A lone node is one whose network has nobody else.
+ * `cluster/node/node-cluster.ts` put together, around the same `Cluster`. A single node is one whose network has nobody else.
  *
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */

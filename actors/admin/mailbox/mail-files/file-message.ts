@@ -49,7 +49,7 @@ export function withCrlf(bytes: Uint8Array): Uint8Array {
   return out;
 }
 
-/** CRLF becomes LF; a lone CR stays. */
+/** CRLF becomes LF; a bare CR stays. */
 export function withoutCrlf(bytes: Uint8Array): Uint8Array {
   const out = new Uint8Array(bytes.length);
   let to = 0;
