@@ -183,6 +183,8 @@ export class FailureDetector {
     if (sent === null) return;
     peer.heldVersion = answer.holds !== null && answer.holds <= this.claims.version ? answer.holds : 0;
     peer.said(answer.to.seq, answer.claims.version);
+    const delayMs = now.ownMs - sent.atMs;
+    peer.timing.answered({ seq: sent.seq, sentSeq: peer.sentSeq, delayMs, ownMs: now.ownMs });
     const roundTripMs = now.clockMs - sent.clockMs;
     if (roundTripMs <= this.#settings.roundTripMsMax) {
       peer.wallAheadMs = answer.wallMs - (now.clockMs - roundTripMs / 2);

@@ -11,9 +11,11 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { Lane, Transport, TransportEvents } from '../../mesh/transport.ts';
+import type { LinkTiming } from './link-timing.ts';
 import type { PeerStatus } from './peer-state.ts';
+import type { PeerTiming } from './peer-timing.ts';
 import type { Claim, GroupRole, LivenessEffect, LivenessEvent } from './protocol.ts';
-import type { LivenessSettings } from './settings.ts';
+import { type LivenessSettings, livenessSettings } from './settings.ts';
 import { createLiveness, hearsLeader, type LivenessState, step, wakeAtMs } from './step.ts';
 
 export interface LivenessEvents {
@@ -60,7 +62,7 @@ export interface PeerView {
   readonly wallAheadMs: number | null;
 }
 
-export class Liveness implements TransportEvents {
+export class Liveness implements TransportEvents, LinkTiming {
   readonly #options: LivenessOptions;
   readonly #state: LivenessState;
   #isRunning = false;
@@ -136,6 +138,23 @@ export class Liveness implements TransportEvents {
     return node === this.#options.self || this.#state.detector.peers.get(node)?.isAlive === true;
   }
 
+  roundTripMs(node?: NodeId): number | null {
+    const roundTripMs = this.#largest(node, (timing) => timing.roundTripMs ?? -1, -1);
+    return roundTripMs < 0 ? null : roundTripMs;
+  }
+
+  responseMs(node?: NodeId): number {
+    return this.#largest(node, (timing) => timing.responseMs, 0);
+  }
+
+  timeoutMs(node?: NodeId): number {
+    return this.#largest(node, (timing) => timing.timeoutMs, (this.#options.settings ?? livenessSettings).silenceMs);
+  }
+
+  timeoutScale(node?: NodeId): number {
+    return Math.max(1, this.timeoutMs(node) / livenessSettings.silenceMs);
+  }
+
   get mayLead(): boolean {
     return this.#state.detector.fitness.mayLead;
   }
@@ -167,6 +186,18 @@ export class Liveness implements TransportEvents {
         wallAheadMs: wallAheadMs === null ? null : wallAheadMs - ownAheadMs,
       };
     });
+  }
+
+  /** Reads one peer's timing, or the largest value among the peers that answer. The result is at least `least`. */
+  #largest(node: NodeId | undefined, read: (timing: PeerTiming) => number, least: number): number {
+    const { peers } = this.#state.detector;
+    if (node !== undefined) {
+      const peer = peers.get(node);
+      return peer === undefined ? least : read(peer.timing);
+    }
+    let largest = least;
+    for (const peer of peers.values()) if (peer.answers) largest = Math.max(largest, read(peer.timing));
+    return largest;
   }
 
   #take(event: LivenessEvent): void {

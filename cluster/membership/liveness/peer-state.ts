@@ -6,6 +6,7 @@
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import { PeerClaims } from './claims.ts';
+import { PeerTiming } from './peer-timing.ts';
 import type { SenderFacts } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
 
@@ -23,6 +24,7 @@ interface SentPing {
 export class PeerState {
   readonly node: NodeId;
   readonly claims = new PeerClaims();
+  readonly timing: PeerTiming;
   readonly #settings: LivenessSettings;
   status: PeerStatus = 'unknown';
   /** Null: never heard. */
@@ -56,6 +58,7 @@ export class PeerState {
 
   constructor(node: NodeId, settings: LivenessSettings) {
     this.node = node;
+    this.timing = new PeerTiming(settings);
     this.#settings = settings;
   }
 
@@ -95,11 +98,11 @@ export class PeerState {
   /** When it has been silent for too long, in own time; null: it is not silent, or is suspect already. */
   get suspectAtMs(): number | null {
     if (this.status === 'suspect' || this.#silentSinceMs === null) return null;
-    return this.#silentSinceMs + this.#settings.silenceMs;
+    return this.#silentSinceMs + this.timing.timeoutMs;
   }
 
   isSilent(ownMs: number): boolean {
-    return this.#silentSinceMs !== null && ownMs - this.#silentSinceMs >= this.#settings.silenceMs;
+    return this.#silentSinceMs !== null && ownMs - this.#silentSinceMs >= this.timing.timeoutMs;
   }
 
   /** @returns the number of the ping */
@@ -129,7 +132,7 @@ export class PeerState {
   /** An answer to a ping of `sentMs` has come. @returns whether the peer is alive from now on, and was not before */
   proveLife(sentMs: number, ownMs: number): boolean {
     if (this.status === 'alive') return false;
-    if (ownMs - sentMs >= this.#settings.silenceMs) return false;
+    if (ownMs - sentMs >= this.timing.timeoutMs) return false;
     this.#steadySinceMs ??= ownMs;
     if (ownMs - this.#steadySinceMs < this.#steadyMs()) return false;
     this.status = 'alive';

@@ -11,14 +11,33 @@ export interface LivenessSettings {
   readonly roundJoinMs: number;
   /** Members up to which each is pinged in each round; above, so many random ones are, which keeps the load of 24. */
   readonly pingAllMembersMax: number;
-  /** Without an answer for so long a peer is suspect: four pings, and well above a slow loop turn or a long GC. */
+  /** The shortest silence that makes a peer suspect: four pings, and well above a slow loop turn or a long GC. */
   readonly silenceMs: number;
+  /** The longest silence that is tolerated, however slow the peer has been. It also bounds the election delays. */
+  readonly silenceMsMax: number;
   /** A gap between two events of our own that is time in which this node did not run: it is not held against others. */
   readonly unscheduledMs: number;
   /** Pings without an answer that are remembered of one peer. */
   readonly pingsWaitingMax: number;
   /** An answer that took longer says too little of a wall clock. */
   readonly roundTripMsMax: number;
+
+  // ---- adaptive timeouts (`peer-timing.ts`) ----------------------------------------------------------------------
+  /** Delays that are remembered per peer, and of this node's own timers: 20 s on a LAN. */
+  readonly delaySamples: number;
+  /**
+   * Multiplies the 90th percentile of the jitter. Under packet loss that percentile is one retransmission, and TCP doubles its
+   * wait each time, so 16 covers a segment that is lost four times in a row.
+   */
+  readonly jitterFactor: number;
+  /** Multiplies the 90th percentile of this node's timer lag. */
+  readonly ownLagFactor: number;
+  /** A silence of more than this many timeouts is a real outage and does not lengthen the timeout. */
+  readonly outageFactor: number;
+  /** A silence that starts this soon after the previous one is overload, whatever its length. */
+  readonly relapseMs: number;
+  /** After this long without a false suspicion, one doubling of the timeout is undone. */
+  readonly strikeForgottenMs: number;
 
   // ---- suspicion ends --------------------------------------------------------------------------------------------
   /** A peer that was suspected in this life must answer for so long first; doubles with each suspicion, up to the next. */
@@ -64,9 +83,17 @@ export const livenessSettings: LivenessSettings = {
   roundJoinMs: 50,
   pingAllMembersMax: 24,
   silenceMs: 450,
+  silenceMsMax: 15_000,
   unscheduledMs: 150,
-  pingsWaitingMax: 64,
+  pingsWaitingMax: 1_024,
   roundTripMsMax: 1_000,
+
+  delaySamples: 200,
+  jitterFactor: 16,
+  ownLagFactor: 8,
+  outageFactor: 4,
+  relapseMs: 1_000,
+  strikeForgottenMs: 10_000,
 
   steadyMsMin: 300,
   steadyMsMax: 2_400,

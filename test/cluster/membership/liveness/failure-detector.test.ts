@@ -76,13 +76,16 @@ void test('an answer proves life once, and only to a ping that was sent', () => 
   assert.equal(aliveness(steps).length, 2, 'the same answer again and again is no life');
 });
 
-void test('an answer to a ping of half a second ago proves nothing any more', () => {
+void test('an answer that is later than the timeout does not prove life', () => {
   const steps = new Steps(2);
+  steps.run(1_000, ['n2']);
+  steps.run(100);
   const first = steps.pings.get(nodeId('n2'));
   steps.run(500);
   steps.pings.set(nodeId('n2'), first!);
   steps.answers('n2');
-  assert.deepEqual(aliveness(steps), [['n2', false]]);
+  steps.run(300, ['n2']);
+  assert.deepEqual(aliveness(steps).at(-1), ['n2', false]);
   steps.run(100, ['n2']);
   assert.deepEqual(aliveness(steps).at(-1), ['n2', true]);
 });

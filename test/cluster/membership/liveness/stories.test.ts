@@ -263,18 +263,18 @@ void test('a path of 150 ms each way is not silence', () => {
   assert.ok(world.isSettled(), world.story());
 });
 
-void test('answers that come half a second late prove nothing, and so does the heap of them when a clog ends', () => {
+void test('a link that suddenly turns slow is suspect briefly, then the timeout follows it in both directions', () => {
   const world = settled();
   world.delayMs = () => 300;
-  world.run(3_000);
-  assert.ok(
-    world
-      .liveness('n1')
-      .peers()
-      .every(({ status }) => status === 'suspect'),
-  );
+  world.run(10_000);
+  assert.ok(world.isSettled(), world.story());
+  assert.equal(world.liveness('n1').roundTripMs(), 600);
+  const adaptedMs = world.nowMs;
+  world.run(60_000);
+  assert.deepEqual(world.campaigns(adaptedMs), []);
   world.delayMs = () => 1;
-  world.runUntil(() => world.isSettled(), 6_000);
+  world.run(30_000);
+  assert.equal(world.liveness('n1').timeoutMs(), 450);
 });
 
 void test('without a majority a node asks less and less, and at once when a voter is back', () => {
