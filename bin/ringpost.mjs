@@ -41,6 +41,11 @@ const mallocSettings = {
   // Large buffers get their own mapping, which is released as soon as they are freed.
   MALLOC_MMAP_THRESHOLD_: '262144',
 };
+/**
+ * libuv's default of four threads can be filled by host name lookups and password hashes, and then commits wait for a thread.
+ * `runtime/threads/pool-permits.ts` divides the pool. A value that is already in the environment takes precedence.
+ */
+const poolSettings = { UV_THREADPOOL_SIZE: '16' };
 const nodeCommands = ['start', 'quickstart'];
 /** These create or open a data directory, so they need the storage engine. */
 const storageCommands = [...nodeCommands, 'init', 'join', 'drill'];
@@ -93,7 +98,7 @@ function bundledNode() {
 }
 
 function environment() {
-  return flags.length === 0 ? process.env : { ...mallocSettings, ...process.env };
+  return flags.length === 0 ? process.env : { ...mallocSettings, ...poolSettings, ...process.env };
 }
 
 function runOn(node) {

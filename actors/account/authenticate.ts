@@ -82,15 +82,15 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
 async function match(
   core: CoreApi,
   accountId: string | null,
-  { password, scope }: Login,
+  { password, scope, clientAddress }: Login,
 ): Promise<Extract<Authentication, { kind: 'authenticated' }> | null> {
   const token = parseToken(password);
   if (token !== null) return await matchTokenOf(core, token, accountId, scope);
   const { facts, credentials } = accountId === null ? none : await accountOf(core, accountId, scope);
   // One comparison at least, so that an account that is not there costs what one with a password does.
-  if (credentials.length === 0) await verifyPassword(null, password);
+  if (credentials.length === 0) await verifyPassword(null, password, clientAddress);
   for (const credential of credentials) {
-    if (facts === null || !(await verifyPassword(credential.hash, password))) continue;
+    if (facts === null || !(await verifyPassword(credential.hash, password, clientAddress))) continue;
     return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
   }
   return null;

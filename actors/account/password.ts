@@ -1,20 +1,19 @@
 /**
  * Hashes and verifies passwords with argon2id.
  *
- * A thread computes at most two hashes at a time, so a flood of logins costs at most two cores and 38 MiB. Verification takes
- * as long for an unknown account as for an existing one. `login-throttle.ts` counts failures.
+ * Every hash needs one of the process's permits (`runtime/threads/pool-permits.ts`), so a flood of logins cannot delay commits.
+ * Verification takes as long for an unknown account as for an existing one. `login-throttle.ts` counts failures.
  */
 import { hash, parseOptions, verify } from '@node-rs/argon2';
-import { refused, tryLater } from '../../runtime/base/errors.ts';
+import { clientOf } from '../../runtime/base/client-network.ts';
+import { refused } from '../../runtime/base/errors.ts';
+import { operatorClient, runHeavyJob } from '../../runtime/threads/pool-permits.ts';
 
 /**
  * OWASP's first choice for argon2id: 19 MiB, two passes, one lane. About 20 ms here; more memory would let fewer
  * log-ins run at a time, more passes would slow them down alike for a guesser and for us.
  */
 const cost = { memoryCost: 19_456, timeCost: 2, parallelism: 1 } as const;
-const atOnceMax = 2;
-/** At 20 ms each the last one waits ten seconds; beyond it, trying again is better than waiting. */
-const waitingMax = 1_000;
 /** A hash that comes from elsewhere may ask for this much at most, or one log-in could take the machine. */
 const foreignMemoryKibibytesMax = 262_144;
 const foreignPassesMax = 16;
@@ -24,22 +23,20 @@ const passwordBytesMax = 1_024;
 /** Hash of a random password that nobody knows, for accounts that do not exist. */
 const nobody = '$argon2id$v=19$m=19456,t=2,p=1$cmluZ3Bvc3Qtbm9ib2R5$yLxzE2m0Z8Gq3H0jVvY5oWbq7c1Xo4nB2tQf9kUeRsA';
 
-let running = 0;
-const waiting: (() => void)[] = [];
-
 /** argon2id in PHC string form. @throws {OperationError} `busy` */
 export function hashPassword(password: string): Promise<string> {
   // The default algorithm is argon2id; its enum is `const` and so does not exist for us.
-  return inTurn(() => hash(password, cost));
+  return runHeavyJob(operatorClient, () => hash(password, cost));
 }
 
 /**
  * @param phc the stored hash; null when there is no such account
+ * @param clientAddress the IP address of the client; waiting clients take turns
  * @throws {OperationError} `busy`
  */
-export async function verifyPassword(phc: string | null, password: string): Promise<boolean> {
+export async function verifyPassword(phc: string | null, password: string, clientAddress: string): Promise<boolean> {
   if (Buffer.byteLength(password) > passwordBytesMax) return false;
-  const matches = await inTurn(() => verify(phc ?? nobody, password));
+  const matches = await runHeavyJob(clientOf(clientAddress), () => verify(phc ?? nobody, password));
   return matches && phc !== null;
 }
 
@@ -59,21 +56,4 @@ export function hashProblem(phc: string): string | null {
 export function requirePasswordHash(phc: string): void {
   const problem = hashProblem(phc);
   if (problem !== null) throw refused('badPasswordHash', { problem, fix: 'omit the hash and set a password later.' });
-}
-
-async function inTurn<Value>(work: () => Promise<Value>): Promise<Value> {
-  if (running >= atOnceMax) {
-    if (waiting.length >= waitingMax) throw tryLater('busy', 'Too many concurrent logins. Try again in a moment.');
-    // Whoever ends hands its place on, so `running` stays as it is.
-    await new Promise<void>((resolve) => waiting.push(resolve));
-  } else {
-    running++;
-  }
-  try {
-    return await work();
-  } finally {
-    const next = waiting.shift();
-    if (next === undefined) running--;
-    else next();
-  }
 }

@@ -6,6 +6,7 @@
 import { generateKeyPair } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { Random } from '../../runtime/base/random.ts';
+import { operatorClient, runHeavyJob } from '../../runtime/threads/pool-permits.ts';
 import type { NewDkimKey } from '../local-domain/protocol.ts';
 
 export type KeyPairKind = 'rsa' | 'ed25519';
@@ -24,7 +25,9 @@ const generate = promisify(generateKeyPair);
 
 export async function makeKeyPair(kind: KeyPairKind): Promise<KeyPair> {
   const { privateKey, publicKey } =
-    kind === 'rsa' ? await generate('rsa', { modulusLength }) : await generate('ed25519');
+    kind === 'rsa'
+      ? await runHeavyJob(operatorClient, () => generate('rsa', { modulusLength }))
+      : await generate('ed25519');
   return {
     privateKeyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
     publicKeyDer: publicKey.export({ type: 'spki', format: 'der' }),

@@ -7,6 +7,7 @@ import { idleConnections, imapIdle } from './idle-connections.ts';
 import { idleGroups } from './idle-groups.ts';
 import { imap } from './imap.ts';
 import { imapLarge } from './imap-large.ts';
+import { logins } from './logins.ts';
 import { mailboxScale } from './mailbox-scale.ts';
 import { queueScale } from './queue-scale.ts';
 import { rebalance } from './rebalance.ts';
@@ -23,6 +24,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['imap', imap],
   ['imap-large', imapLarge],
   ['imap-idle', imapIdle],
+  ['logins', logins],
   ['restart', restart],
   ['queue-scale', queueScale],
   ['idle-connections', idleConnections],

@@ -4,7 +4,7 @@
  * The thread starts loading immediately and is connected to the core by `start`, so a node loads its workers while it opens
  * its store.
  *
- * When the worker ends for any reason, both channels are closed, every pending call fails with `workerLost`, and `onEnd` is
+ * When the worker ends for any reason, its channels are closed, every pending call fails with `workerLost`, and `onEnd` is
  * called once. `supervisor.ts` decides whether to restart it.
  */
 import { createInterface } from 'node:readline';
@@ -16,6 +16,7 @@ import { workerEndedAtStart } from './codes.ts';
 import { RemoteControl } from './control-channel.ts';
 import { CoreServer } from './core-server.ts';
 import type { CoreTarget } from './core-target.ts';
+import { lendPermits } from './pool-permits.ts';
 import { typeStrippingOptions } from './type-stripping.ts';
 import type { WorkerSeed } from './worker-main.ts';
 
@@ -51,14 +52,16 @@ export class EdgeWorker {
     this.#o = options;
     const core = new MessageChannel();
     const control = new MessageChannel();
-    const seed: WorkerSeed = { name, entry: entry.href, core: core.port2, control: control.port2 };
+    const permits = new MessageChannel();
+    const ports = { core: core.port2, control: control.port2, permits: permits.port2 };
+    const seed: WorkerSeed = { name, entry: entry.href, ...ports };
     this.control = new RemoteControl(control.port1, name, clock);
     this.#port = core.port1;
     this.#worker = new Worker(new URL('./edge-thread.ts', import.meta.url), {
       ...typeStrippingOptions,
       name,
       workerData: seed,
-      transferList: [core.port2, control.port2],
+      transferList: Object.values(ports),
       resourceLimits: { maxOldGenerationSizeMb: options.heapMegabytesMax ?? limits.workerHeapMegabytesMax },
       stdout: true,
       stderr: true,
@@ -66,12 +69,14 @@ export class EdgeWorker {
     // The worker's own logger writes to the process's stderr itself; what comes here was printed by something else.
     forwardLines(this.#worker.stdout, (line) => log.info({ thread: name }, line));
     forwardLines(this.#worker.stderr, (line) => log.warn({ thread: name }, line));
+    const reclaimPermits = lendPermits(permits.port1);
     this.#worker.on('error', (error) => {
       this.#reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
       this.#cause = String(error);
     });
     this.#worker.on('exit', (code) => {
       this.#cause ??= `it exited with code ${code}`;
+      reclaimPermits();
       this.control.lose();
       control.port1.close();
       if (this.#server === undefined) this.#port.close();

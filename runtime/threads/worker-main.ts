@@ -13,6 +13,7 @@ import { systemRandom } from '../base/random.ts';
 import { type EdgeControl, serveControl } from './control-channel.ts';
 import type { CoreApi } from './core-api.ts';
 import { CoreClient } from './core-client.ts';
+import { borrowPermits } from './pool-permits.ts';
 import { RestingHeap, type RestingHeapOptions } from './resting-heap.ts';
 
 /** What a worker is born with. */
@@ -22,6 +23,7 @@ export interface WorkerSeed {
   readonly entry: string;
   readonly core: MessagePort;
   readonly control: MessagePort;
+  readonly permits: MessagePort;
 }
 
 /**
@@ -32,7 +34,8 @@ export function runEdgeWorker<Config>(
   begin: (core: CoreApi, config: Config, name: string) => Promise<EdgeControl>,
   heap: Pick<RestingHeapOptions, 'workingBytesMax'> = {},
 ): void {
-  const { name, core: port, control: controlPort } = workerData as WorkerSeed;
+  const { name, core: port, control: controlPort, permits } = workerData as WorkerSeed;
+  borrowPermits(permits);
   // Ends with the thread.
   void new RestingHeap(systemClock, heap);
   let core: CoreClient | undefined;

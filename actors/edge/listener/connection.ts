@@ -12,8 +12,9 @@
 import type { Socket } from 'node:net';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { type SecureContext, TLSSocket } from 'node:tls';
-import { constants, createDeflateRaw, createInflateRaw, type DeflateRaw } from 'node:zlib';
+import { constants, createInflateRaw } from 'node:zlib';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { DeflateStream } from './deflate-stream.ts';
 
 export interface ConnectionHost {
   take(bytes: Buffer): void;
@@ -44,7 +45,7 @@ export class Connection {
   #socket: Socket;
   #input: Readable;
   #output: Writable;
-  #deflate: DeflateRaw | null = null;
+  #deflate: DeflateStream | null = null;
   #text = '';
   #isFlushAsked = false;
   #isCorked = false;
@@ -103,12 +104,10 @@ export class Connection {
   /** Sends what was written. It happens by itself once others had a turn. */
   flush(): void {
     this.#isFlushAsked = false;
-    // Deflate makes five bytes of nothing; mbsync takes them for a line when they come along with the answer to COMPRESS.
     if (!this.#isCorked) return;
     this.#writeText();
     this.#output.uncork();
     this.#isCorked = false;
-    if (!this.#isClosed) this.#deflate?.flush(constants.Z_SYNC_FLUSH);
   }
 
   /** More waits for the client than it should: `drained` tells when it has read on. */
@@ -168,8 +167,7 @@ export class Connection {
     this.flush();
     const socket = this.#socket;
     this.#endReading();
-    // 32 KB and 64 KB of memory in place of 256: a session is idle most of the time.
-    const deflate = createDeflateRaw({ windowBits: 13, memLevel: 5 });
+    const deflate = new DeflateStream();
     // Programs never end their stream: where the bytes end is no error.
     const inflate = createInflateRaw({ finishFlush: constants.Z_SYNC_FLUSH });
     const end = (): void => this.destroy();

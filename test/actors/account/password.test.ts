@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashPassword, hashProblem, verifyPassword } from '../../../actors/account/password.ts';
+import { runHeavyJob } from '../../../runtime/threads/pool-permits.ts';
 
 void test('a password is known by its hash, and nobody has none', async () => {
   const hash = await hashPassword('correct horse');
   assert.match(hash, /^\$argon2id\$v=19\$m=19456,t=2,p=1\$/);
-  assert.equal(await verifyPassword(hash, 'correct horse'), true);
-  assert.equal(await verifyPassword(hash, 'wrong horse'), false);
-  assert.equal(await verifyPassword(null, 'correct horse'), false);
-  assert.equal(await verifyPassword(hash, 'x'.repeat(2_000)), false);
+  assert.equal(await verifyPassword(hash, 'correct horse', '192.0.2.1'), true);
+  assert.equal(await verifyPassword(hash, 'wrong horse', '192.0.2.1'), false);
+  assert.equal(await verifyPassword(null, 'correct horse', '192.0.2.1'), false);
+  assert.equal(await verifyPassword(hash, 'x'.repeat(2_000), '192.0.2.1'), false);
 });
 
 void test('many at once are all answered', async () => {
@@ -24,4 +25,15 @@ void test('a hash from elsewhere is taken only when it is argon2id and modest', 
     /too high/,
   );
   assert.match(hashProblem('$argon2id$nonsense') ?? '', /not a complete/);
+});
+
+void test('a client that fills the queue gets a temporary failure, and others still log in', async () => {
+  const hash = await hashPassword('secret');
+  const gate = Promise.withResolvers<void>();
+  const flood = Array.from({ length: 1_100 }, () => runHeavyJob('2001:db8:0:1', () => gate.promise).catch(() => null));
+  await assert.rejects(verifyPassword(hash, 'secret', '2001:db8:0:1::7'), { code: 'busy', transient: true });
+  const others = Promise.all([verifyPassword(hash, 'secret', '192.0.2.1'), hashPassword('new')]);
+  gate.resolve();
+  assert.equal((await others)[0], true);
+  await Promise.all(flood);
 });

@@ -1,0 +1,106 @@
+/**
+ * `logins`: the time to `250` at a steady pace, alone and while clients log in without a pause.
+ *
+ * Password hashes and the journal's fdatasync share libuv's thread pool. Half of the clients use IMAP and half use submission,
+ * so that more than one worker thread hashes.
+ */
+import { expectReply } from '../../drill/harness/smtp-answers.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { systemClock } from '../../runtime/base/clock.ts';
+import { ImapClient } from '../load/imap/client.ts';
+import { benchAddress, benchAddresses, benchPassword } from '../load/recipients.ts';
+import { median } from '../measure/medians.ts';
+import type { RunningServer } from '../peers/server.ts';
+import type { Report } from '../report.ts';
+import type { Settings } from '../settings.ts';
+import { targets } from '../targets.ts';
+import { alternate, medianRound, type Round, runRound } from './round.ts';
+import type { Scenario } from './scenario.ts';
+import { serverLabel, withServer } from './servers.ts';
+
+const clients = 12;
+const messagesPerSecond = 20;
+
+interface LoginRound extends Round {
+  readonly loginsPerSecond: number;
+}
+
+export const logins: Scenario = {
+  what: `time to 250 on one node, with and without ${clients} clients that log in`,
+  defaults: { sessions: [4], sizesKib: [10], modes: ['open'] },
+  run(settings, progress) {
+    const measure = async (server: RunningServer): Promise<Report> => {
+      progress('alternating rounds');
+      const [quiet = [], busy = []] = await alternate(settings.rounds, [
+        () => roundWith(0, server, settings),
+        () => roundWith(clients, server, settings),
+      ]);
+      return report(server, quiet, busy);
+    };
+    const listeners = { hasImap: true, outbound: { routes: new Map<string, string>() } };
+    return withServer({ ...settings, nodes: [1] }, 'ringpost', settings.recipients, measure, listeners);
+  },
+};
+
+async function roundWith(clientCount: number, server: RunningServer, settings: Settings): Promise<LoginRound> {
+  const state = { isOver: false, logins: 0 };
+  const startMs = systemClock.monotonicMs();
+  const loggingIn = Array.from({ length: clientCount }, async (_, client) => {
+    for (; !state.isOver; state.logins++) await (client % 2 === 0 ? imapLogin(server) : submissionLogin(server));
+  });
+  // The server would never settle while the clients log in.
+  const sending = runRound(
+    { ...server, settle: () => Promise.resolve(0) },
+    {
+      sessions: settings.sessions[0] ?? 4,
+      sizeBytes: (settings.sizesKib[0] ?? 10) * 1024,
+      mode: settings.modes[0] ?? 'open',
+      seconds: settings.seconds,
+      warmupSeconds: settings.warmupSeconds,
+      recipients: benchAddresses(settings.recipients),
+      pick: settings.pick,
+      perSecond: messagesPerSecond,
+    },
+  ).finally(() => {
+    state.isOver = true;
+  });
+  const [round] = await Promise.all([sending, ...loggingIn]);
+  return { ...round, loginsPerSecond: (state.logins * 1_000) / (systemClock.monotonicMs() - startMs) };
+}
+
+async function imapLogin({ imapPort }: RunningServer): Promise<void> {
+  (await ImapClient.logIn(imapPort!, benchAddress(0), benchPassword)).close();
+}
+
+async function submissionLogin({ outbound }: RunningServer): Promise<void> {
+  const client = new SmtpClient({ port: outbound!.port });
+  expectReply(await client.hello(), 250);
+  const credentials = Buffer.from(`\0${benchAddress(0)}\0${benchPassword}`).toString('base64');
+  expectReply(await client.ask(`AUTH PLAIN ${credentials}`), 235);
+  await client.quit();
+}
+
+function report(server: RunningServer, quiet: readonly LoginRound[], busy: readonly LoginRound[]): Report {
+  const row = (clientCount: number, rounds: readonly LoginRound[]): number[] => {
+    const { p50Ms, p99Ms, maxMs, othersShare } = medianRound(rounds);
+    return [clientCount, median(rounds.map((round) => round.loginsPerSecond)), p50Ms, p99Ms, maxMs, othersShare * 100];
+  };
+  const ratio = medianRound(busy).p50Ms / medianRound(quiet).p50Ms;
+  return {
+    servers: [serverLabel(server)],
+    tables: [
+      {
+        title: `time to 250 at ${messagesPerSecond} msg/s, medians of the rounds`,
+        heads: ['clients logging in', 'logins/s', 'p50 ms', 'p99 ms', 'max ms', 'others %'],
+        rows: [row(0, quiet), row(clients, busy)],
+      },
+    ],
+    verdicts: [
+      {
+        holds: ratio <= targets.loginSlowdownMax,
+        text: `p50 of 250 with logins over p50 without: ${ratio.toFixed(2)} (target: ${targets.loginSlowdownMax} or less)`,
+      },
+    ],
+    data: { ratio, quiet, busy },
+  };
+}
