@@ -46,16 +46,14 @@ export class DialAttempt {
   readonly #options: DialAttemptOptions;
   readonly #sockets = new Map<Lane, LaneSocket>();
   readonly #hellos = new Map<Lane, Hello>();
-  readonly #cancelDeadline: () => void;
+  #cancelDeadline: () => void;
+  #isConnected = false;
   #isOver = false;
 
   /** @param isKnock only to say where this node is; its outcome is never `linked` */
   constructor(options: DialAttemptOptions, isKnock = false) {
     this.#options = options;
-    const { connectMsMax } = options.settings;
-    this.#cancelDeadline = options.clock.after(connectMsMax, () => {
-      this.#fail({ kind: 'failed', reason: `no response within ${connectMsMax} ms` });
-    });
+    this.#cancelDeadline = this.#failAfter(options.settings.connectMsMax);
     const place = parseAddress(options.address);
     if (place === null) {
       options.clock.soon(() => this.#fail({ kind: 'failed', reason: `${options.address} is not host:port` }));
@@ -70,10 +68,25 @@ export class DialAttempt {
     this.#close();
   }
 
+  #failAfter(timeoutMs: number): () => void {
+    return this.#options.clock.after(timeoutMs, () => {
+      this.#fail({ kind: 'failed', reason: `no response within ${timeoutMs} ms` });
+    });
+  }
+
+  /** The peer's machine is reachable. Starting over would only repeat the round trips that are already done. */
+  #connected(): void {
+    if (this.#isOver || this.#isConnected) return;
+    this.#isConnected = true;
+    this.#cancelDeadline();
+    this.#cancelDeadline = this.#failAfter(this.#options.settings.establishMsMax);
+  }
+
   #dial(lane: Lane, place: { host: string; port: number }, kind: 'hello' | 'knock'): void {
     const { peer, context, settings, hello, isOfCluster } = this.#options;
-    const { messageBytesMax, connectMsMax: timeoutMs } = settings;
-    const socket = dialLane({ ...place, context, name: peer, messageBytesMax, timeoutMs, isOfCluster }, () => {
+    const { messageBytesMax } = settings;
+    const connected = (): void => this.#connected();
+    const socket = dialLane({ ...place, context, name: peer, messageBytesMax, connected, isOfCluster }, () => {
       socket.send(pack(encodeHandshake({ kind, hello: hello(lane) })));
     });
     this.#sockets.set(lane, socket);

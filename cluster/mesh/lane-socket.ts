@@ -133,7 +133,8 @@ export interface DialOptions {
   /** The peer's certificate must bear it: addresses change, names do not. */
   readonly name: string;
   readonly messageBytesMax: number;
-  readonly timeoutMs: number;
+  /** Called when the TCP connection is open, before TLS. The caller enforces all timeouts. */
+  readonly connected: () => void;
   /** Whether whoever answers is of the cluster. */
   isOfCluster(socket: TLSSocket): boolean;
 }
@@ -151,13 +152,13 @@ export function dialLane(options: DialOptions, opened: () => void): LaneSocket {
     minVersion: 'TLSv1.3',
     // Not the host's name: whoever is asked for shows its own certificate, wherever it is.
     servername: '',
-    createConnection: (to: ConnectionOptions) => connectJudged(to, (socket) => faultOf(socket, options)),
+    createConnection: (to: ConnectionOptions) =>
+      connectJudged(to, (socket) => faultOf(socket, options)).once('connect', options.connected),
   };
   const ws = new WebSocket(`wss://${host}:${options.port}${meshPath}`, {
     ...laneOptions,
     ...(tls as object),
     maxPayload: options.messageBytesMax,
-    handshakeTimeout: options.timeoutMs,
     generateMask: zeroMask,
   });
   ws.on('open', opened);

@@ -128,15 +128,16 @@ export class LinkLane {
    * Some time has passed. Something has come meanwhile, and something has come over there: a ping each way at least, and
    * while a heap of bytes is under way, some of those.
    * @param readThere bytes that the peer says have come to it; null: it does not say
-   * @returns false: one of the two ways has been silent for too long
+   * @param scale multiplies the silence that is allowed
+   * @returns false if one direction has been silent for too long
    */
-  look(readThere: number | null): boolean {
+  look(readThere: number | null, scale: number): boolean {
     const read = this.#socket.bytesRead;
     this.#silentLooksIn = read === this.#read ? this.#silentLooksIn + 1 : 0;
     this.#silentLooksOut = readThere === this.#readThere ? this.#silentLooksOut + 1 : 0;
     this.#read = read;
     this.#readThere = readThere ?? this.#readThere;
-    return Math.max(this.#silentLooksIn, this.#silentLooksOut) < this.#settings.silentLooksMax;
+    return Math.max(this.#silentLooksIn, this.#silentLooksOut) < this.#settings.silentLooksMax * scale;
   }
 
   ping(words: string): void {

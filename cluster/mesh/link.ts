@@ -89,11 +89,11 @@ export class Link {
     return this.#clock.monotonicMs() - this.#sinceMonotonicMs;
   }
 
-  /** Some time has passed. */
-  look(): void {
+  /** Checks the streams for stalls and pings the peer. @param scale multiplies the silence that is allowed */
+  look(scale: number): void {
     for (const lane of laneNames) {
       if (!this.#isUp) return;
-      if (!this.#lanes[lane].look(this.#readThere?.[lane] ?? null)) this.break(`the ${lane} stream is stalled`);
+      if (!this.#lanes[lane].look(this.#readThere?.[lane] ?? null, scale)) this.break(`the ${lane} stream is stalled`);
     }
     const read = laneNames.map((lane) => this.#lanes[lane].bytesRead).join(' ');
     for (const lane of laneNames) this.#lanes[lane].ping(lane === 'control' ? read : '');

@@ -5,11 +5,16 @@ import type { Lane } from './transport.ts';
 const mebibyte = 1024 * 1024;
 
 export interface MeshSettings {
-  /** From the first SYN to three lanes that have said hello. A peer that lives needs some milliseconds. */
+  /** From the first SYN to the first TCP connection. Short, so that a healed partition is noticed soon. */
   readonly connectMsMax: number;
-  /** From an accepted socket to a link: a peer that says nothing holds its place no longer. */
+  /**
+   * From the first TCP connection to the hellos of all three streams. TLS, the WebSocket upgrade and the hello take a round trip
+   * each, plus retransmissions and time for a starved peer. Nothing is measured yet, so the limit is generous.
+   */
+  readonly establishMsMax: number;
+  /** On the accepting side: from an open WebSocket to its hello, and from the first hello to a link. */
   readonly helloMsMax: number;
-  /** One bare TCP connect. */
+  /** One bare TCP connect. A refusal takes a round trip. */
   readonly probeMsMax: number;
   /**
    * When a node that does not dial looks whether the peer's machine refuses, after the link was lost. More than once: the
@@ -27,11 +32,13 @@ export interface MeshSettings {
   readonly knockMsMin: number;
   readonly knockMsMax: number;
   /**
-   * Each lane is looked at so often, and given up after so many looks in a row at which nothing had come, or nothing had come over there. TCP alone
-   * would go on for a quarter of an hour, and after a long cut wait as long again before it tries.
+   * Each stream is checked at this interval. The link is closed after this many checks in a row at which no byte arrived, here or at
+   * the peer. TCP alone would retry for a quarter of an hour.
    */
   readonly lookMs: number;
   readonly silentLooksMax: number;
+  /** `silentLooksMax` is multiplied by the peer's timeout scale, up to this factor: repeated loss stalls a stream for seconds. */
+  readonly silenceScaleMax: number;
   /** Bytes that wait for a peer that does not read; beyond: the link is broken. A slow peer is held back long before. */
   readonly queuedBytesMax: Readonly<Record<Lane, number>>;
   /** One message as it comes in. Larger than what we send: a frame is measured before it is packed. */
@@ -46,7 +53,7 @@ export interface MeshSettings {
   readonly guestsMax: number;
   /** Connections that have not shown a certificate: beyond, the oldest goes. A node has shown its own in milliseconds. */
   readonly strangersMax: number;
-  /** Until a stranger has shaken hands; until it has said what it wants. */
+  /** For an unauthenticated client: to complete the TLS handshake, and to send its request. */
   readonly handshakeMsMax: number;
   readonly requestMsMax: number;
   /** A polite end waits so long for the peer to take what was sent before. */
@@ -56,9 +63,10 @@ export interface MeshSettings {
 }
 
 export const meshSettings: MeshSettings = {
-  connectMsMax: 2_000,
-  helloMsMax: 3_000,
-  probeMsMax: 500,
+  connectMsMax: 2_500,
+  establishMsMax: 20_000,
+  helloMsMax: 15_000,
+  probeMsMax: 2_500,
   probeDelaysMs: [0, 50, 150],
   retryMsMin: 50,
   retryMsMax: 1_000,
@@ -68,6 +76,7 @@ export const meshSettings: MeshSettings = {
   knockMsMax: 5_000,
   lookMs: 1_000,
   silentLooksMax: 4,
+  silenceScaleMax: 8,
   queuedBytesMax: { control: 4 * mebibyte, log: 64 * mebibyte, bulk: 64 * mebibyte },
   messageBytesMax: 2 * limits.frameBytesMax,
   messageValuesMax: 1_000_000,
@@ -75,8 +84,8 @@ export const meshSettings: MeshSettings = {
   helloMarksMax: 256,
   guestsMax: 64,
   strangersMax: 128,
-  handshakeMsMax: 5_000,
-  requestMsMax: 10_000,
+  handshakeMsMax: 15_000,
+  requestMsMax: 15_000,
   farewellMsMax: 500,
   refusalLogMs: 600_000,
 };

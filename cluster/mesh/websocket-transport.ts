@@ -52,6 +52,8 @@ export interface WebSocketTransportOptions {
   refused?(refusal: PeerRefusal): void;
   /** Its link was broken since it sent what cannot be, or does not read. */
   misbehaved?(peer: NodeId, reason: string): void;
+  /** How much longer than on a healthy LAN the peer may be silent. Default: 1. */
+  readonly timeoutScale?: (peer: NodeId) => number;
   readonly settings?: Partial<MeshSettings>;
 }
 
@@ -383,6 +385,9 @@ export class WebSocketTransport implements Transport {
 
   #look(): void {
     this.#cancelLook = this.#options.clock.after(this.#settings.lookMs, () => this.#look());
-    for (const { link } of this.#peers.values()) link?.look();
+    const { timeoutScale = () => 1 } = this.#options;
+    for (const { node, link } of this.#peers.values()) {
+      link?.look(Math.min(timeoutScale(node), this.#settings.silenceScaleMax));
+    }
   }
 }

@@ -227,7 +227,7 @@ void describe('a peer that does not do its part', () => {
 
   void test('it accepts a connection and says nothing: given up in time, and no refusal', async (t) => {
     const world = new MeshWorld(t);
-    const a = await world.node(n1, { settings: { connectMsMax: 50 } });
+    const a = await world.node(n1, { settings: { establishMsMax: 50 } });
     const sockets: Socket[] = [];
     const server = createServer((socket) => void sockets.push(socket));
     t.after(() => {

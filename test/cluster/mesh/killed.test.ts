@@ -82,7 +82,7 @@ void describe('a process that is killed', () => {
 
 void describe('a process that is stopped', () => {
   void test('is given up when it is silent for too long, not refused, and linked again when it goes on', async (t) => {
-    const pair = await Pair.of(t, n1, n2, { lookMs: 50, connectMsMax: 300 });
+    const pair = await Pair.of(t, n1, n2, { lookMs: 50, establishMsMax: 300 });
     pair.child.kill('SIGSTOP');
     await until(() => pair.count('unlinked n2') === 1, 'it is given up');
     assert.match(pair.own.logged.find(({ text }) => text.includes('lost the link'))?.text ?? '', /is stalled/);
