@@ -7,6 +7,14 @@ import {
   formatClusterTable,
   isClusterPassed,
 } from './cluster/cluster-report.ts';
+import { runConditionsDrill } from './conditions/conditions-drill.ts';
+import type { Conditions } from './conditions/conditions-options.ts';
+import {
+  type ConditionsResult,
+  formatConditionsJson,
+  formatConditionsTable,
+  isConditionsPassed,
+} from './conditions/conditions-report.ts';
 import { isPassed, runDrill } from './drill.ts';
 import { runMembershipDrill } from './membership/membership-drill.ts';
 import {
@@ -32,6 +40,7 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(`drill: ${(error as Error).message}\n\n${usage}\n`);
     return 2;
   }
+  if (options.conditions !== null) return cluster(options, conditionsDrill(options.conditions));
   if (options.membership) return cluster(options, membershipDrill);
   if (options.nodes > 1) return cluster(options, faultsDrill);
   const { result, rows, passed } = await (options.outbound ? outbound(options) : inbound(options));
@@ -92,6 +101,15 @@ const membershipDrill: Told<MembershipResult> = {
   table: formatMembershipTable,
   isPassed: isMembershipPassed,
 };
+
+function conditionsDrill(conditions: Conditions): Told<ConditionsResult> {
+  return {
+    run: (options, report) => runConditionsDrill(options, conditions, report),
+    json: formatConditionsJson,
+    table: formatConditionsTable,
+    isPassed: isConditionsPassed,
+  };
+}
 
 function progress(line: string): void {
   process.stderr.write(`drill: ${line}\n`);

@@ -1,6 +1,7 @@
 /** The drill's command line. */
 import { parseArgs } from 'node:util';
 import { type FaultKind, faultKinds } from './cluster/fault-plan.ts';
+import { conditionFlags, type Conditions, conditionsOf, conditionsUsage } from './conditions/conditions-options.ts';
 import { programPath } from './harness/process-node.ts';
 import { findTool } from './harness/tools.ts';
 import { steps } from './membership/steps.ts';
@@ -36,6 +37,8 @@ export interface DrillOptions {
   readonly inOnly: boolean;
   /** Data, logs and the timeline stay where they are. */
   readonly keep: boolean;
+  /** Lasting slow links, loss or CPU starvation instead of faults (`conditions/`). */
+  readonly conditions: Conditions | null;
 }
 
 export const usage = `npm run drill -- [options]
@@ -62,6 +65,8 @@ kill -9, SIGSTOP, restart, partition, one-way partition, network delay or slow d
   --in-only        send no outbound mail
   --mail-program   also synchronize an account with mbsync, and check that no UID is reused and no message vanishes or returns
   --keep           keep the data, the logs and a timeline of the faults
+
+${conditionsUsage}
 
 With --membership it performs cluster operations under load: growing to five nodes, shrinking to three, draining, restarting,
 replacing a dead node, recovering from loss of quorum, and running with a witness. It takes several minutes and prints the
@@ -92,9 +97,14 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
       'in-only': { type: 'boolean' },
       'mail-program': { type: 'boolean' },
       keep: { type: 'boolean' },
+      ...conditionFlags,
     },
   });
-  const nodes = wholeNumber('nodes', values.nodes, 1, 1);
+  const conditions = conditionsOf(values);
+  const other = (['membership', 'outbound', 'faults', 'kills', 'mail-program'] as const).find((name) => name in values);
+  if (conditions !== null && other !== undefined)
+    throw new TypeError(`--${other} cannot be combined with --round-trip, --loss or --busy-loops.`);
+  const nodes = wholeNumber('nodes', values.nodes, conditions === null ? 1 : 3, conditions === null ? 1 : 3);
   const membership = values.membership === true;
   if (membership && nodes > 1) throw new TypeError('--membership cannot be combined with --nodes.');
   if (nodes === 2) throw new TypeError('--nodes must be 1, or 3 or more: two nodes cannot tolerate a fault.');
@@ -116,6 +126,7 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
     mailProgram: mailProgramOf(values['mail-program'], nodes),
     inOnly: values['in-only'] === true,
     keep: values.keep === true,
+    conditions,
   };
 }
 

@@ -40,6 +40,8 @@ export interface Greeting {
 
 export interface Sent {
   readonly outcome: Outcome;
+  /** The recipients that were answered with 2xx. */
+  readonly taken: readonly string[];
   /** It was answered with 4xx, or not at all: a client with a queue sends it again. */
   readonly isForNow: boolean;
   /** The answer that decided, with the verb it came to. */
@@ -96,6 +98,7 @@ export class Sender {
     const { answer, step, taken } = delivery;
     return {
       outcome,
+      taken,
       isForNow: outcome !== 'accepted' && (answer.kind === 'lost' || answer.code < 500),
       told: `${step} ${formatAnswer(answer)}`,
       wrong: wrongIn(mail, taken, this.#refusals),

@@ -7,10 +7,18 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../runtime/base/clock.ts';
 
-/** How one direction of a link is now. All its connections share it. */
+/** The lasting quality of one direction of a link. */
+export interface Impairment {
+  readonly delayMs: number;
+  /** Draws whether a packet is lost. Null: none is. */
+  readonly isLost: (() => boolean) | null;
+}
+
+/** The current state of one direction of a link. All its connections share it. */
 export interface Weather {
   isHeld: boolean;
   delayMs: number;
+  isLost: Impairment['isLost'];
 }
 
 interface Parcel {
@@ -20,6 +28,24 @@ interface Parcel {
 }
 
 const queuedBytesMax = 4 * 1024 * 1024;
+const segmentBytes = 1_448;
+/** Linux waits this much longer than a round trip before it retransmits. */
+const retransmitMsMin = 200;
+
+/**
+ * Returns how long TCP takes to repair the losses in one write. Each lost segment costs a retransmission timeout, which
+ * doubles when the retransmission is lost too. The shrinking congestion window is not modelled.
+ */
+export function retransmissionMs(bytes: number, { delayMs, isLost }: Impairment): number {
+  if (isLost === null) return 0;
+  let lossesMax = 0;
+  for (let sent = 0; sent < bytes; sent += segmentBytes) {
+    let losses = 0;
+    while (isLost()) losses++;
+    lossesMax = Math.max(lossesMax, losses);
+  }
+  return (2 * delayMs + retransmitMsMin) * (2 ** lossesMax - 1);
+}
 
 export class ProxyPipe {
   readonly #from: Socket;
@@ -79,8 +105,10 @@ export class ProxyPipe {
   }
 
   #push(what: Parcel['what']): void {
-    if (typeof what !== 'string') this.#queuedBytes += what.length;
-    this.#queue.push({ dueMs: this.#clock.monotonicMs() + this.#weather.delayMs, what });
+    const bytes = typeof what === 'string' ? 0 : what.length;
+    this.#queuedBytes += bytes;
+    const delayMs = this.#weather.delayMs + retransmissionMs(bytes, this.#weather);
+    this.#queue.push({ dueMs: this.#clock.monotonicMs() + delayMs, what });
     this.pump();
   }
 

@@ -10,7 +10,7 @@
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { type Clock, systemClock } from '../../runtime/base/clock.ts';
-import { ProxyPipe, type Weather } from './mesh-proxy-pipe.ts';
+import { type Impairment, ProxyPipe, type Weather } from './mesh-proxy-pipe.ts';
 
 export type Direction = 'forward' | 'backward';
 /** What becomes of what was held back. */
@@ -38,8 +38,8 @@ export class MeshProxy {
   readonly #targetPort: number;
   readonly #clock: Clock;
   readonly #weather: Readonly<Record<Direction, Weather>> = {
-    forward: { isHeld: false, delayMs: 0 },
-    backward: { isHeld: false, delayMs: 0 },
+    forward: { isHeld: false, delayMs: 0, isLost: null },
+    backward: { isHeld: false, delayMs: 0, isLost: null },
   };
   readonly #connections = new Set<Connection>();
   #port: number;
@@ -85,6 +85,11 @@ export class MeshProxy {
 
   delay(delayMs: number, ...directions: readonly Direction[]): void {
     for (const direction of directions) this.#weather[direction].delayMs = delayMs;
+  }
+
+  /** Applies to both directions. */
+  impair(impairment: Impairment): void {
+    for (const weather of Object.values(this.#weather)) Object.assign(weather, impairment);
   }
 
   heal(how: Healing = 'deliver'): void {

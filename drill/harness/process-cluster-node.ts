@@ -100,15 +100,20 @@ export class ClusterNode {
     expectDone(await runCommand(nodeProgram(), [this.program, ...line]), line.join(' '));
   }
 
-  async start(): Promise<void> {
+  /** Starts the process without waiting until it serves. */
+  async spawn(): Promise<void> {
     const { dir: dataDir, sets, smtpPort, httpPort, spec } = this.#o;
     this.#isStopped = false;
     const { program } = this;
     this.#life = await RingpostNode.spawn({ ...spec, program, dataDir, sets, smtpPort, httpPort, words: ['start'] });
     this.#o.begins();
-    const hasNoProbe = this.isWitness || sets.includes('http.listen=off');
+  }
+
+  async start(): Promise<void> {
+    await this.spawn();
+    const hasNoProbe = this.isWitness || this.#o.sets.includes('http.listen=off');
     if (hasNoProbe) await until(`${this.id} responds`, () => this.#answers(), readyMsMax);
-    else await this.#life.ready(readyMsMax);
+    else await this.life.ready(readyMsMax);
   }
 
   /** kill -9. The ports of the network before it are shut in the same turn. */

@@ -19,6 +19,7 @@ import { leadersJson, statusJson } from '../../cluster/admin/status/screens.ts';
 import { ClusterNode } from './process-cluster-node.ts';
 import { expectDone } from './process-command.ts';
 import { type Direction, type Healing, MeshProxy } from './mesh-proxy.ts';
+import type { Impairment } from './mesh-proxy-pipe.ts';
 import { formatExit, type NodeSpec } from './process-node.ts';
 import { steadyPort } from './process-ports.ts';
 
@@ -32,6 +33,8 @@ export interface ClusterSpec {
   readonly listeners?: readonly string[];
   /** A proxy on every directed link. */
   readonly proxies: boolean;
+  /** Without proxies: where the meshes listen, and where they are dialled. Default: loopback. */
+  readonly meshHosts?: MeshHosts;
   /** The node that holds no mail; default: all do. */
   readonly witness?: string;
   /** Further node keys of every node. */
@@ -40,6 +43,13 @@ export interface ClusterSpec {
   readonly setsOf?: Readonly<Record<string, readonly string[]>>;
   readonly spec?: Pick<NodeSpec, 'program' | 'wrapper' | 'environment'>;
 }
+
+interface MeshHosts {
+  readonly listenHost: string;
+  readonly dialHost: string;
+}
+
+const loopback: MeshHosts = { listenHost: '127.0.0.1', dialHost: '127.0.0.1' };
 
 /** A row of `ringpost cluster leaders --json`. */
 export interface LeaderRow {
@@ -86,8 +96,10 @@ export async function startCluster(spec: ClusterSpec): Promise<ProcessCluster> {
 export class ProcessCluster {
   readonly nodes: readonly ClusterNode[];
   readonly #links: readonly Link[];
+  readonly #meshHosts: MeshHosts;
 
-  private constructor(nodes: readonly ClusterNode[], links: readonly Link[]) {
+  private constructor(nodes: readonly ClusterNode[], links: readonly Link[], meshHosts: MeshHosts) {
+    this.#meshHosts = meshHosts;
     this.nodes = nodes;
     this.#links = links;
   }
@@ -97,6 +109,7 @@ export class ProcessCluster {
     nodes: count,
     directory,
     proxies,
+    meshHosts = loopback,
     witness,
     sets = [],
     setsOf = {},
@@ -139,7 +152,8 @@ export class ProcessCluster {
         httpPort: http,
         morePorts: more,
         sets: [
-          ...[`mesh.listen=127.0.0.1:${mesh}`, `submission.listen=127.0.0.1:${submission}`],
+          ...[`mesh.listen=${meshHosts.listenHost}:${mesh}`, `submission.listen=127.0.0.1:${submission}`],
+          ...(meshHosts === loopback ? [] : [`mesh.advertise=${meshHosts.dialHost}:${mesh}`]),
           ...[...more].map(([listener, port]) => `${listener}.listen=127.0.0.1:${port}`),
           ...(dials.length === 0 ? [] : [`mesh.dial=${dials.join(',')}`]),
           ...sets,
@@ -149,7 +163,17 @@ export class ProcessCluster {
         begins: () => toIt.forEach(({ proxy }) => proxy.targetLives()),
       });
     });
-    return new ProcessCluster(nodes, links);
+    return new ProcessCluster(nodes, links, meshHosts);
+  }
+
+  get meshListenHost(): string {
+    return this.#meshHosts.listenHost;
+  }
+
+  /** The address at which one node dials another, which is their proxy if there is one. */
+  meshAddress(from: ClusterNode, to: ClusterNode): string {
+    const link = this.#links.find((each) => each.from === from.id && each.to === to.id);
+    return `${this.#meshHosts.dialHost}:${link?.proxy.port ?? to.meshPort}`;
   }
 
   /** `init`, `join`, `start`; until each shard has all its copies. @param count of nodes that are there then */
@@ -161,11 +185,15 @@ export class ProcessCluster {
     await this.waitServed({ through: [first, ...others], isAtGoal: true, timeoutMs: goalMsMax });
   }
 
-  /** @param member lets it in */
-  async join(node: ClusterNode, member: ClusterNode): Promise<void> {
+  /** @param member admits the node, at `address` */
+  async join(
+    node: ClusterNode,
+    member: ClusterNode,
+    address = `${this.#meshHosts.dialHost}:${member.meshPort}`,
+  ): Promise<void> {
     const token = await tokenOf(member);
     const as = node.isWitness ? ['--witness'] : [];
-    await node.make(['join', `127.0.0.1:${member.meshPort}`, '--token', token, ...as]);
+    await node.make(['join', address, '--token', token, ...as]);
     await node.start();
   }
 
@@ -201,7 +229,12 @@ export class ProcessCluster {
     this.#eachWay(from, to, (proxy, direction) => proxy.delay(delayMs, direction));
   }
 
-  /** All links are whole again. */
+  /** Makes every link slow or lossy in both directions. */
+  impair(impairment: Impairment): void {
+    for (const { proxy } of this.#links) proxy.impair(impairment);
+  }
+
+  /** Ends all cuts and delays. */
   heal(how: Healing = 'deliver'): void {
     for (const { proxy } of this.#links) proxy.heal(how);
   }
