@@ -10,6 +10,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import type { LinkSlack } from '../mesh/link-slack.ts';
 import type { GroupStatus } from '../replication/status.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
@@ -20,6 +21,7 @@ export interface DepartureOptions {
   readonly metadataShard: ShardId;
   readonly status: () => readonly GroupStatus[];
   readonly commands: Pick<MetadataClient, 'ask'>;
+  readonly slackMs?: LinkSlack;
   /** Nothing of the cluster is here any more. Told once. */
   readonly movedOff: () => void;
 }
@@ -69,10 +71,12 @@ export class Departure {
   /** @returns whether the cluster knows that it has gone; else it is still leaving, and its next start says it again */
   async finish(): Promise<boolean> {
     const { self: node, clock, commands } = this.#o;
-    const endMs = clock.monotonicMs() + sayMsMax;
+    // One exchange with the leader of the metadata shard, and one between that leader and its followers.
+    const slackMs = 2 * (this.#o.slackMs?.() ?? 0);
+    const endMs = clock.monotonicMs() + sayMsMax + slackMs;
     while (!this.#isKnownToHaveGone && clock.monotonicMs() < endMs) {
       try {
-        await commands.ask(theCluster, { kind: 'remove', node }, sayTimeoutMs);
+        await commands.ask(theCluster, { kind: 'remove', node }, sayTimeoutMs + slackMs);
         return true;
       } catch (error) {
         // Whoever leads the metadata may be changing just now.

@@ -13,15 +13,20 @@ export interface HandOverOptions {
   /** In the order in which they should lead. */
   readonly candidates: (shard: ShardId, configuration: Configuration) => readonly NodeId[];
   readonly isAlive: (node: NodeId) => boolean;
+  /** The link slack of the slowest peer (`../mesh/link-slack.ts`). Default: 0. */
+  readonly slackMs?: number;
 }
 
 const { lagEntriesMax, stepMsMin, urgentTransfersMax } = moverSettings;
 const handOverMsMax = 1_500;
+/** A transfer takes two round trips, and a node needs several rounds of transfers. */
+const exchanges = 8;
+const extraMsMax = 10_000;
 
-/** Settles when others lead all that somebody can take, or after a moment. */
+/** Settles when every shard with a live candidate has been transferred, or at the timeout. */
 export async function handOver(options: HandOverOptions): Promise<void> {
-  const { clock } = options;
-  const endMs = clock.monotonicMs() + handOverMsMax;
+  const { clock, slackMs = 0 } = options;
+  const endMs = clock.monotonicMs() + handOverMsMax + Math.min(exchanges * slackMs, extraMsMax);
   while (giveAway(options) > 0 && clock.monotonicMs() < endMs) {
     await new Promise<void>((resolve) => void clock.after(stepMsMin, resolve));
   }

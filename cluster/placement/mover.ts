@@ -23,7 +23,7 @@ import type { DesiredPlacement } from './desired-placement.ts';
 import { leftoversOf } from './leftovers.ts';
 import type { NodesView } from './next-move.ts';
 import { type PlacementProgress, progressOf } from './progress.ts';
-import { type MoverSettings, moverSettings } from './settings.ts';
+import { type MoverSettings, moverSettings, settingsForRoundTrip } from './settings.ts';
 import { type Act, type MoverMemory, step } from './step.ts';
 
 export interface MoverOptions {
@@ -37,6 +37,8 @@ export interface MoverOptions {
   readonly peers: () => readonly Pick<PeerView, 'node' | 'status' | 'incarnation' | 'isFit'>[];
   /** False: all that is led here is handed over. */
   readonly mayLead: () => boolean;
+  /** The round trip to the slowest live peer, or null if none is measured. */
+  readonly roundTripMs?: () => number | null;
   /** For the log. */
   readonly acted?: (act: Act, refused: Refusal['reason'] | null) => void;
   readonly settings?: MoverSettings;
@@ -119,7 +121,7 @@ export class Mover {
       groups,
       desired: goals,
       nodes: this.#nodes(),
-      settings: this.#settings,
+      settings: settingsForRoundTrip(this.#settings, this.#o.roundTripMs?.() ?? 0),
     });
     this.#memory = memory;
     this.#askAboutLeftovers(groups, goals);

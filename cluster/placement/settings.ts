@@ -44,3 +44,21 @@ export const moverSettings: MoverSettings = {
   leftoverMs: 2_000,
   lagEntriesMax: 64,
 };
+
+const roundTripMsPerFactor = 100;
+const concurrencyFactorMax = 4;
+
+/**
+ * Returns the settings for links with this round trip. A move takes several round trips, so on slow links more of them must
+ * overlap. The snapshot sender and its throttle still limit the bytes in flight.
+ */
+export function settingsForRoundTrip(settings: MoverSettings, roundTripMs: number): MoverSettings {
+  const factor = Math.min(concurrencyFactorMax, 1 + Math.floor(roundTripMs / roundTripMsPerFactor));
+  if (factor === 1) return settings;
+  return {
+    ...settings,
+    copiesToNodeMax: factor * settings.copiesToNodeMax,
+    transfersMax: factor * settings.transfersMax,
+    urgentTransfersMax: factor * settings.urgentTransfersMax,
+  };
+}

@@ -19,6 +19,7 @@ import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import { slowLinkMs } from '../../runtime/base/slow-link.ts';
 import { CorruptRowError } from '../../runtime/codec/row.ts';
 import { bodyHash } from '../../runtime/store/body-rows.ts';
+import type { LinkSlack } from '../mesh/link-slack.ts';
 import type { Frame, Transport } from '../mesh/transport.ts';
 import { BodyAssembler } from './body-assembler.ts';
 import { BodySender } from './body-sender.ts';
@@ -43,6 +44,7 @@ import {
 
 export interface NoticeTransportOptions extends Omit<LeaderLocatorOptions, 'isLinked'> {
   readonly self: NodeId;
+  readonly slackMs?: LinkSlack;
   readonly transport: Transport;
   readonly clock: Clock;
   /** Size and depth limits for one value in a frame, the same as in `PeerCalls`. */
@@ -142,7 +144,7 @@ export class NoticeTransport implements NoticeRoute {
   ): void {
     const { transport } = this.#o;
     // Large bodies would restart at each false suspicion, and on a slow link never arrive.
-    const wait = { timeoutMs: answerMsFor(sources), isPatient: sources.length > 0 };
+    const wait = { timeoutMs: this.#answerMs(to, sources), isPatient: sources.length > 0 };
     const id = this.#inFlight.add(to, wait, (ending) => done(noticedOf(ending)));
     if (id === null) return done('failed');
     const sendNotice = (): void => transport.send(to, 'log', noticeFrame(id, onTo, of, sent));
@@ -234,7 +236,7 @@ export class NoticeTransport implements NoticeRoute {
     if (done === null) return;
     if (inline.some(({ hash, bytes }) => bodyHash(bytes) !== hash)) return done('failed');
     if (staged.length === 0) return this.#run(from, onTo, of, inline, done);
-    this.#assembly.want(from, id, { bodies: staged, timeoutMs: answerMsFor(staged) }, (assembled) => {
+    this.#assembly.want(from, id, { bodies: staged, timeoutMs: this.#answerMs(from, staged) }, (assembled) => {
       if ('code' in assembled) done('failed');
       else this.#run(from, onTo, of, [...inline, ...assembled], done);
     });
@@ -275,10 +277,12 @@ export class NoticeTransport implements NoticeRoute {
     if (leader === undefined) return done('notLeader');
     this.#send(leader, null, of, bodiesInMemory(bodies), done);
   }
-}
 
-const answerMsFor = (bodies: readonly { readonly sizeBytes: number }[]): number =>
-  answerMsMax + slowLinkMs(bodies.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+  #answerMs(peer: NodeId, bodies: readonly { readonly sizeBytes: number }[]): number {
+    const bytes = bodies.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    return answerMsMax + slowLinkMs(bytes) + 2 * (this.#o.slackMs?.(peer) ?? 0);
+  }
+}
 
 function noticedOf(ending: Ending<Noticed>): Noticed {
   if (ending.kind === 'answered') return ending.value;

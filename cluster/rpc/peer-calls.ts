@@ -13,6 +13,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData, OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
+import { type LinkSlack, noSlack } from '../mesh/link-slack.ts';
 import type { Frame, Lane, Transport } from '../mesh/transport.ts';
 import { BodyAssembler } from './body-assembler.ts';
 import { BodySender } from './body-sender.ts';
@@ -39,6 +40,7 @@ export interface PeerCallsOptions {
   readonly clock: Clock;
   readonly limits: CallLimits;
   readonly reports: CallReports;
+  readonly slackMs?: LinkSlack;
 }
 
 export interface ReceivedCall {
@@ -62,6 +64,7 @@ export class PeerCalls {
   readonly assembly: BodyAssembler;
   /** Size and depth limits for one value in a frame. */
   readonly valueBounds: ValueBounds;
+  readonly slackMs: LinkSlack;
   readonly #o: PeerCallsOptions;
   readonly #inFlight: InFlightCalls<PeerAnswer>;
   readonly #serves = new Map<number, Serve>();
@@ -75,6 +78,7 @@ export class PeerCalls {
   constructor(options: PeerCallsOptions) {
     const { transport, clock, limits } = options;
     this.#o = options;
+    this.slackMs = options.slackMs ?? noSlack;
     this.valueBounds = { bytesMax: limits.frameBytesMax - roomBytes, depthMax: limits.frameDepthMax - roomDepth };
     this.sending = new BodySender(transport, clock);
     this.assembly = new BodyAssembler(clock);
@@ -117,9 +121,14 @@ export class PeerCalls {
     this.#beforeAnswer = tell;
   }
 
-  /** @returns the id to put in the frame, or null if too many calls are in flight */
+  /**
+   * @param wait its timeout should suit a LAN; the peer's slack is added for the request and for the answer
+   * @returns the id to put in the frame, or null if too many calls are in flight
+   */
   open(to: NodeId, wait: Wait, end: (ending: Ending<PeerAnswer>) => void): number | null {
-    return this.#isStopped ? null : this.#inFlight.add(to, wait, end);
+    if (this.#isStopped) return null;
+    const timeoutMs = wait.timeoutMs + 2 * this.slackMs(to);
+    return this.#inFlight.add(to, { timeoutMs, isPatient: wait.isPatient }, end);
   }
 
   isOpen(id: number): boolean {

@@ -7,6 +7,7 @@
  */
 import { errorData, OperationError, type ErrorData } from '../../runtime/base/errors.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { slowLinkMs } from '../../runtime/base/slow-link.ts';
 import { bodyHash, bodyReadBytesMax } from '../../runtime/store/body-rows.ts';
 import type { BodyRange } from '../../runtime/threads/core-target.ts';
 import { bodyElsewhere, bodyMissing, frameRefused } from './codes.ts';
@@ -27,6 +28,7 @@ export interface RemoteBodiesOptions {
   readonly sizeHere: (hash: string) => number | undefined;
 }
 
+/** The timeout for one chunk, not counting the time allowed for its transfer. */
 const pieceMsMax = 5_000;
 
 /** Who is asked, and whether he is waited for when he falls suspect. */
@@ -102,7 +104,7 @@ export class RemoteBodies {
         member,
         kind.readBody,
         [hash, offset, length],
-        { timeoutMs: pieceMsMax, isPatient },
+        { timeoutMs: pieceMsMax + slowLinkMs(length), isPatient },
         (ending) => {
           if (ending.kind !== 'answered') return resolve(null);
           const { outcome } = ending.value;

@@ -95,6 +95,7 @@ const triedMax = 3;
 const waitsBeforeRelay = 3;
 /** How long a deposed leader gets to answer `notLeader` itself, which removes the doubt about the attempt. */
 const lastWordMs = 30;
+const lastWordSlackMsMax = 1_000;
 /** The engine returns these before it checks for a duplicate, so they say nothing about earlier attempts. */
 const beforeLookup = new Set(['busy', 'storageFull', 'deadlinePassed', 'stopping', 'commandSettled', 'doesNotFit']);
 
@@ -263,9 +264,9 @@ export class RpcClient {
    * reported. The interval doubles with each withdrawal, because the suspect may be a slow but working leader.
    */
   #watchSuspect(call: Call, suspect: NodeId): void {
-    const { clock, reach } = this.#o;
+    const { calls, clock, reach } = this.#o;
     const { attempt } = call;
-    call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft, () => {
+    call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft + calls.slackMs(suspect), () => {
       if (call.state !== 'sent' || call.attempt !== attempt) return;
       call.cancelWait = undefined;
       // The peer has recovered. A leader change during the wait was not acted on, so check for one now.
@@ -299,9 +300,12 @@ export class RpcClient {
     // A timer is already running for this attempt.
     if (call.cancelWait !== undefined) return;
     const { attempt } = call;
-    call.cancelWait = this.#o.clock.after(lastWordMs, () => {
-      if (call.state === 'sent' && call.attempt === attempt) this.#giveUp(call);
-    });
+    call.cancelWait = this.#o.clock.after(
+      lastWordMs + Math.min(this.#o.calls.slackMs(call.to), lastWordSlackMsMax),
+      () => {
+        if (call.state === 'sent' && call.attempt === attempt) this.#giveUp(call);
+      },
+    );
   }
 
   #giveUp(call: Call): void {

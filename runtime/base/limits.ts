@@ -60,7 +60,7 @@ export interface Limits {
   readonly subscriptionsMax: number;
   /** Nested objects and arrays in what crosses a thread: deeper is a bug, or a mail that was built to hurt. */
   readonly valueDepthMax: number;
-  /** A worker that did not come up in this time is killed and counted as crashed. */
+  /** A worker that has not started in this time is killed and counted as crashed. A starved machine needs tens of seconds. */
   readonly workerStartMs: number;
   /** Wait before the first restart of a crashed worker; doubles with each crash in a row up to the next. */
   readonly workerRestartMsMin: number;
@@ -106,7 +106,7 @@ export const limits: Limits = {
   askTimeoutMs: 30_000,
   subscriptionsMax: 50_000,
   valueDepthMax: 32,
-  workerStartMs: 30_000,
+  workerStartMs: 120_000,
   workerRestartMsMin: 100,
   workerRestartMsMax: 30_000,
   workerHealthyMs: 60_000,

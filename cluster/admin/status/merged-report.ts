@@ -2,7 +2,7 @@
  * Completes a node's report with the views of all shard leaders.
  *
  * Only a leader knows which replicas are behind. Above three nodes, every node also lacks some shards, and a removed replica has a stale
- * view. A leader that does not answer within a second is left out.
+ * view. A leader that does not answer within a second, or longer on a slow link, is left out.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
@@ -12,6 +12,7 @@ import { clusterSummary } from './screens.ts';
 import { isWitness } from '../../membership/metadata/protocol.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { clusterApi } from '../api.ts';
+import { type LinkSlack, noSlack } from '../../mesh/link-slack.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
 import type { ClusterReport, GroupReport } from './report.ts';
 
@@ -19,17 +20,20 @@ const lackingOnly = 'lacking';
 
 /** How long a status screen waits for a node that may be failing. */
 const askMsMax = 1_000;
+const slackMsMax = 5_000;
 
 export function withMergedReports(
   target: CoreTarget,
   gathering: Pick<ScatterGather, 'inspectAt'>,
   clock: Clock,
+  slackMs: LinkSlack = noSlack,
 ): CoreTarget {
   const merged = async (): Promise<ClusterReport> =>
     await mergedReport(
       await clusterApi.report.call(target),
       (node, which) => gathering.inspectAt(node, clusterApi.ledGroups.name, which),
       clock,
+      askMsMax + Math.min(2 * slackMs(), slackMsMax),
     );
   const handlers = new Map([
     clusterApi.report.handledBy(merged),
@@ -53,6 +57,7 @@ export async function mergedReport(
   own: ClusterReport,
   ask: (node: NodeId, which: typeof lackingOnly | null) => Promise<unknown>,
   clock: Clock,
+  timeoutMs = askMsMax,
 ): Promise<ClusterReport> {
   const asked = nodesToAsk(own);
   if (asked.length === 0) return own;
@@ -61,6 +66,7 @@ export async function mergedReport(
       soon(
         toldBy(node, () => ask(node, whichOf(own, node))),
         clock,
+        timeoutMs,
       ),
     ),
   );
@@ -113,9 +119,9 @@ function isGroup(value: unknown): value is GroupReport {
 
 const areNames = (value: unknown): boolean => Array.isArray(value) && value.every((name) => typeof name === 'string');
 
-function soon(told: Promise<readonly GroupReport[]>, clock: Clock): Promise<readonly GroupReport[]> {
+function soon(told: Promise<readonly GroupReport[]>, clock: Clock, timeoutMs: number): Promise<readonly GroupReport[]> {
   return new Promise((resolve, reject) => {
-    const cancel = clock.after(askMsMax, () => resolve([]));
+    const cancel = clock.after(timeoutMs, () => resolve([]));
     told.finally(cancel).then(resolve, reject);
   });
 }

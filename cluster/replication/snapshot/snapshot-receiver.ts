@@ -27,8 +27,11 @@ import type { MessageSender } from '../wire/message-sender.ts';
 import type { ShardBodies } from '../bodies/shard-bodies.ts';
 import { type CopyPart, encodeHost } from '../wire/wire.ts';
 
-/** Without an answer, asked again. */
+/** A request without an answer is repeated after this time. */
 const askedMsMax = 2_000;
+/** The time doubles with each repetition, because the duplicates of a part would fill a slow link. */
+const backedOffMsMax = 16_000;
+
 interface Job {
   readonly from: NodeId | null;
   readonly base: number;
@@ -43,10 +46,12 @@ interface Job {
   clearedTo: string | null;
   /** When the last part was asked for. */
   askedMs: number;
+  /** How long to wait for the next part. */
+  timeoutMs: number;
   cancel: (() => void) | undefined;
 }
 
-const unbegun = { isBusy: false, part: null, clearedTo: null, askedMs: 0, cancel: undefined };
+const unbegun = { isBusy: false, part: null, clearedTo: null, askedMs: 0, timeoutMs: askedMsMax, cancel: undefined };
 
 export interface SnapshotReceiverOptions {
   readonly store: LayeredStore;
@@ -114,6 +119,7 @@ export class SnapshotReceiver {
       bytes += part.rows[at + 1]!.length;
     }
     this.#o.pace.took(bytes, job.askedMs);
+    job.timeoutMs = Math.max(askedMsMax, Math.min(job.timeoutMs, 2 * (this.#o.clock.monotonicMs() - job.askedMs)));
     job.part = part;
     this.#store(group, job);
     return true;
@@ -202,7 +208,9 @@ export class SnapshotReceiver {
     if (waitMs > 0) return this.#later(group, job, waitMs);
     outgoing.send(from, 'bulk', encodeHost(group.shard, { kind: 'copyWanted', base: job.base, after }), 0);
     job.askedMs = isFirst ? clock.monotonicMs() : pace.ask();
-    this.#later(group, job);
+    this.#later(group, job, job.timeoutMs);
+    // The first request may only be queued at the sender, which relies on its repetition.
+    if (!isFirst) job.timeoutMs = Math.min(2 * job.timeoutMs, backedOffMsMax);
     wake();
   }
 

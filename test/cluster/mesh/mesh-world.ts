@@ -54,6 +54,7 @@ export interface NodeOptions {
   readonly known?: WebSocketTransportOptions['known'];
   readonly join?: WebSocketTransportOptions['join'];
   readonly settings?: Partial<MeshSettings>;
+  readonly timeoutScale?: () => number;
   readonly port?: number;
   /** Said in the hello; default: where it listens. */
   readonly advertise?: string;
@@ -108,6 +109,7 @@ export class MeshWorld {
     let address = options.advertise ?? '';
     const transport = new WebSocketTransport({
       features: ownFeatures,
+      timeoutScale: options.timeoutScale ?? (() => 1),
       own: () => ({
         clusterId: options.clusterId ?? 'c1',
         generation: options.generation ?? 1,

@@ -11,7 +11,7 @@ const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
 const { urgentTransfersMax, stepMsMin } = moverSettings;
 
 /** n1 leads so many shards of 1,000 entries, and n2 is preferred. */
-function stopping(shards: number, matchOfN2: number) {
+function stopping(shards: number, matchOfN2: number, slackMs = 0) {
   const clock = new FakeClock();
   const follower = (node: NodeId, match: number) => ({ node, match, state: 'replicate', isAlive: true });
   const followers = [follower(n2, matchOfN2), follower(n3, 1_000)];
@@ -21,6 +21,7 @@ function stopping(shards: number, matchOfN2: number) {
   const done = handOver({
     self: n1,
     clock,
+    slackMs,
     candidates: () => [n1, n2, n3],
     isAlive: () => true,
     host: {
@@ -50,4 +51,14 @@ void test('hand-over: shards go some at a time, and the others are served until 
 void test('hand-over: the preferred node is passed over while it is behind', () => {
   assert.equal(stopping(1, 1_000).moving()[0]?.transferTo, n2);
   assert.equal(stopping(1, 10).moving()[0]?.transferTo, n3);
+});
+
+void test('hand-over: it waits longer on a slow link, but not without limit', async () => {
+  const waitedMs = async (slackMs: number): Promise<number> => {
+    const { done, look } = stopping(1, 1_000, slackMs);
+    let ms = 0;
+    while (!(await Promise.race([done.then(() => true), look().then(() => false)]))) ms += stepMsMin;
+    return ms;
+  };
+  assert.deepEqual([await waitedMs(0), await waitedMs(450), await waitedMs(15_000)], [1_475, 5_075, 11_475]);
 });

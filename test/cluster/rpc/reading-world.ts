@@ -33,6 +33,7 @@ export class ReadingNode {
       transport: mesh.transport(name),
       clock,
       limits,
+      slackMs: () => world.slackMs,
       reports: { refusedFrame: (_from, error) => void this.refusedFrames.push((error as OperationError).code) },
     });
     this.calls = calls;
@@ -80,6 +81,7 @@ export class ReadingWorld {
   readonly nodes: readonly ReadingNode[];
   readonly dead = new Set<NodeId>();
   readonly leaders = new Map<ShardId, NodeId>();
+  slackMs = 0;
 
   constructor(names: readonly string[]) {
     this.nodes = names.map((name) => new ReadingNode(this, name, names));

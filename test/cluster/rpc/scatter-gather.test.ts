@@ -296,3 +296,13 @@ void test('a suspect is not believed of a shard that another one is known to lea
   await assert.rejects(world.until(story), { code: 'listIncomplete' });
   assert.ok(world.clock.monotonicMs() - begunMs < 15_000, 'it is said while somebody still waits for it');
 });
+
+void test('a node that answers after six seconds is waited for only if its link is known to be slow', async () => {
+  const world = threeNodes();
+  const late = () => new Promise((resolve) => void world.clock.after(6_000, () => resolve('late')));
+  world.nodes[1]!.answers.set('status', late);
+  const ask = () => world.until(world.nodes[0]!.gathering.inspectAt(nodeId('n2'), 'status', null));
+  await assert.rejects(ask(), { code: 'notReached' });
+  world.slackMs = 1_000;
+  assert.equal(await ask(), 'late');
+});
