@@ -14,6 +14,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import { fraction } from './random-choice.ts';
 import type { FailureDetector, DetectorEvents } from './failure-detector.ts';
 import { type Group, rankOf, verdictOn, type Want } from './group.ts';
+import { type PacedDelay, pacedMs } from './pacing.ts';
 import type { PeerState } from './peer-state.ts';
 import type { GroupRole, LivenessEffect } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
@@ -53,7 +54,7 @@ export class Campaigns implements DetectorEvents {
     if (group === undefined) return false;
     const verdict = this.#verdictOn(group);
     if (verdict.kind !== 'unclear') return verdict.kind === 'led';
-    return verdict.isHeard && this.#ownMs < (group.learned?.atMs ?? 0) + this.#settings.evidenceMs;
+    return verdict.isHeard && this.#ownMs < (group.learned?.atMs ?? 0) + this.#evidenceMs;
   }
 
   /** Groups without a leader that is heard, for status and tests. */
@@ -81,11 +82,11 @@ export class Campaigns implements DetectorEvents {
     if (before.leader !== is.leader) this.#restOn(group, before.leader, is.leader);
     this.#learn(group, ownMs);
     if (group.isTold && is.term > before.term && is.role === 'follower' && is.leader === null) {
-      group.holdUntilMs = ownMs + this.#settings.settleMs;
+      group.holdUntilMs = ownMs + this.#pacedMs(group, 'settleMs');
       if (group.want !== null) group.want.dueAtMs = null;
     }
     if (is.role === 'candidate' && before.role !== 'candidate') {
-      group.candidateUntilMs = ownMs + Math.ceil(this.#settings.candidacyMs * this.#jitter());
+      group.candidateUntilMs = ownMs + Math.ceil(this.#pacedMs(group, 'candidacyMs') * this.#jitter());
     }
     group.isTold = true;
   }
@@ -185,14 +186,14 @@ export class Campaigns implements DetectorEvents {
 
   #isUnclearForTooLong({ want }: Group, ownMs: number): boolean {
     if (want === null || want.unclearSinceMs === null) return false;
-    return ownMs >= want.unclearSinceMs + this.#settings.evidenceMs;
+    return ownMs >= want.unclearSinceMs + this.#evidenceMs;
   }
 
   #nextDueMs(): number {
     let nextMs = Infinity;
     for (const { want } of this.#wanting) {
       if (want === null) continue;
-      if (want.dueAtMs === null) nextMs = Math.min(nextMs, (want.unclearSinceMs ?? 0) + this.#settings.evidenceMs);
+      if (want.dueAtMs === null) nextMs = Math.min(nextMs, (want.unclearSinceMs ?? 0) + this.#evidenceMs);
       else if (this.#mayLead) nextMs = Math.min(nextMs, want.dueAtMs);
     }
     return nextMs;
@@ -220,7 +221,8 @@ export class Campaigns implements DetectorEvents {
         continue;
       }
       groups.push(group.id);
-      const { retryMsMin, retryMsMax } = this.#settings;
+      const retryMsMin = this.#pacedMs(group, 'retryMsMin');
+      const retryMsMax = Math.max(retryMsMin, this.#settings.retryMsMax);
       want.notBeforeMs = ownMs + Math.ceil(Math.min(retryMsMin * 2 ** want.campaigns, retryMsMax) * this.#jitter());
       want.campaigns++;
       want.dueAtMs = want.notBeforeMs + this.#patienceMs(group);
@@ -228,9 +230,24 @@ export class Campaigns implements DetectorEvents {
     if (groups.length > 0) out.push({ kind: 'campaign', groups });
   }
 
-  /** The better candidates have so long to be first. */
+  /** The head start of the candidates that rank higher. */
   #patienceMs(group: Group): number {
-    return rankOf(group, this.#parts.self, this.#peers) * this.#settings.rankStepMs;
+    return rankOf(group, this.#parts.self, this.#peers) * this.#pacedMs(group, 'rankStepMs');
+  }
+
+  /** Only the group's own candidates count, so a distant node does not slow the elections of other groups. */
+  #pacedMs({ candidates }: Group, delay: PacedDelay): number {
+    let responseMs = 0;
+    for (const node of candidates) {
+      const peer = this.#peers.get(node);
+      if (peer?.answers === true) responseMs = Math.max(responseMs, peer.timing.responseMs);
+    }
+    return pacedMs(this.#settings, delay, responseMs);
+  }
+
+  /** Longer than any peer's timeout, so that a dead peer is suspected before its claims expire. */
+  get #evidenceMs(): number {
+    return Math.max(this.#settings.evidenceMs, 2 * this.#detector.slowest((timing) => timing.timeoutMs));
   }
 
   /** 0.5 to 1.5; one for a whole batch, so that what failed together is tried again together. */

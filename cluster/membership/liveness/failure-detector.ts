@@ -1,17 +1,20 @@
 /**
  * The failure detector: pings, answers and suspicion, and the claims, fitness and clock readings that they carry.
  *
- * Guarantees: a peer that answers within `silenceMs` of running time is never suspected, unless its link is down and a new one
- * is refused. Otherwise it is suspected `silenceMs` after the last answered ping was sent.
+ * Guarantees: a peer that answers within its timeout (`peer-timing.ts`) of running time is never suspected, unless its link is
+ * down and a new one is refused. Otherwise it is suspected one timeout after the last answered ping was sent.
  * Leaves to others: the consequences for groups (`campaign.ts`, through `DetectorEvents`).
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { OwnClaims } from './claims.ts';
 import { decodeFrame } from './decode.ts';
+import { DelayWindow } from './delay-window.ts';
 import { Fitness } from './fitness.ts';
 import { RunningTime } from './running-time.ts';
+import { pacedMs } from './pacing.ts';
 import { PeerState } from './peer-state.ts';
+import type { PeerTiming } from './peer-timing.ts';
 import { ProbeSelector } from './probe-selector.ts';
 import type { LivenessEffect, LivenessEvent, Ping, PingAnswer, SenderFacts } from './protocol.ts';
 import type { LivenessSettings } from './settings.ts';
@@ -50,6 +53,9 @@ export class FailureDetector {
   readonly #parts: DetectorParts;
   readonly #settings: LivenessSettings;
   readonly #probing: ProbeSelector;
+  /** How late the rounds of pings started. */
+  readonly #ownLag: DelayWindow;
+  #roundClockMs: number | null = null;
   #nextPingMs = 0;
   #claimsAtMs: number | null = null;
   #toldVersion = 0;
@@ -61,6 +67,7 @@ export class FailureDetector {
     this.claims = new OwnClaims(parts.settings.claimChangesMax);
     this.fitness = new Fitness(parts.settings);
     this.#time = new RunningTime(parts.settings);
+    this.#ownLag = new DelayWindow(parts.settings.ownLagSamples);
     this.#probing = new ProbeSelector(parts.settings, parts.random);
   }
 
@@ -81,6 +88,13 @@ export class FailureDetector {
     let atMs = Math.min(this.#nextPingMs, this.#claimsAtMs ?? this.#nextPingMs);
     for (const peer of this.peers.values()) atMs = Math.min(atMs, peer.suspectAtMs ?? atMs);
     return atMs;
+  }
+
+  /** The largest value among the peers that answer, or 0 if there are none. */
+  slowest(read: (timing: PeerTiming) => number): number {
+    let largest = 0;
+    for (const peer of this.peers.values()) if (peer.answers) largest = Math.max(largest, read(peer.timing));
+    return largest;
   }
 
   members(nodes: readonly NodeId[], out: LivenessEffect[]): void {
@@ -134,6 +148,7 @@ export class FailureDetector {
 
   time(event: TimeEvent, now: Moment, out: LivenessEffect[]): void {
     this.#wallAheadMs = event.wallMs - now.clockMs;
+    if (now.ownMs >= this.#nextPingMs) this.#measureOwnLag(now);
     this.#judgeSelf(event, now, out);
     for (const peer of this.peers.values()) this.#judge(peer, now, out);
     if (now.ownMs >= this.#nextPingMs) {
@@ -153,6 +168,16 @@ export class FailureDetector {
     if (this.claims.version === this.#toldVersion) return;
     this.#toldVersion = this.claims.version;
     this.#claimsAtMs ??= now.ownMs + this.#settings.claimsSoonMs;
+  }
+
+  /** A node whose own timers fire late is the likely cause of late answers, so it gives its peers more time. */
+  #measureOwnLag({ clockMs }: Moment): void {
+    if (this.#roundClockMs !== null) {
+      this.#ownLag.add(Math.max(0, clockMs - this.#roundClockMs - this.#settings.pingEveryMs));
+    }
+    // Without peers there are no regular rounds.
+    this.#roundClockMs = this.peers.size === 0 ? null : clockMs;
+    for (const { timing } of this.peers.values()) timing.setOwnLag(this.#ownLag.frequentMs);
   }
 
   #ping(peer: PeerState, now: Moment, out: LivenessEffect[]): void {
@@ -183,8 +208,7 @@ export class FailureDetector {
     if (sent === null) return;
     peer.heldVersion = answer.holds !== null && answer.holds <= this.claims.version ? answer.holds : 0;
     peer.said(answer.to.seq, answer.claims.version);
-    const delayMs = now.ownMs - sent.atMs;
-    peer.timing.answered({ seq: sent.seq, sentSeq: peer.sentSeq, delayMs, ownMs: now.ownMs });
+    peer.measure(sent, now.ownMs);
     const roundTripMs = now.clockMs - sent.clockMs;
     if (roundTripMs <= this.#settings.roundTripMsMax) {
       peer.wallAheadMs = answer.wallMs - (now.clockMs - roundTripMs / 2);
@@ -220,7 +244,8 @@ export class FailureDetector {
     if (peer.suspectAtMs !== null && now.ownMs >= peer.suspectAtMs) this.#suspect(peer, now, out);
     else if (peer.isSilent(now.ownMs)) peer.unsteady();
     const { unfitSinceMs } = peer;
-    if (unfitSinceMs === null || peer.isGivenUp || now.ownMs - unfitSinceMs < this.#settings.handOverMs) return;
+    if (unfitSinceMs === null || peer.isGivenUp) return;
+    if (now.ownMs - unfitSinceMs < pacedMs(this.#settings, 'handOverMs', peer.timing.responseMs)) return;
     peer.isGivenUp = true;
     this.#parts.events.changed(peer, []);
     tellClaims(peer, out);
@@ -234,11 +259,15 @@ export class FailureDetector {
 
   #judgeSelf({ wallMs, commitMs, turnMs }: TimeEvent, { ownMs, clockMs }: Moment, out: LivenessEffect[]): void {
     const wallsAheadMs: number[] = [];
-    for (const { isAlive, wallAheadMs } of this.peers.values()) {
-      if (isAlive && wallAheadMs !== null) wallsAheadMs.push(wallAheadMs);
+    const load = { ownLagMs: this.#ownLag.frequentMs, livePeers: 0, strainedPeers: 0 };
+    for (const { isAlive, wallAheadMs, strainedAtMs } of this.peers.values()) {
+      if (!isAlive) continue;
+      if (wallAheadMs !== null) wallsAheadMs.push(wallAheadMs);
+      load.livePeers++;
+      if (ownMs - strainedAtMs < this.#settings.fitAfterMs) load.strainedPeers++;
     }
     const lostMs = this.#time.lostMs;
-    this.fitness.judge({ ownMs, clockMs, lostMs, wallMs, commitMs, turnMs, wallsAheadMs }, out);
+    this.fitness.judge({ ownMs, clockMs, lostMs, wallMs, commitMs, turnMs, wallsAheadMs, ...load }, out);
   }
 
   #facts(now: Moment): SenderFacts {

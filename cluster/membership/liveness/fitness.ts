@@ -18,6 +18,11 @@ export interface Measured {
   readonly turnMs: number;
   /** Wall clocks of living peers, less our monotonic one. */
   readonly wallsAheadMs: readonly number[];
+  /** How late this node's timers frequently fire. */
+  readonly ownLagMs: number;
+  readonly livePeers: number;
+  /** Live peers whose own work has recently waited long. */
+  readonly strainedPeers: number;
 }
 
 export class Fitness {
@@ -56,9 +61,22 @@ export class Fitness {
     out.push({ kind: 'shouldLead', shouldLead: mayLead, ...why });
   }
 
+  /**
+   * Stepping down helps only if another node would do better. When the peers are slow too, the cluster is overloaded, and every
+   * node stepping down would leave it without leaders.
+   */
+  #stallMs({ ownLagMs, livePeers, strainedPeers }: Measured): number {
+    const { stallMs, silenceMs, silenceMsMax, ownLagFactor } = this.#settings;
+    // Two suffice in a cluster of any size, because three unfit nodes could be all replicas of a shard.
+    const isOverloaded = strainedPeers > 0 && strainedPeers >= Math.min(2, livePeers / 2);
+    const limitMs = isOverloaded && this.#mayLead ? silenceMsMax : (stallMs * ownLagFactor * ownLagMs) / silenceMs;
+    return Math.max(stallMs, Math.min(limitMs, silenceMsMax));
+  }
+
   /** The problem is a clause in lower case, because callers embed it in a sentence. */
   #problem(now: Measured): Explanation | null {
-    const { stallMs, wallOffMsMax } = this.#settings;
+    const { wallOffMsMax } = this.#settings;
+    const stallMs = this.#stallMs(now);
     if (this.commitMs >= stallMs) {
       return {
         problem: `the disk is stalled (a write has waited ${seconds(this.commitMs)})`,

@@ -139,16 +139,24 @@ export class Liveness implements TransportEvents, LinkTiming {
   }
 
   roundTripMs(node?: NodeId): number | null {
-    const roundTripMs = this.#largest(node, (timing) => timing.roundTripMs ?? -1, -1);
-    return roundTripMs < 0 ? null : roundTripMs;
+    const { detector } = this.#state;
+    if (node !== undefined) return detector.peers.get(node)?.timing.roundTripMs ?? null;
+    const isMeasured = detector.peers.values().some((peer) => peer.answers && peer.timing.roundTripMs !== null);
+    return isMeasured ? detector.slowest((timing) => timing.roundTripMs ?? 0) : null;
   }
 
   responseMs(node?: NodeId): number {
-    return this.#largest(node, (timing) => timing.responseMs, 0);
+    return this.#read(node, (timing) => timing.responseMs);
   }
 
   timeoutMs(node?: NodeId): number {
-    return this.#largest(node, (timing) => timing.timeoutMs, (this.#options.settings ?? livenessSettings).silenceMs);
+    const { silenceMs } = this.#options.settings ?? livenessSettings;
+    return Math.max(silenceMs, this.#read(node, (timing) => timing.timeoutMs));
+  }
+
+  /** Suspicions of the peer since this node started that a late answer then disproved. */
+  falseSuspicions(node: NodeId): number {
+    return this.#state.detector.peers.get(node)?.falseSuspicions ?? 0;
   }
 
   timeoutScale(node?: NodeId): number {
@@ -188,16 +196,12 @@ export class Liveness implements TransportEvents, LinkTiming {
     });
   }
 
-  /** Reads one peer's timing, or the largest value among the peers that answer. The result is at least `least`. */
-  #largest(node: NodeId | undefined, read: (timing: PeerTiming) => number, least: number): number {
-    const { peers } = this.#state.detector;
-    if (node !== undefined) {
-      const peer = peers.get(node);
-      return peer === undefined ? least : read(peer.timing);
-    }
-    let largest = least;
-    for (const peer of peers.values()) if (peer.answers) largest = Math.max(largest, read(peer.timing));
-    return largest;
+  /** Reads the timing of one peer, or of the slowest. It is 0 for a node that is not a peer. */
+  #read(node: NodeId | undefined, read: (timing: PeerTiming) => number): number {
+    const { detector } = this.#state;
+    if (node === undefined) return detector.slowest(read);
+    const peer = detector.peers.get(node);
+    return peer === undefined ? 0 : read(peer.timing);
   }
 
   #take(event: LivenessEvent): void {

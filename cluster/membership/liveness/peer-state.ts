@@ -35,12 +35,16 @@ export class PeerState {
   heldVersion = 0;
   /** Its wall clock less our monotonic one; null: not measured. */
   wallAheadMs: number | null = null;
-  /** Set while it says, or shows, that it should lead nothing. */
+  /** Set while it reports that it must not lead. */
   unfitSinceMs: number | null = null;
   /** It had its time to hand over: what it claims does not count any more. */
   isGivenUp = false;
   /** A verdict on some group waits for its next answer. */
   isAwaited = false;
+  /** When it last reported work that had waited for half of `stallMs`, in own time. */
+  strainedAtMs = -Infinity;
+  /** Suspicions since this node started that a late answer then disproved. */
+  falseSuspicions = 0;
 
   #sentSeq = 0;
   #answeredSeq = 0;
@@ -55,6 +59,8 @@ export class PeerState {
   #flaps = 0;
   #steadySinceMs: number | null = null;
   #aliveSinceMs = 0;
+  /** When it last went from alive to suspect. */
+  #lostAtMs = -Infinity;
 
   constructor(node: NodeId, settings: LivenessSettings) {
     this.node = node;
@@ -129,6 +135,13 @@ export class PeerState {
     return sent;
   }
 
+  /** Records how long the answer to a ping took. */
+  measure(sent: SentPing, ownMs: number): void {
+    const answer = { seq: sent.seq, sentSeq: this.#sentSeq, delayMs: ownMs - sent.atMs, ownMs };
+    const wasTooShort = this.timing.answered(answer);
+    if (wasTooShort && this.#lostAtMs >= sent.atMs) this.falseSuspicions++;
+  }
+
   /** An answer to a ping of `sentMs` has come. @returns whether the peer is alive from now on, and was not before */
   proveLife(sentMs: number, ownMs: number): boolean {
     if (this.status === 'alive') return false;
@@ -148,6 +161,7 @@ export class PeerState {
     if (this.status === 'alive') {
       if (ownMs - this.#aliveSinceMs >= this.#settings.flapsForgottenMs) this.#flaps = 0;
       this.#flaps++;
+      this.#lostAtMs = ownMs;
     }
     this.status = 'suspect';
     return true;
@@ -188,10 +202,12 @@ export class PeerState {
     if (version !== null && version >= this.#saidVersion) this.#shownSeq = this.#saidSeq;
   }
 
-  /** @returns whether it is fit and was not, or the other way round */
-  judgeFitness(facts: SenderFacts, ownMs: number): boolean {
-    const { stallMs } = this.#settings;
-    const isFit = facts.isFit && facts.commitMs < stallMs && facts.turnMs < stallMs;
+  /**
+   * The peer's own verdict counts, because its stall limit depends on its load.
+   * @returns whether its fitness changed
+   */
+  judgeFitness({ isFit, commitMs, turnMs }: SenderFacts, ownMs: number): boolean {
+    if (2 * Math.max(commitMs, turnMs) >= this.#settings.stallMs) this.strainedAtMs = ownMs;
     if (isFit === (this.unfitSinceMs === null)) return false;
     this.unfitSinceMs = isFit ? null : ownMs;
     if (isFit) this.isGivenUp = false;

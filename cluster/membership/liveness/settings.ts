@@ -23,8 +23,10 @@ export interface LivenessSettings {
   readonly roundTripMsMax: number;
 
   // ---- adaptive timeouts (`peer-timing.ts`) ----------------------------------------------------------------------
-  /** Delays that are remembered per peer, and of this node's own timers: 20 s on a LAN. */
+  /** Delays that are remembered per peer: 20 s on a LAN, and longer on a slow link. */
   readonly delaySamples: number;
+  /** Rounds of pings whose lateness is remembered, as a measure of this node's own health. */
+  readonly ownLagSamples: number;
   /**
    * Multiplies the 90th percentile of the jitter. Under packet loss that percentile is one retransmission, and TCP doubles its
    * wait each time, so 16 covers a segment that is lost four times in a row.
@@ -47,7 +49,7 @@ export interface LivenessSettings {
   readonly flapsForgottenMs: number;
 
   // ---- who should lead -------------------------------------------------------------------------------------------
-  /** A disk or a loop that keeps work waiting so long hangs: its node leads nothing. */
+  /** A disk or event loop that keeps work waiting this long is stalled, and its node stops leading. Load lengthens it. */
   readonly stallMs: number;
   /** An unfit leader has so long to hand over; then it counts as no leader, though it answers. */
   readonly handOverMs: number;
@@ -61,12 +63,12 @@ export interface LivenessSettings {
   readonly claimsSoonMs: number;
   /** Changes of claims that are remembered; a peer that lags further behind gets the whole. */
   readonly claimChangesMax: number;
-  /** A living peer that does not bring its claims for so long counts as claiming nothing. */
+  /** A live peer whose claims do not arrive within this time, or two timeouts if that is longer, claims nothing. */
   readonly evidenceMs: number;
   /** Groups are numbered below this. */
   readonly groupsMax: number;
 
-  // ---- campaigns -------------------------------------------------------------------------------------------------
+  // ---- campaigns: the delays on a LAN, which `pacing.ts` lengthens for slow peers ------------------------------------
   /** Each living candidate that comes before in the preference list is worth so much patience. */
   readonly rankStepMs: number;
   /** Somebody else's election (a higher term, no leader yet) is left alone for so long. */
@@ -89,6 +91,7 @@ export const livenessSettings: LivenessSettings = {
   roundTripMsMax: 1_000,
 
   delaySamples: 200,
+  ownLagSamples: 50,
   jitterFactor: 16,
   ownLagFactor: 8,
   outageFactor: 4,
@@ -127,7 +130,8 @@ export function assertLivenessSettings(of: LivenessSettings): void {
     of.unscheduledMs + of.pingEveryMs < of.silenceMs,
     'a pause too short to be detected cannot make a peer suspect',
   );
-  invariant(of.silenceMs < of.evidenceMs, 'a dead peer is suspected before its claims expire');
+  invariant(of.silenceMs <= of.silenceMsMax, 'the minimum timeout is at most the maximum');
+  invariant(of.pingsWaitingMax > of.silenceMsMax / of.pingEveryMs, 'pings are remembered for the longest timeout');
   invariant(of.pingsWaitingMax > of.silenceMs / of.claimsSoonMs, 'pings are remembered for the full silence timeout');
   invariant(of.claimsSoonMs < of.rankStepMs, 'the claims of a winner arrive before the next candidate campaigns');
   invariant(
