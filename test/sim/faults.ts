@@ -10,8 +10,10 @@ import { changeMembers } from './membership.ts';
 import { moveCopies } from './moving.ts';
 import { putBackOldDisk } from './old-disk.ts';
 import type { Flip } from './world/disk.ts';
+import type { LinkQuality } from './world/link-quality.ts';
 import type { Machine } from './world/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
+import { starve } from './world/starvation.ts';
 import { nature } from './world/timeline.ts';
 
 const lastUpgradeMs = 100;
@@ -192,6 +194,25 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
     });
   },
 
+  slowLinks: (world, machine, fault) =>
+    degrade(world, machine, fault, { roundTripMs: 100 + 900 * fault.size, lossPart: 0 }),
+
+  packetLoss(world, machine, fault) {
+    const lossPart = world.dice.split(`loss ${fault.number}`).between(0.01, 0.08);
+    degrade(world, machine, fault, { roundTripMs: 400 * fault.size, lossPart });
+  },
+
+  starvation(world, machine, fault) {
+    const dice = world.dice.split(`starvation ${fault.number}`);
+    const starved = dice.chance(0.5) ? world.machines : [machine];
+    const starvation = { cpuPart: 0.15, waitMsMax: 100 + 1_400 * fault.size };
+    for (const each of starved) starve(world.timeline, each, starvation, dice.split(each.id));
+    world.tell('starvation', `CPU starvation on ${names(starved)} for ${seconds(fault.forMs)}`);
+    world.timeline.after(fault.forMs, nature, () => {
+      for (const each of starved) if (each.starvation === starvation) each.starvation = null;
+    });
+  },
+
   clog(world, machine, fault) {
     const others = world.machines.filter((other) => other !== machine);
     for (const other of others) world.network.cut(machine, other);
@@ -250,6 +271,14 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
   },
 };
 
+/** Degrades the links of one machine, or all links. */
+function degrade(world: SimWorld, machine: Machine, { kind, number, forMs }: Fault, quality: LinkQuality): void {
+  const machines = world.dice.split(`links ${number}`).chance(0.5) ? world.machines : [machine];
+  const effect = `a round trip of ${quality.roundTripMs.toFixed(0)} ms and ${(100 * quality.lossPart).toFixed(0)} % loss`;
+  world.tell(kind, `the links of ${names(machines)} have ${effect} for ${seconds(forMs)}`);
+  world.timeline.after(forMs, nature, world.network.degrade(machines, quality));
+}
+
 function goes(world: SimWorld, { id }: Machine, going: Promise<void>): void {
   going.catch((error: unknown) => world.oracle.fail(`the way out of ${id}: ${String(error)}`));
 }
@@ -286,6 +315,7 @@ export function healAll(world: SimWorld): void {
     if (machine.life !== null) world.timeline.hurry(machine.life);
     machine.node?.cluster.liveness.stepAside(null);
     machine.slowness = 1;
+    machine.starvation = null;
     machine.disk.onWrite = null;
     machine.disk.failsNext = false;
     machine.disk.setRoom(null);

@@ -38,6 +38,9 @@ export const faultKinds = {
   drain: 2,
   upgrade: 1,
   move: 4,
+  slowLinks: 2,
+  packetLoss: 2,
+  starvation: 1,
 } as const satisfies Record<string, number>;
 
 export type FaultKind = keyof typeof faultKinds;
@@ -309,6 +312,9 @@ const chances: Partial<Record<FaultKind, number>> = {
   removal: 1,
   upgrade: 1,
   move: 0.7,
+  slowLinks: 0.15,
+  packetLoss: 0.2,
+  starvation: 0.15,
 };
 /** It waits for others first, so it must begin early. */
 const earliness: Partial<Record<FaultKind, number>> = { oldDisk: 0.2, leave: 0.6, removal: 0.6, move: 0.6 };
@@ -352,4 +358,7 @@ const durations: Readonly<Record<FaultKind, readonly [number, number]>> = {
   drain: [300, 5_000],
   upgrade: [50, 2_000],
   move: [20, 3_000],
+  slowLinks: [1_000, 20_000],
+  packetLoss: [1_000, 20_000],
+  starvation: [1_000, 20_000],
 };

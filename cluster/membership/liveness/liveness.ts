@@ -141,7 +141,7 @@ export class Liveness implements TransportEvents, LinkTiming {
   roundTripMs(node?: NodeId): number | null {
     const { detector } = this.#state;
     if (node !== undefined) return detector.peers.get(node)?.timing.roundTripMs ?? null;
-    const isMeasured = detector.peers.values().some((peer) => peer.answers && peer.timing.roundTripMs !== null);
+    const isMeasured = [...detector.peers.values()].some((peer) => peer.answers && peer.timing.roundTripMs !== null);
     return isMeasured ? detector.slowest((timing) => timing.roundTripMs ?? 0) : null;
   }
 
@@ -151,7 +151,10 @@ export class Liveness implements TransportEvents, LinkTiming {
 
   timeoutMs(node?: NodeId): number {
     const { silenceMs } = this.#options.settings ?? livenessSettings;
-    return Math.max(silenceMs, this.#read(node, (timing) => timing.timeoutMs));
+    return Math.max(
+      silenceMs,
+      this.#read(node, (timing) => timing.timeoutMs),
+    );
   }
 
   /** Suspicions of the peer since this node started that a late answer then disproved. */

@@ -155,7 +155,7 @@ export class Availability {
   /** A majority that is well; nobody: there is none. */
   #able(shard: ShardId, watched: Watched): readonly Machine[] {
     const { machines, network, damagedRows } = this.#world;
-    if (damagedRows > 0 || network.extraDelayMs > 0) return [];
+    if (damagedRows > 0 || network.isDegraded) return [];
     if (machines.length === 1) return machines.filter((machine) => this.#isWell(machine, shard));
     watched.configuration = this.#world.configurationOf(shard) ?? watched.configuration;
     if (watched.configuration === null) return [];
@@ -169,9 +169,9 @@ export class Availability {
     return isMajority && together.some(({ id }) => id !== witness) ? together : [];
   }
 
-  #isUp({ node, disk, pausedUntilMs, slowness }: Machine): boolean {
+  #isUp({ node, disk, pausedUntilMs, hasFullSpeed }: Machine): boolean {
     const { nowMs } = this.#world;
-    return node !== null && pausedUntilMs <= nowMs && slowness === 1 && disk.stalledUntilMs <= nowMs;
+    return node !== null && pausedUntilMs <= nowMs && hasFullSpeed && disk.stalledUntilMs <= nowMs;
   }
 
   #isWell(machine: Machine, shard: ShardId): boolean {

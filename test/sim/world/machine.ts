@@ -6,6 +6,7 @@ import { nodeId, type NodeId } from '../../../runtime/base/ids.ts';
 import type { SimDisk } from './disk.ts';
 import { type Hardware, NodeClock } from './node-clock.ts';
 import type { SimNode } from './sim-node.ts';
+import type { Starvation } from './starvation.ts';
 import type { Owner, Timeline } from './timeline.ts';
 
 /** What an event costs the node's one thread. */
@@ -42,6 +43,7 @@ export class Machine {
   readonly hardware: Hardware;
   pausedUntilMs = 0;
   slowness = 1;
+  starvation: Starvation | null = null;
   life: Life | null = null;
   node: SimNode | null = null;
   lives = 0;
@@ -69,6 +71,10 @@ export class Machine {
 
   get isUp(): boolean {
     return this.life !== null;
+  }
+
+  get hasFullSpeed(): boolean {
+    return this.slowness === 1 && this.starvation === null;
   }
 
   beginLife(timeline: Timeline): Life {

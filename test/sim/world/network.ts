@@ -11,6 +11,7 @@ import type { NodeId } from '../../../runtime/base/ids.ts';
 import { pack, unpack } from '../../../runtime/codec/codec.ts';
 import type { LinkRefusal } from '../../../cluster/mesh/codes.ts';
 import type { Lane, Transport, TransportEvents } from '../../../cluster/mesh/transport.ts';
+import { type LinkQuality, travelMs } from './link-quality.ts';
 import type { Life, Machine } from './machine.ts';
 import type { Dice } from './random.ts';
 import { nature, type Timeline } from './timeline.ts';
@@ -53,6 +54,8 @@ export class Network {
   readonly #brokeMs = new Map<string, number>();
   /** Pair -> when there was last a way there and back that is none now. */
   readonly #twoWayMs = new Map<string, number>();
+  /** By pair of nodes. Other links are as good as a LAN. */
+  readonly #qualities = new Map<string, LinkQuality>();
 
   constructor(timeline: Timeline, dice: Dice, machines: readonly Machine[]) {
     this.#timeline = timeline;
@@ -70,7 +73,7 @@ export class Network {
       if (this.isTwoWay(machine, other)) return false;
       if (this.#timeline.nowMs - (this.#twoWayMs.get(pair) ?? Number.NEGATIVE_INFINITY) < forgottenMs) return false;
     }
-    return this.#timeline.nowMs - machine.pausedUntilMs > forgottenMs && machine.slowness === 1;
+    return this.#timeline.nowMs - machine.pausedUntilMs > forgottenMs && machine.hasFullSpeed;
   }
 
   /** The way of one life to its peers. */
@@ -113,7 +116,22 @@ export class Network {
     else this.#release(connection);
   }
 
+  /** Makes all links of these machines slow or lossy. @returns a function that ends it */
+  degrade(machines: readonly Machine[], quality: LinkQuality): () => void {
+    for (const { id } of machines) {
+      for (const other of this.#machines) if (other.id !== id) this.#qualities.set(pairName(id, other.id), quality);
+    }
+    return () => {
+      for (const [pair, current] of this.#qualities) if (current === quality) this.#qualities.delete(pair);
+    };
+  }
+
+  get isDegraded(): boolean {
+    return this.extraDelayMs > 0 || this.#qualities.size > 0;
+  }
+
   healAll(): void {
+    this.#qualities.clear();
     this.extraDelayMs = 0;
     this.#cuts.clear();
     for (const connection of this.#connections.values()) this.#release(connection);
@@ -134,15 +152,17 @@ export class Network {
     const way = `${from} ${lane}`;
     connection.bytes.set(way, (connection.bytes.get(way) ?? 0) + packed.byteLength);
     const arrive = (): void => this.#arrive(connection, from, to, lane, packed);
-    const travel = (): void => this.#travel(connection, way, to, arrive);
+    const travel = (): void => this.#travel(connection, way, from, to, arrive);
     if (this.#isCut(from, to) || connection.held.length > 0) connection.held.push(travel);
     else travel();
   }
 
-  #travel(connection: Connection, way: string, to: NodeId, arrive: () => void): void {
+  #travel(connection: Connection, way: string, from: NodeId, to: NodeId, arrive: () => void): void {
+    const quality = this.#qualities.get(pairName(from, to));
+    const degradedMs = quality === undefined ? 0 : travelMs(quality, this.#dice);
     const delayMs = this.#delayMs * this.#dice.between(0.5, 2) + this.extraDelayMs * this.#dice.between(0.5, 1);
     const noSoonerMs = Math.max(connection.arrivals.get(way) ?? 0, connection.toldMs.get(to) ?? 0);
-    const atMs = Math.max(this.#timeline.nowMs + delayMs, noSoonerMs);
+    const atMs = Math.max(this.#timeline.nowMs + delayMs + degradedMs, noSoonerMs);
     connection.arrivals.set(way, atMs);
     this.#timeline.at(atMs, nature, arrive);
   }
