@@ -83,12 +83,19 @@ export class PeerTiming {
     }
     this.#flight.longestMs = Math.max(this.#flight.longestMs, delayMs);
     const wasTooShort = this.#judgeDelay(this.#flight, delayMs, ownMs);
-    if (this.#strikes > 0 && ownMs - this.#struckAtMs >= this.#settings.strikeForgottenMs) {
-      this.#strikes--;
-      this.#struckAtMs = ownMs;
-    }
+    if (!this.#flight.isOutage) this.#forgetStrike(delayMs, ownMs);
     this.#update();
     return wasTooShort;
+  }
+
+  /** A doubling is kept for as long as answers arrive that would be late without it. */
+  #forgetStrike(delayMs: number, ownMs: number): void {
+    if (this.#strikes === 0) return;
+    const { pingEveryMs, strikeForgottenMs } = this.#settings;
+    const isNeeded = this.#strikes > 1 && 2 * (delayMs + pingEveryMs) >= this.#struckTimeoutMs();
+    if (!isNeeded && ownMs - this.#struckAtMs < strikeForgottenMs) return;
+    if (!isNeeded) this.#strikes--;
+    this.#struckAtMs = ownMs;
   }
 
   #endFlight(): void {
@@ -118,12 +125,16 @@ export class PeerTiming {
     return Math.max(silenceMs, pingEveryMs + 2 * (this.roundTripMs ?? 0) + marginMs);
   }
 
+  /** The first strike is free, because a single pause of the peer looks the same. */
+  #struckTimeoutMs(): number {
+    return this.#usualTimeoutMs() * 2 ** Math.max(0, this.#strikes - 1);
+  }
+
   #update(): void {
     const { pingEveryMs, outageFactor, silenceMsMax } = this.#settings;
     const usualMs = this.#usualTimeoutMs();
     const rareMs = pingEveryMs + (this.roundTripMs ?? 0) + 3 * this.#jitter.repeatedMs;
-    // The first strike is free: a single pause of the peer looks the same.
-    const struckMs = usualMs * 2 ** Math.max(0, this.#strikes - 1);
+    const struckMs = this.#struckTimeoutMs();
     this.#timeoutMs = Math.min(silenceMsMax, Math.max(struckMs, Math.min(rareMs, outageFactor * usualMs)));
   }
 }

@@ -38,7 +38,7 @@ export interface LivenessSettings {
   readonly outageFactor: number;
   /** A silence that starts this soon after the previous one is overload, whatever its length. */
   readonly relapseMs: number;
-  /** After this long without a false suspicion, one doubling of the timeout is undone. */
+  /** One doubling of the timeout is undone when it has not been needed for this long. */
   readonly strikeForgottenMs: number;
 
   // ---- suspicion ends --------------------------------------------------------------------------------------------

@@ -5,6 +5,7 @@
  * disks are the test's own.
  */
 import { Liveness } from '../../../../cluster/membership/liveness/liveness.ts';
+import type { LivenessSettings } from '../../../../cluster/membership/liveness/settings.ts';
 import type { Settings } from '../../../../cluster/raft/protocol.ts';
 import type { Lane } from '../../../../cluster/mesh/transport.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
@@ -33,6 +34,15 @@ class Life {
   liveness!: Liveness;
 }
 
+interface WorldOptions {
+  readonly nodes?: number;
+  readonly groups?: number;
+  readonly seed?: number;
+  readonly replicas?: number;
+  readonly witness?: string;
+  readonly settings?: LivenessSettings;
+}
+
 export class LivenessWorld {
   nowMs = 0;
   readonly ids: readonly NodeId[];
@@ -49,13 +59,15 @@ export class LivenessWorld {
   /** The candidates of a group in the order of its preference list. */
   readonly preference: (group: ShardId) => readonly NodeId[];
   readonly #witness: NodeId | null;
+  readonly #settings: LivenessSettings | undefined;
   readonly #disks = new Map<string, Disk>();
   readonly #incarnations = new Map<NodeId, number>();
   readonly #cuts = new Set<string>();
   readonly #lastArrival = new Map<string, number>();
   readonly #happenings = new Happenings();
 
-  constructor(options: { nodes?: number; groups?: number; seed?: number; replicas?: number; witness?: string }) {
+  constructor(options: WorldOptions) {
+    this.#settings = options.settings;
     const { nodes = 3, groups = 4, seed = 1, replicas = nodes, witness } = options;
     this.dice = new Dice(`liveness ${seed}`);
     this.ids = Array.from({ length: nodes }, (_, i) => nodeId(`n${i + 1}`));
@@ -224,6 +236,7 @@ export class LivenessWorld {
       self: node,
       incarnation,
       members: this.ids,
+      settings: this.#settings,
       clock: this.#clock(node),
       random: this.dice.split(`${node} ${incarnation}`),
       transport: {

@@ -206,6 +206,8 @@ void test('rounds of pings fall together, so that nodes at rest seldom wake; eac
     world.commitMs.set(name, 1_600);
     world.run(250);
     assert.match(world.toldBy(name, 'shouldLead', fromMs)[0]?.about ?? '', /^false: the disk is stalled/);
+    world.commitMs.delete(name);
+    world.run(6_000);
   }
 });
 
