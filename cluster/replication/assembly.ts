@@ -8,6 +8,7 @@ import { BodyProvider } from './bodies/body-provider.ts';
 import { BodyStager } from './bodies/body-stager.ts';
 import { CatchUpThrottle } from './wire/catch-up-throttle.ts';
 import { Checkpoints } from './log/checkpoints.ts';
+import { Reclaimer } from './log/reclaimer.ts';
 import { Compaction } from './log/compaction.ts';
 import { SnapshotThrottle } from './snapshot/snapshot-throttle.ts';
 import { SnapshotReceiver } from './snapshot/snapshot-receiver.ts';
@@ -335,9 +336,12 @@ export class HostParts {
       checkpoints,
       gathering,
       cache: this.cache,
+      bodies,
       batchesKept: this.#o.batchesKept,
       awayBatchesKept: this.#o.awayBatchesKept,
     });
+    const { wake } = this.#calls;
+    const reclaimer = new Reclaimer({ bodies, checkpoints, compaction, clock, wake, fatal }, nextBatch - 1);
     return new BatchWriter({
       tree,
       store,
@@ -347,6 +351,7 @@ export class HostParts {
       gathering,
       checkpoints,
       compaction,
+      reclaimer,
       groups,
       nextBatch,
       groupCommitBytesMax: limits.groupCommitBytesMax,

@@ -174,11 +174,16 @@ export class GroupHost implements ShardLog {
     });
   }
 
+  reclaim(): Promise<void> {
+    return this.#parts.writer.reclaim();
+  }
+
   /** Stops sending and receiving. A write in progress still completes. */
   stop(): void {
     this.#isStopped = true;
     this.#parts.outgoing.flushAll();
     this.#parts.wakes.stop();
+    this.#parts.writer.stop();
     this.#parts.fetching.stop();
     this.#parts.copying.stop();
     this.#parts.staging.stop();
@@ -281,6 +286,7 @@ export class GroupHost implements ShardLog {
       }
     });
     this.#isHalted = true;
+    this.#parts.writer.stop();
     // An overdue timer would never be cleared and would wake the event loop continuously.
     this.#parts.wakes.stop();
   }

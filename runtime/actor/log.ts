@@ -126,6 +126,8 @@ export interface LogParts {
 export interface NodeLog extends ShardLog {
   /** Resolves when nothing is pending and everything is checkpointed, so that the next start replays nothing. */
   drained(): Promise<void>;
+  /** Deletes the bodies of deleted messages now instead of within a minute. Resolves when the store has the deletes. */
+  reclaim(): Promise<void>;
   /** Stops all sending and receiving. */
   stop(): void;
 }

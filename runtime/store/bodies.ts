@@ -14,12 +14,13 @@
  * The row format of a body is in `body-rows.ts`.
  */
 import { invariant } from '../base/invariant.ts';
-import { encodeRow } from '../codec/row.ts';
+import { CorruptRowError, encodeRow } from '../codec/row.ts';
 import {
   bodyDeletes,
   bodyHeadKey,
   bodyHeadRow,
   bodyOps,
+  bodySize,
   isBodyBytes,
   lastBodyNumber,
   referenceKey,
@@ -61,6 +62,10 @@ export class BodyTracker {
    * bodies do not, which saves two rows and a range read for almost every message, because its mailbox still references it.
    */
   readonly #suspects = new Set<string>();
+  /** Bodies in `#entries` that have lost a reference row, and that `bytesHeldOnlyByLog` has not looked up yet. */
+  readonly #released = new Set<string>();
+  /** The sizes of the bodies in `#entries` that are known to have lost all their reference rows. */
+  readonly #heldOnlyByLog = new Map<string, number>();
   readonly #candidates = new Set<string>();
   /** Set if the store may have candidates that are not in memory. They are read once this many batches are written. */
   #scanWhenWritten: number | undefined = 0;
@@ -129,12 +134,14 @@ export class BodyTracker {
     this.#unheld.delete(hash);
     // The body has a reference row now, and releasing that row will make it a candidate.
     this.#suspects.delete(hash);
+    this.#forgetReleased(hash);
     this.#watchHold(hash, owner);
     return referenceOps(hash, owner, true);
   }
 
   release(hash: string, owner: readonly KeyPart[]): StoreOp[] {
     this.#becomeCandidate(hash);
+    if (this.#entries.has(hash)) this.#released.add(hash);
     return referenceOps(hash, owner, false);
   }
 
@@ -147,6 +154,7 @@ export class BodyTracker {
   entryKept(hash: string): void {
     this.entryHolds(hash);
     this.#suspects.add(hash);
+    this.#released.add(hash);
   }
 
   /** Removes the reference of an entry that the pending batch compacts. */
@@ -158,12 +166,47 @@ export class BodyTracker {
       return [];
     }
     this.#entries.delete(hash);
+    this.#forgetReleased(hash);
     return this.#suspects.delete(hash) ? [this.#becomeCandidate(hash)] : [];
   }
 
   /** Returns the number of log entries that reference the body. */
   entryCount(hash: string): number {
     return this.#entries.get(hash) ?? 0;
+  }
+
+  /** True if `sweep` has bodies to check. */
+  hasCandidates(): boolean {
+    if (this.#candidates.size === 0) this.#scan();
+    return this.#candidates.size > 0;
+  }
+
+  /** False if every stored body is known to be in use. */
+  mayHaveGarbage(): boolean {
+    return this.#released.size > 0 || this.#heldOnlyByLog.size > 0 || this.hasCandidates();
+  }
+
+  /**
+   * Returns the size of the bodies that would be deleted if the log were compacted.
+   * @param limit the number of released bodies to look up; the others are counted by later calls
+   */
+  bytesHeldOnlyByLog(limit: number): number {
+    let lookups = 0;
+    for (const hash of this.#released) {
+      if (this.#touched.has(hash)) continue;
+      if (++lookups > limit) break;
+      this.#released.delete(hash);
+      const size = hasReferences(this.#store, hash) ? 0 : readableSize(this.#store, hash);
+      if (size > 0) this.#heldOnlyByLog.set(hash, size);
+    }
+    let bytes = 0;
+    for (const size of this.#heldOnlyByLog.values()) bytes += size;
+    return bytes;
+  }
+
+  /** True if `bytesHeldOnlyByLog` has counted the body. */
+  isHeldOnlyByLog(hash: string): boolean {
+    return this.#heldOnlyByLog.has(hash);
   }
 
   /**
@@ -221,6 +264,11 @@ export class BodyTracker {
     return ops;
   }
 
+  #forgetReleased(hash: string): void {
+    this.#released.delete(hash);
+    this.#heldOnlyByLog.delete(hash);
+  }
+
   #becomeCandidate(hash: string): StoreOp {
     this.#touch(hash);
     if (this.#candidates.size < candidatesMax) this.#candidates.add(hash);
@@ -274,6 +322,16 @@ export function referenceOps(hash: string, owner: readonly KeyPart[], held: bool
 export function hasReferences(store: ReadableStore, hash: string): boolean {
   const rows = below(rowKey([keyspace.bodyReference, hash]));
   return store.range({ ...rows, limit: 1 }).length > 0;
+}
+
+/** The size only decides when the log is compacted, so a corrupt head counts as 0. */
+function readableSize(store: ReadableStore, hash: string): number {
+  try {
+    return bodySize(store, hash);
+  } catch (error) {
+    if (error instanceof CorruptRowError) return 0;
+    throw error;
+  }
 }
 
 function candidateKey(hash: string): RowKey {

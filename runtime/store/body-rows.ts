@@ -83,6 +83,11 @@ function readHead(store: ReadableStore, hash: string): Head | undefined {
   return row === undefined ? undefined : (decodeRow(row).value as Head);
 }
 
+/** Returns 0 if there is no such body. @throws {CorruptRowError} */
+export function bodySize(store: ReadableStore, hash: string): number {
+  return readHead(store, hash)?.size ?? 0;
+}
+
 /** @param owner shard, kind, actor key and tag of who needs the body */
 export function referenceKey(hash: string, owner: readonly KeyPart[]): RowKey {
   return rowKey([keyspace.bodyReference, hash, ...owner]);

@@ -59,6 +59,8 @@ const transactionRowsDefault = 4_000;
 const overrunMax = 4;
 /** An idle store checkpoints after this time, and releases its buffers after the same time again. */
 const idleMs = 1_000;
+/** A store that is never idle checkpoints after this time, because deletes free their pages only in the tree. */
+const waitingMsMax = 10_000;
 const idBytes = 8;
 const markKey = rowKey([keyspace.meta, 'journal']);
 const markVersion = 1;
@@ -141,6 +143,12 @@ export class JournaledStore implements Store {
   readonly #front = Buffer.alloc(64);
   /** Record bytes in the running checkpoint. */
   #sealedBytes = 0;
+  /** When the oldest record that waits for a checkpoint was written. */
+  #waitingSinceMs = 0;
+  /** The records up to this one are checkpointed without delay. */
+  #requestedSequence = 0;
+  /** The last record that the tree contains. */
+  #appliedSequence: number;
   #waiting: PendingWrite[] = [];
   #committing: PendingWrite[] = [];
   #lastWrite: Promise<void> = Promise.resolve();
@@ -154,11 +162,13 @@ export class JournaledStore implements Store {
     this.#files = files;
     this.#mark = mark;
     this.#sequence = left.records.at(-1)?.sequence ?? mark.applied;
+    this.#appliedSequence = mark.applied;
     this.#checkpointBytes = options.checkpointBytes ?? checkpointBytesDefault;
     if (left.records.length === 0) return;
     // Both files may hold records that are not checkpointed, so continue after the last record.
     this.#part = left.part;
     this.#at = left.at;
+    this.#waitingSinceMs = options.clock.monotonicMs();
     for (const { ops } of left.records) this.#layers.apply(ops);
     void this.#checkpointAll([]);
   }
@@ -212,6 +222,17 @@ export class JournaledStore implements Store {
     return this.#sequence;
   }
 
+  /** Resolves when the tree has all records that were started before the call, or when the store is no longer open. */
+  async checkpoint(): Promise<void> {
+    const sequence = this.#sequence;
+    this.#requestedSequence = sequence;
+    while (this.#state === 'open' && this.#appliedSequence < sequence) {
+      this.#checkpointIfDue();
+      // The writer receives any failure.
+      await (this.#checkpoint ?? this.#lastWrite.catch(() => undefined));
+    }
+  }
+
   stats(): StoreStats {
     const stats = this.#o.tree.stats();
     // Include the bytes that checkpoints will add.
@@ -251,6 +272,7 @@ export class JournaledStore implements Store {
     const all = writes.length === 1 && only !== undefined ? only.ops : writes.flatMap(({ ops }) => ops);
     const record = this.#slabs.take(recordBytes(all));
     const ops = encodeRecord(record, this.#mark.id, ++this.#sequence, all);
+    if (this.#waitingBytes === 0) this.#waitingSinceMs = this.#o.clock.monotonicMs();
     const at = this.#at;
     this.#at += record.length;
     this.#files.append(this.#part, at, record, (error) => {
@@ -266,12 +288,17 @@ export class JournaledStore implements Store {
     });
   }
 
+  get #isCheckpointDue(): boolean {
+    if (this.#waitingBytes >= this.#checkpointBytes || this.#requestedSequence > this.#appliedSequence) return true;
+    return this.#waitingBytes > 0 && this.#o.clock.monotonicMs() - this.#waitingSinceMs >= waitingMsMax;
+  }
+
   #checkpointIfDue(): void {
     this.#cancelIdle?.();
     this.#cancelIdle = undefined;
     // The rows of an in-flight record are not in a layer yet. This method runs again when the record is durable.
     if (this.#checkpoint !== undefined || this.#committing.length > 0) return;
-    if (this.#waitingBytes >= this.#checkpointBytes) void this.#bringIn();
+    if (this.#isCheckpointDue) void this.#bringIn();
     else if (this.#state === 'open') {
       this.#cancelIdle = this.#o.clock.after(idleMs, () => {
         this.#cancelIdle = undefined;
@@ -297,6 +324,7 @@ export class JournaledStore implements Store {
     this.#checkpoint = this.#writeSealed(mark).then(
       () => {
         this.#checkpoint = undefined;
+        this.#appliedSequence = mark.applied;
         this.#layers.endCheckpoint();
         this.#sealedBytes = 0;
         this.#slabs.giveBack(slabs);

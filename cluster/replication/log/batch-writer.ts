@@ -26,6 +26,7 @@ import type { Compaction } from './compaction.ts';
 import { type GatheredEntry, type PendingBatch, isDirect, type Taken } from './pending-batch.ts';
 import { type HostedGroup, storedHead } from '../hosted-group.ts';
 import type { PayloadParts } from './payload.ts';
+import type { Reclaimer } from './reclaimer.ts';
 import { storedOps } from './stored-ops.ts';
 
 /** The number of possibly unreferenced bodies that one transaction checks. */
@@ -40,6 +41,7 @@ export interface BatchWriterOptions {
   readonly gathering: PendingBatch;
   readonly checkpoints: Checkpoints;
   readonly compaction: Compaction;
+  readonly reclaimer: Reclaimer;
   readonly groups: readonly HostedGroup[];
   readonly nextBatch: number;
   readonly groupCommitBytesMax: number;
@@ -85,19 +87,31 @@ export class BatchWriter {
   write(): boolean {
     const { checkpoints } = this.#o;
     if (!this.isWriting) this.#writeNext();
+    // Entries that were applied since the last batch may have released bodies.
+    this.#o.reclaimer.watch();
     this.#writeSlice();
     return this.isWriting || checkpoints.isSlicing;
   }
 
+  /** Frees the space of deleted messages now. */
+  reclaim(): Promise<void> {
+    return this.#o.reclaimer.reclaimNow();
+  }
+
+  /** Starts no more writes of its own accord. */
+  stop(): void {
+    this.#o.reclaimer.stop();
+  }
+
   #writeNext(): void {
-    const { gathering, checkpoints, clock } = this.#o;
+    const { gathering, checkpoints, reclaimer, clock } = this.#o;
     if (checkpoints.mustWait(this.#nextBatch - 1)) {
       // Liveness reads this time, because a stalled store blocks every shard that this node leads.
       if (gathering.hasWork) this.#waitsSinceMs ??= clock.monotonicMs();
       return;
     }
     this.#waitsSinceMs = null;
-    if (gathering.hasWork) {
+    if (gathering.hasWork || reclaimer.wantsBatch) {
       checkpoints.noteBusy();
       this.#writeBatch();
     } else if (checkpoints.isDue) {
@@ -165,7 +179,7 @@ export class BatchWriter {
   }
 
   #transaction(): Transaction {
-    const { gathering, bodies, compaction, checkpoints, store, groupCommitBytesMax } = this.#o;
+    const { gathering, bodies, compaction, checkpoints, reclaimer, store, groupCommitBytesMax } = this.#o;
     const batch = this.#nextBatch++;
     const { ops: deletes, upTo } = compaction.compact(batch);
     const taken = gathering.take(groupCommitBytesMax);
@@ -181,11 +195,16 @@ export class BatchWriter {
     }
     const marks = taken.marked.map(({ shard, mark }) => [shard, mark] as const);
     for (const [shard, mark] of marks) own.push(markRow(shard, mark));
-    sort(bodies.sweep(sweepMax));
+    const swept = bodies.sweep(sweepMax);
+    sort(swept);
     store.apply(own);
     const rows = this.#batchRows(batch, taken, marks, own);
     compaction.written({ batch, entries: taken.entries });
     checkpoints.batchMade(own.length + gathering.takeAppliedRows());
+    reclaimer.batchMade(
+      batch,
+      swept.some(({ key }) => isBodyBytes(key)),
+    );
     return { ops: [...direct, ...deletes, ...rows], taken, compacted: upTo };
   }
 

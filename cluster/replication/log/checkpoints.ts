@@ -79,6 +79,8 @@ export class Checkpoints {
   #isLastSlice = false;
   #isIdle = false;
   #isHurried = false;
+  /** The batches up to this one are checkpointed without waiting for more rows. */
+  #requestedBatch = 0;
   #cancelIdle: (() => void) | undefined;
 
   constructor(options: CheckpointsOptions) {
@@ -100,9 +102,27 @@ export class Checkpoints {
     this.#isHurried = false;
   }
 
-  /** True if the node is idle or stopping, and the store is behind the layers. */
+  get isHurried(): boolean {
+    return this.#isHurried;
+  }
+
+  /** Checkpoints the batches up to this one now, although the layer is not full and the node is not idle. */
+  request(batch: number): void {
+    if (!this.covers(batch)) this.#requestedBatch = Math.max(this.#requestedBatch, batch);
+  }
+
+  /** True if the store has all rows of the batches up to this one. */
+  covers(batch: number): boolean {
+    return batch <= this.appliedBatch || !this.#isBehind;
+  }
+
+  /** True if the store is behind the layers, and the node is idle or stopping or a checkpoint was requested. */
   get isDue(): boolean {
-    return (this.#isIdle || this.#isHurried) && this.#isBehind;
+    return this.#isUrgent && this.#isBehind;
+  }
+
+  get #isUrgent(): boolean {
+    return this.#isIdle || this.#isHurried || this.#requestedBatch > this.appliedBatch;
   }
 
   /** Checks `#changed` as well, because a witness has positions but no rows. */
@@ -130,7 +150,8 @@ export class Checkpoints {
 
   get isFull(): boolean {
     if (this.#sealed !== undefined) return false;
-    return this.#o.store.activeRows >= this.#rows.layer || (this.#batches >= batchesMax && this.#isBehind);
+    const isLate = this.#batches >= batchesMax || this.#requestedBatch > this.appliedBatch;
+    return this.#o.store.activeRows >= this.#rows.layer || (isLate && this.#isBehind);
   }
 
   /**
@@ -174,7 +195,7 @@ export class Checkpoints {
     if (this.#isOverrun || isOverdue) return most;
     // Do not delay the last slice, which may hold only the applied positions.
     const isRest = rowsLeft < slice;
-    if (this.#isIdle || this.#isHurried || isRest) return slice;
+    if (this.#isUrgent || isRest) return slice;
     return this.#owedRows < slice ? 0 : Math.min(this.#owedRows, most);
   }
 

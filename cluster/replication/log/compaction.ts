@@ -3,9 +3,11 @@
  *
  * Guarantees: a batch is deleted only after it is checkpointed. Entries that are not checkpointed yet, or that a live follower
  * needs (up to a limit), are copied in the transaction that deletes their batch, so one slow shard never pins the log of all
- * others. While a member is down, compaction is delayed up to a limit.
+ * others. While a member is down, compaction is delayed up to a limit. `reclaimer.ts` expires batches early when they hold
+ * the bodies of deleted messages.
  */
 import { logIndex, type LogIndex } from '../../../runtime/base/ids.ts';
+import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import type { StoreOp } from '../../../runtime/store/store.ts';
 import { batchDeletes } from './batch.ts';
 import { isFarBehind } from '../../raft/witness.ts';
@@ -25,6 +27,8 @@ const awayEntriesMax = 32_768;
 const awayBytesMax = 128 * 1024 * 1024;
 /** Past those limits, only logs up to this size are retained. That covers most shards; the few large ones get a snapshot. */
 const awayTailBytesMax = 16 * 1024;
+/** Deleted bodies that the log may hold for a member that is down. Beyond this, the shards that hold them get a snapshot. */
+const awayGarbageBytesMax = 64 * 1024 * 1024;
 /**
  * Every 8th batch deletes up to 12 old ones, so that the batches freed by a checkpoint are gone before the next one ends. Few
  * are deleted at once, because LMDB scans all its free pages in every transaction. Not every batch deletes, because each delete
@@ -47,6 +51,7 @@ export interface CompactionOptions {
   readonly checkpoints: Checkpoints;
   readonly gathering: PendingBatch;
   readonly cache: EntryCache;
+  readonly bodies: Pick<BodyTracker, 'isHeldOnlyByLog'>;
   readonly batchesKept: number | undefined;
   /** Defaults to `batchesKept` if that is set, so that compaction waits for no member. */
   readonly awayBatchesKept: number | undefined;
@@ -61,6 +66,11 @@ export class Compaction {
   /** Totals over `#batches`. */
   #entries = 0;
   #bytes = 0;
+  /** The batches up to this one are deleted even if fewer than `batchesKept` remain. */
+  #expiredBatch = 0;
+  /** True if they are deleted even while a member is away. */
+  #isGarbageLarge = false;
+  #isExpiring = false;
 
   constructor(batches: KeptBatch[], options: CompactionOptions) {
     this.#o = options;
@@ -72,6 +82,27 @@ export class Compaction {
 
   get kept(): number {
     return this.#batches.length;
+  }
+
+  /** @param garbageBytes the size of the deleted bodies that only the log still holds */
+  expire(batch: number, garbageBytes: number): void {
+    this.#expiredBatch = Math.max(this.#expiredBatch, batch);
+    this.#isGarbageLarge = garbageBytes > awayGarbageBytesMax;
+  }
+
+  /** True if the next batch would delete an expired one. */
+  get hasExpired(): boolean {
+    const oldest = this.#batches[0]?.batch;
+    if (oldest === undefined || oldest > Math.min(this.#expiredBatch, this.#o.checkpoints.appliedBatch)) return false;
+    if (!this.#waitsForCopies && (this.#isGarbageLarge || this.#isFull || !this.#isAnyAway)) return true;
+    // The next round expires them again. Until then, this check need not scan all groups for each batch.
+    this.#expiredBatch = 0;
+    return false;
+  }
+
+  /** True if the latest call of `compact` deleted expired batches. */
+  get isExpiring(): boolean {
+    return this.#isExpiring;
   }
 
   written(batch: KeptBatch): void {
@@ -86,15 +117,20 @@ export class Compaction {
   compact(next: number): { readonly ops: StoreOp[]; readonly upTo: ReadonlyMap<HostedGroup, LogIndex> } {
     const ops: StoreOp[] = [];
     const upTo = new Map<HostedGroup, LogIndex>();
-    if (next % compactedEvery !== 0 || this.#batches.length <= this.#batchesKept) return { ops, upTo };
+    const isExpiring = this.hasExpired;
+    this.#isExpiring = isExpiring;
+    if (!isExpiring && (next % compactedEvery !== 0 || this.#batches.length <= this.#batchesKept)) return { ops, upTo };
     // Check this before scanning all groups: most of the time the oldest batch is waiting for a checkpoint.
     if (this.#batches[0]!.batch > this.#o.checkpoints.appliedBatch) return { ops, upTo };
-    const isAnyAway = this.#awayBatchesKept > this.#batchesKept && this.#o.groups.some(hasAway);
+    const isAnyAway = this.#isAnyAway;
     if (this.#waitsForCopies) return { ops, upTo };
     const wanted = new Map<HostedGroup, number>();
-    for (let count = 0; count < compactedAtOnce && this.#batches.length > this.#batchesKept; count++) {
+    for (let count = 0; count < compactedAtOnce && this.#batches.length > 0; count++) {
       const { batch, entries } = this.#batches[0]!;
-      if (batch > this.#o.checkpoints.appliedBatch || (isAnyAway && !this.#isFull)) break;
+      const isExpired = batch <= this.#expiredBatch;
+      if (!isExpired && this.#batches.length <= this.#batchesKept) break;
+      const isForced = isExpired && this.#isGarbageLarge;
+      if (batch > this.#o.checkpoints.appliedBatch || (isAnyAway && !this.#isFull && !isForced)) break;
       this.#batches.shift();
       this.#count(entries, -1);
       ops.push(...batchDeletes(batch));
@@ -103,7 +139,7 @@ export class Compaction {
         if (entry.batch !== batch || group.entry(entry.index) !== entry) continue;
         let from = wanted.get(group);
         if (from === undefined) {
-          from = neededFrom(group, isAnyAway);
+          from = neededFrom(group, isAnyAway && !(isForced && this.#holdsGarbage(group)));
           wanted.set(group, from);
         }
         if (entry.index >= from) this.#carry(group, entry);
@@ -123,6 +159,14 @@ export class Compaction {
       if (isCopying && !isPurged) bytes += raft.log.bytesBetween(raft.log.base.index, raft.log.lastIndex);
     }
     return this.#bytes < 2 * bytes && this.#batches.length <= this.#awayBatchesKept;
+  }
+
+  get #isAnyAway(): boolean {
+    return this.#awayBatchesKept > this.#batchesKept && this.#o.groups.some(hasAway);
+  }
+
+  #holdsGarbage({ entries }: HostedGroup): boolean {
+    return entries.some(({ hashes }) => hashes.some((hash) => this.#o.bodies.isHeldOnlyByLog(hash)));
   }
 
   get #isFull(): boolean {

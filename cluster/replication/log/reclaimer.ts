@@ -1,0 +1,119 @@
+/**
+ * Frees the space of deleted messages within a bounded time, however little the node writes.
+ *
+ *     expire the log entries that hold a deleted body -> sweep the body -> checkpoint its deletes
+ *
+ * Each step normally advances only as a side effect of new batches, which can take hours on a quiet node. While there is garbage,
+ * a timer therefore asks for the missing checkpoints, and for batches that carry nothing but deletes.
+ *
+ * Leaves to others: which entries must stay (`compaction.ts`), and which bodies (`runtime/store/bodies.ts`).
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { BodyTracker } from '../../../runtime/store/bodies.ts';
+import type { Checkpoints } from './checkpoints.ts';
+import type { Compaction } from './compaction.ts';
+
+/** Only batches from before the previous round are expired, so a follower that lags by less still catches up from the log. */
+const roundMs = 5_000;
+/** Released bodies that one round looks up. Each costs two reads on the event loop. */
+const lookupsMax = 1_000;
+const pollMs = 20;
+/** The limit for one step of `reclaimNow`. Under constant deletions, the queue of candidates may never be empty. */
+const stepMsMax = 30_000;
+
+export interface ReclaimerOptions {
+  readonly bodies: BodyTracker;
+  readonly checkpoints: Checkpoints;
+  readonly compaction: Compaction;
+  readonly clock: Clock;
+  /** Called when a write may be due. */
+  readonly wake: () => void;
+  readonly fatal: (error: unknown) => void;
+}
+
+export class Reclaimer {
+  readonly #o: ReclaimerOptions;
+  /** The last batch that was built. */
+  #lastBatch: number;
+  /** The value of `#lastBatch` when the timer was started. */
+  #agedBatch = 0;
+  /** The last batch that deleted a body. */
+  #deletingBatch = 0;
+  #isSweeping = false;
+  #isStopped = false;
+  #cancelRound: (() => void) | undefined;
+
+  constructor(options: ReclaimerOptions, lastBatch: number) {
+    this.#o = options;
+    this.#lastBatch = lastBatch;
+  }
+
+  /** True if a batch should be written even though there is nothing else to write. */
+  get wantsBatch(): boolean {
+    const { bodies, checkpoints, compaction } = this.#o;
+    if (this.#isStopped || checkpoints.isHurried) return false;
+    if (compaction.hasExpired) return true;
+    this.#isSweeping &&= bodies.hasCandidates();
+    return this.#isSweeping;
+  }
+
+  batchMade(batch: number, deletesBody: boolean): void {
+    this.#lastBatch = batch;
+    if (deletesBody) this.#deletingBatch = batch;
+    // Expired entries release their bodies, which are then swept without waiting for the next round.
+    if (this.#o.compaction.isExpiring) this.#isSweeping = true;
+  }
+
+  /** Starts the timer if there may be garbage. A node without garbage has no timer. */
+  watch(): void {
+    const { bodies, checkpoints, clock, fatal } = this.#o;
+    if (this.#cancelRound !== undefined || this.#isStopped) return;
+    if (!bodies.mayHaveGarbage() && this.#deletingBatch <= checkpoints.appliedBatch) return;
+    this.#agedBatch = this.#lastBatch;
+    this.#cancelRound = clock.after(roundMs, () => {
+      this.#cancelRound = undefined;
+      try {
+        this.#round(this.#agedBatch);
+        this.watch();
+      } catch (error) {
+        fatal(error);
+      }
+    });
+  }
+
+  /** Runs all steps without waiting for the timer. Resolves when the deletes have been passed to the store. */
+  async reclaimNow(): Promise<void> {
+    const { checkpoints } = this.#o;
+    // The first pass sweeps what is known, the second what only the log holds, and the third checkpoints the deletes.
+    for (let pass = 0; pass < 3 && !this.#isStopped; pass++) {
+      const batch = this.#lastBatch;
+      const needsCheckpoint = this.#round(batch);
+      await this.#until(() => (!needsCheckpoint || checkpoints.covers(batch)) && !this.wantsBatch);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelRound?.();
+  }
+
+  /** @returns true if the batches up to `batch` have to be checkpointed */
+  #round(batch: number): boolean {
+    const { bodies, checkpoints, compaction, wake } = this.#o;
+    const heldBytes = bodies.bytesHeldOnlyByLog(lookupsMax);
+    if (heldBytes > 0) compaction.expire(batch, heldBytes);
+    const needsCheckpoint = heldBytes > 0 || this.#deletingBatch > checkpoints.appliedBatch;
+    if (needsCheckpoint) checkpoints.request(batch);
+    this.#isSweeping = true;
+    wake();
+    return needsCheckpoint;
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    const { clock } = this.#o;
+    const endMs = clock.monotonicMs() + stepMsMax;
+    while (!this.#isStopped && !isDone() && clock.monotonicMs() < endMs) {
+      await new Promise<void>((resolve) => void clock.after(pollMs, resolve));
+    }
+  }
+}
