@@ -15,6 +15,7 @@ import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
 import { settingsAdmin } from './settings/settings.ts';
 import { statusAdmin } from './status/status.ts';
+import { storeAdmin } from './store/store.ts';
 import { tokenAdmin } from './token/token.ts';
 import { traceAdmin } from './status/trace.ts';
 
@@ -37,4 +38,5 @@ export const adminRows: readonly AdminRow[] = [
   ...queueControlAdmin,
   ...traceAdmin,
   ...deadLettersAdmin,
+  ...storeAdmin,
 ];

@@ -16,6 +16,7 @@ import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
 import { settingsCli } from './settings/settings.ts';
 import { statusCli } from './status/status.ts';
+import { storeCli } from './store/store.ts';
 import { tokenCli } from './token/token.ts';
 import { traceCli } from './status/trace.ts';
 
@@ -38,6 +39,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...queueControlCli,
   ...traceCli,
   ...deadLettersCli,
+  ...storeCli,
 ];
 
 export const mailNouns: ReadonlyMap<string, string> = new Map([
@@ -52,4 +54,5 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
   ],
   ['dead-letters', 'Manage internal notices that failed permanently: list, retry, drop'],
+  ['store', 'Maintain the store of a node: compact'],
 ]);

@@ -15,6 +15,7 @@ import type { Random } from '../base/random.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
 import { BodyTracker } from '../store/bodies.ts';
 import { type DataDirectory, openDataDirectory } from '../store/data-directory.ts';
+import type { StoreCompactor } from '../store/store-compactor.ts';
 import { keyspace, rowKey } from '../store/keys.ts';
 import { openJournaledStore } from '../store/journaled-store.ts';
 import { LayeredStore, type ReadableStore } from '../store/layered-store.ts';
@@ -75,6 +76,8 @@ export interface Core {
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
   readonly guard: SpaceGuard;
+  /** Returns the compactor of the store's file, which is loaded at the first call. */
+  compactor(): Promise<StoreCompactor>;
   /** Rejects new commands, waits until the accepted ones are durable, closes the store and unlocks the directory. */
   close(): Promise<void>;
 }
@@ -143,13 +146,28 @@ export async function openCore(options: CoreOptions): Promise<Core> {
     });
     cluster.connect?.(engine);
     engine.start();
+    const reclaim = (): Promise<void> => log.reclaim().then(() => tree.checkpoint());
+    let loaded: Promise<StoreCompactor> | undefined;
+    const compactor = (): Promise<StoreCompactor> =>
+      (loaded ??= import('../store/store-compactor.ts').then(
+        ({ StoreCompactor }) =>
+          new StoreCompactor({
+            store: lmdb,
+            path: directory.storePath,
+            clock,
+            freeBytesMin,
+            isLow: () => guard.isLow(),
+            reclaim,
+          }),
+      ));
     const close = async (): Promise<void> => {
+      await (await loaded)?.stop();
       await cluster.handOver?.();
       engine.stop();
       await drained(engine, log, clock);
       await closeAll();
     };
-    return { directory, store, engine, log, cluster, guard, close };
+    return { directory, store, engine, log, cluster, guard, compactor, close };
   } catch (error) {
     await closeAll();
     throw error;

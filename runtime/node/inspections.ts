@@ -6,6 +6,7 @@ import type { Health } from '../observe/health.ts';
 import { takeFlat } from '../observe/flat-counts.ts';
 import type { NodeCounts, Readings, ReadingsOf } from '../observe/metric-table.ts';
 import { readMetrics } from '../observe/metrics.ts';
+import { storeApi } from './store-api.ts';
 import type { Core } from './core.ts';
 import type { Inspection } from './core-target.ts';
 import type { Edges } from './edges.ts';
@@ -26,23 +27,27 @@ export interface NodeFacts {
 }
 
 export function nodeInspections(facts: NodeFacts): ReadonlyMap<string, Inspection> {
-  const { health, counts, loopDelay, node } = facts;
+  const { core, health, counts, loopDelay, node } = facts;
   const startedAtMs = systemClock.nowMs();
   return new Map<string, Inspection>([
     ['health', () => health.report()],
     ['metrics', () => readMetrics({ counts, loopDelay, labels: { node }, read: () => readings(facts) })],
     ['status', () => status(facts, startedAtMs)],
+    storeApi.planCompaction.handledBy(async () => (await core.compactor()).plan()),
+    storeApi.startCompaction.handledBy(async () => (await core.compactor()).start()),
+    storeApi.compactionState.handledBy(async () => (await core.compactor()).state),
   ]);
 }
 
 async function readings({ core, counts, edges, readings: others }: NodeFacts): Promise<Readings> {
   const [workers, subsystems] = await Promise.all([edges.stats(''), others?.() ?? {}]);
-  const { sizeBytes, sizeBytesMax, freeBytes } = core.store.stats();
+  const { sizeBytes, reusableBytes, sizeBytesMax, freeBytes } = core.store.stats();
   const own: ReadingsOf<RuntimeMetrics> = {
     ringpost_backlog_commands: core.engine.stats.backlogCommands,
     ringpost_pending_bytes: core.log.pendingBytes,
     ringpost_activations: core.engine.stats.activations,
     ringpost_store_size_bytes: sizeBytes,
+    ringpost_store_live_bytes: sizeBytes - reusableBytes,
     ringpost_store_size_bytes_max: sizeBytesMax,
     ringpost_store_free_bytes: freeBytes,
   };

@@ -32,6 +32,9 @@ export const runtimeMetrics = {
     ringpost_pending_bytes: { help: 'Bytes appended to the log that are not yet durable.' },
     ringpost_activations: { help: 'Actors loaded in memory.' },
     ringpost_store_size_bytes: { help: 'Size of the store on disk.' },
+    ringpost_store_live_bytes: {
+      help: 'Part of the store that holds data. The rest is reused, or returned by "ringpost store compact".',
+    },
     ringpost_store_size_bytes_max: { help: 'Maximum size of the store.' },
     ringpost_store_free_bytes: { help: 'Free space on the file system of the store.' },
   },

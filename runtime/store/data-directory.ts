@@ -20,6 +20,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { type NodeId, nodeId } from '../base/ids.ts';
+import { removeUnfinishedCopy } from './copy-files.ts';
 import { checkDataFile } from './data-file.ts';
 import { type DirectoryLock, lockDirectory } from './directory-lock.ts';
 import {
@@ -73,7 +74,9 @@ export function openDataDirectory(options: DataDirectoryOptions): DataDirectory 
   makeDirectory(path);
   const lock = lockDirectory(path);
   try {
-    return new DataDirectory(path, lock, readOrCreate(path, options));
+    const header = readOrCreate(path, options);
+    removeUnfinishedCopy(join(path, storeName));
+    return new DataDirectory(path, lock, header);
   } catch (error) {
     lock.release();
     throw error;

@@ -4,12 +4,15 @@
  * It gives the guarantees of `store.ts`. Waiting writes share one LMDB transaction, and resolve after its `fdatasync`. The
  * first failed commit is reported to `fatal`, and the store then rejects all writes.
  *
+ * `file-compaction.ts` replaces the file while the store is in use, through `watchCommits`, `withCommitsPaused` and `adopt`.
+ *
  * LMDB crashes on a damaged file and does not survive a full disk. `data-directory.ts` and `data-file.ts` check the file
  * first, and `space-guard.ts` watches free space.
  */
 import { statfsSync, statSync } from 'node:fs';
 import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb';
 import type { Clock } from '../base/clock.ts';
+import { invariant } from '../base/invariant.ts';
 import { mapBytesPossible } from './address-space.ts';
 import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
@@ -30,6 +33,7 @@ export interface LmdbStoreOptions {
   readonly fatal: (error: unknown) => void;
 }
 
+const firstKey = '\0' as RowKey;
 const mapBytesDefault = 2 ** 40;
 /** How long to wait for the native side to report the cause of a failed commit. It normally does so immediately. */
 const causeMsMax = 1_000;
@@ -88,7 +92,7 @@ interface PendingWrite {
 }
 
 export class LmdbStore implements Store {
-  readonly #db: RootDatabase<Uint8Array, RowKey>;
+  #db: RootDatabase<Uint8Array, RowKey>;
   readonly #options: LmdbStoreOptions;
   readonly #mapBytesMax: number;
   /** Settles with the latest write, and therefore after all earlier ones. */
@@ -101,6 +105,10 @@ export class LmdbStore implements Store {
   #state: 'open' | 'failed' | 'closed' = 'open';
   #hasFailed = false;
   #isReleased = false;
+  #isPaused = false;
+  /** Settles when the running transaction has ended. */
+  #transaction: Promise<void> = Promise.resolve();
+  #watcher: ((ops: readonly StoreOp[]) => void) | undefined;
 
   constructor(db: RootDatabase<Uint8Array, RowKey>, options: LmdbStoreOptions, mapBytesMax: number) {
     this.#db = db;
@@ -149,7 +157,7 @@ export class LmdbStore implements Store {
     // Validate first: if lmdb threw in the middle of a batch, it would commit the first part.
     requireValidOps(ops);
     this.#lastWrite = new Promise((resolve, reject) => this.#waiting.push({ ops, resolve, reject }));
-    if (this.#committing.length === 0) this.#commit();
+    this.#commitIfDue();
     return this.#lastWrite;
   }
 
@@ -168,6 +176,51 @@ export class LmdbStore implements Store {
     };
   }
 
+  get rowCount(): number {
+    return (this.#db.getStats() as unknown as TreeStats).entryCount;
+  }
+
+  /** Returns the first keys after `last`, or from the beginning, without reading their values. */
+  keysAfter(last: RowKey | undefined, limit: number): RowKey[] {
+    return [...this.#db.getKeys({ start: last ?? firstKey, exclusiveStart: last !== undefined, limit })];
+  }
+
+  /** Sets or removes the function that receives each write once it is readable, before the write resolves. */
+  watchCommits(watcher: ((ops: readonly StoreOp[]) => void) | undefined): void {
+    this.#watcher = watcher;
+  }
+
+  /**
+   * Runs `act` while no transaction runs. Reads continue, and writes wait.
+   * @throws {OperationError} `storeClosed`, `storeFailed`
+   */
+  async withCommitsPaused(act: () => Promise<void>): Promise<void> {
+    this.#isPaused = true;
+    try {
+      await this.#transaction;
+      if (this.#state !== 'open') throw this.#refusal();
+      await act();
+    } finally {
+      this.#isPaused = false;
+      this.#commitIfDue();
+    }
+  }
+
+  /**
+   * Exchanges files with `copy`, which has the same rows and no pending write. Commits must be paused. Closing `copy` then
+   * closes the old file.
+   */
+  adopt(copy: LmdbStore): void {
+    invariant(this.#isPaused && copy.#committing.length === 0, 'a file is replaced only between transactions');
+    [this.#db, copy.#db] = [copy.#db, this.#db];
+    for (const warmed of this.#warming) copy.#warming.add(warmed);
+  }
+
+  /** Stops the store and the node, because later writes might not survive a power loss. */
+  fail(cause: unknown): void {
+    this.#fail(cause);
+  }
+
   async close(): Promise<void> {
     if (this.#state === 'open') {
       this.#state = 'closed';
@@ -178,6 +231,11 @@ export class LmdbStore implements Store {
     if (this.#hasFailed || this.#isReleased) return;
     this.#isReleased = true;
     await this.#db.close();
+  }
+
+  #commitIfDue(): void {
+    if (this.#committing.length === 0 && this.#waiting.length > 0 && !this.#isPaused && !this.#hasFailed)
+      this.#commit();
   }
 
   /**
@@ -194,11 +252,14 @@ export class LmdbStore implements Store {
     // immediately. This call is empty, and returns either the same promise or that of an empty transaction.
     const started = this.#db.batch(noRows);
     if (started !== committed) started.catch((error: unknown) => this.#fail(error));
-    committed.then(
+    this.#transaction = committed.then(
       () => {
         this.#committing = [];
-        for (const { resolve } of writes) resolve();
-        if (this.#waiting.length > 0) this.#commit();
+        for (const { ops, resolve } of writes) {
+          this.#watcher?.(ops);
+          resolve();
+        }
+        this.#commitIfDue();
       },
       (error: unknown) => this.#fail(error),
     );
@@ -231,6 +292,7 @@ interface PageCounts {
 
 /** The fields of lmdb's `getStats` that are used. The call is cheap, because it reads stored counters. */
 interface TreeStats extends PageCounts {
+  readonly entryCount: number;
   readonly lastPageNumber: number;
   /** The tree of free pages. */
   readonly free: PageCounts;

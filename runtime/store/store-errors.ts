@@ -4,6 +4,7 @@
  * Corrupt rows are reported by `codec/row.ts`, because only the reader of a row knows what the corruption affects.
  */
 import { type OperationError, refused, tryLater } from '../base/errors.ts';
+import { formatSize } from '../base/sizes.ts';
 
 const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
@@ -85,4 +86,56 @@ export function dataTooNew(path: string, what: string): OperationError {
 /** The body is stored in a format that this version does not support. */
 export function bodyUnreadable(hash: string): OperationError {
   return refused('bodyUnreadable', { problem: `Message body ${hash} was stored by a newer version.`, fix: runNewer });
+}
+
+const addSpace = 'free up space on that file system or enlarge it, then run "ringpost store compact" again.';
+
+export function compactionNeedsSpace(path: string, neededBytes: number, freeBytes: number): OperationError {
+  return refused('compactionNeedsSpace', {
+    problem: `Compacting ${path} needs ${formatSize(neededBytes)} of free space, but only ${formatSize(freeBytes)} is free.`,
+    fix: `delete more mail, or ${addSpace}`,
+  });
+}
+
+export function compactionOutOfSpace(path: string, freeBytes: number): OperationError {
+  return refused('compactionOutOfSpace', {
+    problem: `The compaction of ${path} was abandoned because free space fell to ${formatSize(freeBytes)}. The store is unchanged.`,
+    fix: addSpace,
+  });
+}
+
+export function compactionRunning(path: string): OperationError {
+  return tryLater('compactionRunning', {
+    problem: `${path} is already being compacted.`,
+    fix: 'wait for it to end. "ringpost store compact --wait" shows its progress.',
+  });
+}
+
+export function compactionInterrupted(): OperationError {
+  return tryLater('compactionInterrupted', {
+    problem: 'The node stopped during the compaction. No data was lost.',
+    fix: 'run "ringpost store compact" again.',
+  });
+}
+
+export function compactionFailed(path: string, cause: unknown): OperationError {
+  const problem = `Cannot compact ${path}: ${reasonOf(cause)}. No data was lost.`;
+  const fix = 'check the disk and the permissions of the data directory, then run "ringpost store compact" again.';
+  return refused('compactionFailed', { problem, fix }, cause);
+}
+
+/** Renaming the copy over a link would move the store to the file system of the link. */
+export function storeIsLink(path: string): OperationError {
+  return refused('storeIsLink', {
+    problem: `Cannot compact ${path}: it is a symbolic link.`,
+    fix: 'stop the node, and move the whole data directory to the disk that holds the file.',
+  });
+}
+
+/** The directory is locked, but no node answers on its admin socket. */
+export function storeBusy(path: string): OperationError {
+  return tryLater('storeBusy', {
+    problem: `The store in ${path} is in use by another compaction, or by a node that is starting or stopping.`,
+    fix: 'wait for that to end, then try again.',
+  });
 }

@@ -36,7 +36,7 @@ export interface StoredRow {
 export interface StoreStats {
   /** Bytes of the store that hold data or free pages. */
   readonly sizeBytes: number;
-  /** The part of `sizeBytes` that deletions have freed for reuse. The file never shrinks. */
+  /** The part of `sizeBytes` that deletions have freed for reuse. Only `file-compaction.ts` shrinks the file. */
   readonly reusableBytes: number;
   /** The maximum size of the file. */
   readonly sizeBytesMax: number;

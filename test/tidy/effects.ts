@@ -68,6 +68,11 @@ export const allowances: readonly Allowance[] = [
     because: 'it creates and checks the data directory',
   },
   { place: 'runtime/store/journal-file.ts', effects: ['files'], because: 'it writes the journal' },
+  {
+    place: 'runtime/store/copy-files.ts',
+    effects: ['files'],
+    because: 'it replaces the store with its compacted copy',
+  },
   { place: 'runtime/store/directory-lock.ts', effects: ['files'], because: 'it locks the data directory' },
   {
     place: 'runtime/store/lmdb-store.ts',

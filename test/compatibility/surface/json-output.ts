@@ -133,6 +133,7 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
   await cli.run('status');
   await cli.run('queue resume example.net');
   for (const line of ['list', 'retry --all', 'drop --all']) await cli.run(`dead-letters ${line}`);
+  for (const line of ['store compact --dry-run', 'store compact']) await cli.run(line);
 }
 
 /** Adds a second node that never starts, so that there is a problem to report and a node to remove. */
