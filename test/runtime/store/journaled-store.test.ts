@@ -12,6 +12,7 @@ import { keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
 import { MemoryDisk, MemoryStore } from '../../../runtime/store/memory-store.ts';
 import type { Store } from '../../../runtime/store/store.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { batchOps, wholeBatches } from './numbered-batches.ts';
 import { type OpenedStore, storeContract } from './store-contract.ts';
 import { directoryOf, temporaryDirectory } from './temporary-directory.ts';
@@ -205,4 +206,21 @@ void test('journaled store: after a clean end everything is in the tree', async 
   await store.close();
   assert.equal(wholeBatches(new MemoryStore({ disk })), 3);
   await assert.rejects(store.write(batchOps(4)), { code: 'storeClosed' });
+});
+
+void test('journaled store: records reach the tree on request, and within seconds if the store is never idle', async (context) => {
+  const clock = new FakeClock();
+  const tree = new MemoryStore({ disk: new MemoryDisk() });
+  const path = join(directoryOf(context), 'journal');
+  const store = await openJournaledStore({ tree, path, preparedBytes: 1_000_000, clock, random: systemRandom, fatal });
+  const written = store.write(batchOps(1));
+  await store.checkpoint();
+  await written;
+  assert.equal(wholeBatches(tree), 1);
+  for (let batch = 2; batch < 30; batch++) {
+    await store.write(batchOps(batch));
+    clock.advance(500);
+  }
+  assert.ok(wholeBatches(tree) > 1);
+  await store.close();
 });
