@@ -29,6 +29,7 @@ export interface DepartureOptions {
 const lookMs = 250;
 const sayMsMax = 3_000;
 const sayTimeoutMs = 1_000;
+const slackMsMax = 10_000;
 const againMs = 50;
 
 export class Departure {
@@ -72,7 +73,7 @@ export class Departure {
   async finish(): Promise<boolean> {
     const { self: node, clock, commands } = this.#o;
     // One exchange with the leader of the metadata shard, and one between that leader and its followers.
-    const slackMs = 2 * (this.#o.slackMs?.() ?? 0);
+    const slackMs = Math.min(2 * (this.#o.slackMs?.() ?? 0), slackMsMax);
     const endMs = clock.monotonicMs() + sayMsMax + slackMs;
     while (!this.#isKnownToHaveGone && clock.monotonicMs() < endMs) {
       try {

@@ -32,8 +32,8 @@ type Flag = keyof typeof conditionFlags;
 type Values = { readonly [Name in Flag]?: string | boolean | undefined };
 
 export const conditionsUsage = `With --round-trip, --loss or --busy-loops it injects no faults. It stops a cluster (--nodes, default 3), starts it again under
-these lasting conditions, and sends mail for --minutes. It passes if all shards are served within 30 s and stay served, 99 % of the
-messages are accepted at the first try, there is no election after the first minute, and no message is lost or duplicated.
+these lasting conditions, and sends mail for --minutes. It passes if all shards are served within 30 s (60 s with loss) and stay served,
+99 % of the messages are accepted at the first try, there is no election after the first minute, and no message is lost or duplicated.
 
   --round-trip MS  delay every link by half of MS in each direction
   --loss PERCENT   lose this share of the packets in each direction

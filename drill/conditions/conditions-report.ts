@@ -7,7 +7,8 @@ import type { OperationResult } from './operations.ts';
 import type { LoadOutcome } from './paced-load.ts';
 import type { Stability } from './stability-watch.ts';
 
-const servedMsMax = 30_000;
+/** With loss, handshakes and elections wait for retransmissions. */
+const servedSecondsMax = { lossless: 30, lossy: 60 } as const;
 /** While the cluster settles it balances its leaders, and each transfer pauses one shard. */
 const outageMsMax = 5_000;
 const firstTryPercentMin = 99;
@@ -30,8 +31,9 @@ export interface ConditionsResult {
 /** Returns one sentence for each requirement that was missed. */
 export function missesOf(result: ConditionsResult): string[] {
   const { servedMs, load, stability, operations, mail } = result;
+  const secondsMax = servedSecondsMax[result.conditions.lossPercent > 0 ? 'lossy' : 'lossless'];
   const checks: readonly (readonly [isMet: boolean, miss: string])[] = [
-    [servedMs <= servedMsMax, `the shards were not all served within ${servedMsMax / 1000} s`],
+    [servedMs <= secondsMax * 1000, `the shards were not all served within ${secondsMax} s`],
     [stability.lateUnservedPolls === 0 && stability.longestOutageMs <= outageMsMax, 'the shards did not stay served'],
     [stability.lateElections === 0, `there were elections after ${result.conditions.settleSeconds} s`],
     [load.accepted * 100 >= load.sent * firstTryPercentMin, `under ${firstTryPercentMin} % accepted at the first try`],

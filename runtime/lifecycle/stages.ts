@@ -21,9 +21,9 @@ export interface Stage {
   start?(): Promise<void>;
   /** Also called when `start` took too long, since nobody knows how far it came. */
   stop?(): Promise<void>;
-  /** Default 30 s. */
+  /** Default 3 minutes. */
   readonly startMsMax?: number;
-  /** Default 10 s. */
+  /** Default 40 s. */
   readonly stopMsMax?: number;
 }
 
@@ -33,8 +33,10 @@ export interface StagesOptions {
   readonly log: Pick<Logger, 'info' | 'error'>;
 }
 
-const startMsDefault = 30_000;
-const stopMsDefault = 10_000;
+/** These limits only end a stage that hangs. On a starved machine, loading the workers alone takes tens of seconds. */
+const startMsDefault = 180_000;
+/** On slow links the core needs up to 25 s to transfer its shards and report that it has left. */
+const stopMsDefault = 40_000;
 
 export class Stages {
   readonly #o: StagesOptions;
