@@ -22,10 +22,13 @@ import { bodyInfo, readBody } from '../runtime/store/body-rows.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
 import { clusterApi } from './admin/api.ts';
+import { withRebuild } from './admin/rebuild/rebuild-target.ts';
 import { withMergedReports } from './admin/status/merged-report.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
 import type { HostOptions } from './replication/host-options.ts';
+import { FreeSpaceWatch } from './placement/free-space-watch.ts';
+import { FullReplicas } from './placement/full-replicas.ts';
 import { handOver } from './placement/hand-over.ts';
 import { KnownPeers } from './membership/known-peers.ts';
 import { LeaderHints } from './rpc/leader-hints.ts';
@@ -113,7 +116,10 @@ export class Cluster implements CoreCluster {
   readonly absence: AbsenceWatch;
   /** False until all nodes support it: an older leader would not find the deduplication records in reused slots. */
   readonly mayReuseSlots = (): boolean => isOn(this.membership.map, feature.dedupSlots);
+  readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
   readonly calls: PeerCalls;
+  readonly #fullReplicas: FullReplicas;
+  readonly #freeSpace: FreeSpaceWatch;
   readonly #departure: Departure;
   readonly #o: ClusterOptions;
   readonly #leaders: LeaderHints;
@@ -122,6 +128,9 @@ export class Cluster implements CoreCluster {
   #desired: DesiredPlacement | null = null;
   readonly #stops: (() => void)[] = [];
   #engine: Engine | undefined;
+  /** True during the first part of a rebuild, in which the node counts as full however much space it has freed. */
+  #isDiscarding = false;
+  #isStopped = false;
 
   constructor(options: ClusterOptions) {
     this.#o = options;
@@ -131,6 +140,7 @@ export class Cluster implements CoreCluster {
       this.router.leaderChanged(shard);
       events.led?.(shard);
     });
+    this.#fullReplicas = this.#newFullReplicas();
     this.liveness = this.#newLiveness();
     this.#knownPeers = new KnownPeers({
       self: options.parts.self,
@@ -162,6 +172,7 @@ export class Cluster implements CoreCluster {
     this.membership = this.#newMembership(commands);
     this.absence = this.#newAbsence(commands);
     this.#departure = this.#newDeparture(commands);
+    this.#freeSpace = this.#newFreeSpaceWatch(commands);
   }
 
   /** Starts all parts. Called after the engine is created and before it runs. */
@@ -177,6 +188,7 @@ export class Cluster implements CoreCluster {
     this.liveness.start();
     this.mover.start();
     this.absence.start();
+    this.#freeSpace.start();
     this.#o.events.connected?.();
   }
 
@@ -210,14 +222,31 @@ export class Cluster implements CoreCluster {
       leaders: this.#leaders,
       peerTopics: [clusterApi.ledGroups.name],
     });
-    return withMergedReports(target, gathering, this.#o.parts.clock);
+    const { self, shardCount, clock, fatal, shrinkStore = () => Promise.resolve(null) } = this.#o.parts;
+    return withRebuild(withMergedReports(target, gathering, clock), gathering, {
+      self,
+      shardCount,
+      clock,
+      host,
+      fatal,
+      shrinkStore,
+      map: () => this.membership.map,
+      isAlive: (node) => liveness.isAlive(node),
+      isFull: () => this.#isFull(),
+      isStopped: () => this.#isStopped,
+      hold: (isOn) => {
+        this.#isDiscarding = isOn;
+      },
+    });
   }
 
   async stop(): Promise<void> {
+    this.#isStopped = true;
     for (const stop of this.#stops.splice(0)) stop();
     this.membership.stop();
     this.mover.stop();
     this.absence.stop();
+    this.#freeSpace.stop();
     this.#departure.stop();
     this.router.stop();
     this.route.stop();
@@ -258,7 +287,10 @@ export class Cluster implements CoreCluster {
     this.#knownPeers.mapChanged();
     // Liveness watches only members, and Raft treats a node as alive until told otherwise, also after a restart of this node.
     // So removed nodes are reported as dead here.
-    for (const { id, state } of map.nodes) if (state === 'removed' && id !== parts.self) this.host.alive(id, false);
+    for (const { id, state } of map.nodes) {
+      if (state === 'removed' && id !== parts.self) this.#fullReplicas.alive(id, false);
+    }
+    this.#fullReplicas.mapChanged(map);
     for (const { shard, configuration } of this.host.status()) this.#tellCandidates(shard, configuration);
     this.mover.wake();
     events.mapChanged(map);
@@ -295,6 +327,9 @@ export class Cluster implements CoreCluster {
       // locally.
       mayTrail: (shard) => shard !== metadataShard(shardCount),
       keepsPositions: (shard) => isWitness && shard !== metadataShard(shardCount),
+      intake: (shard) => this.#fullReplicas.intake(shard),
+      // A witness receives only positions, which need almost no space.
+      isRoomLow: (isNeeded) => !isWitness && (this.#isDiscarding || parts.isRoomLow?.(isNeeded) === true),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
       watch: {
         roleChanged: (shard, is) => {
@@ -306,7 +341,10 @@ export class Cluster implements CoreCluster {
         },
         membersChanged: (shard, configuration) => {
           this.#tellCandidates(shard, configuration);
-          this.#later(() => this.mover.wake());
+          this.#later(() => {
+            this.#fullReplicas.update();
+            this.mover.wake();
+          });
         },
         copied: () => this.#later(() => this.mover.wake()),
         applied: (shard) => {
@@ -340,7 +378,7 @@ export class Cluster implements CoreCluster {
       work: work ?? (() => ({ commitMs: this.host.writingMs, turnMs: 0 })),
       events: {
         alive: (node, isAlive) => {
-          this.host.alive(node, isAlive);
+          this.#fullReplicas.alive(node, isAlive);
           this.router.aliveChanged(node, isAlive);
           if (!isAlive) this.route.suspected(node);
           this.mover.lifeChanged();
@@ -434,6 +472,28 @@ export class Cluster implements CoreCluster {
       desired: () => this.#desired,
       peers: () => this.liveness.peers(),
       mayLead: () => this.liveness.mayLead,
+    });
+  }
+
+  /** A witness stores no mail, so it keeps replicating on a full disk. */
+  #isFull(): boolean {
+    return this.#o.isWitness !== true && (this.#isDiscarding || this.#o.parts.isRoomLow?.(true) === true);
+  }
+
+  #newFullReplicas(): FullReplicas {
+    const { self, shardCount, isExhausted = () => false } = this.#o.parts;
+    return new FullReplicas({ self, shardCount, isExhausted, host: () => this.host, isFull: () => this.#isFull() });
+  }
+
+  #newFreeSpaceWatch(commands: MetadataClient): FreeSpaceWatch {
+    const { self, clock, isRoomLow } = this.#o.parts;
+    return new FreeSpaceWatch({
+      self,
+      clock,
+      commands,
+      map: () => this.membership.map,
+      isLow: () => isRoomLow?.(false) === true,
+      isFull: () => this.#isFull(),
     });
   }
 

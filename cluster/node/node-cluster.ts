@@ -37,7 +37,6 @@ import { judgeFeatures, ownFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
-import { FreeSpaceWatch } from '../placement/free-space-watch.ts';
 import { SpareReplicaMonitor } from '../admin/status/spare-replica-monitor.ts';
 import { MetadataClient } from '../membership/metadata-client.ts';
 import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-promotion.ts';
@@ -101,7 +100,6 @@ export class NodeCluster {
   readonly #reporting: StatusReporter;
   readonly #operating: MemberOperations;
   readonly #spares: SpareReplicaMonitor;
-  readonly #room: FreeSpaceWatch;
   readonly #keeper: AuthorityKeeper;
   readonly #joining: JoinService;
   readonly #seeds: Seeds;
@@ -160,8 +158,6 @@ export class NodeCluster {
       status: () => this.cluster.host.status(),
       isAlive: (node) => this.cluster.liveness.isAlive(node),
     });
-    const isLow = (): boolean => parts.isRoomLow?.(false) === true;
-    this.#room = new FreeSpaceWatch({ self, clock, isLow, commands: this.#commands, map: () => this.#map });
     this.#promotions = new PromotionCoordinator({
       parts,
       order: promotion,
@@ -267,13 +263,12 @@ export class NodeCluster {
     });
     void this.#joining.takeOver();
     this.#spares.start();
-    this.#room.start();
     void this.#promotions.close(this.#commands);
   }
 
   async #stop(): Promise<void> {
     for (const cancel of this.#cancels.values()) cancel();
-    const parts = [this.#promotions, this.#spares, this.#room, this.#keeper, this.#joining, this.#seeds, this.#gossip];
+    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#seeds, this.#gossip];
     for (const part of parts) part.stop();
     await this.#transport.close();
     await this.#writing;
@@ -403,8 +398,7 @@ export class NodeCluster {
     const { self, clock, shardCount } = parts;
     const { role, isWitness = false, nodes } = this.#identity;
     return new Cluster({
-      // What a witness takes of copies is small, and its disk may be.
-      parts: isWitness ? { ...parts, isRoomLow: () => false } : parts,
+      parts,
       transport: this.#transport,
       about: this.#about,
       hintedKinds,

@@ -17,7 +17,13 @@
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, nodeId, type ShardId } from '../../runtime/base/ids.ts';
-import { type ClusterMap, isWitness, type MovedCopy, type NodeRecord } from '../membership/metadata/protocol.ts';
+import {
+  type ClusterMap,
+  isDiskFull,
+  isWitness,
+  type MovedCopy,
+  type NodeRecord,
+} from '../membership/metadata/protocol.ts';
 import type { Configuration } from '../raft/protocol.ts';
 import { assignLeaders } from './leaders.ts';
 import { preferenceLists } from './ring.ts';
@@ -81,8 +87,11 @@ export class DesiredPlacement {
     });
     const voters = copies.map((list) => (witness !== null && takesWitness(list) ? [...list, witness] : list));
     const last = voters[shardCount]!;
-    const hasRoom = (id: NodeId): boolean => this.#nodes.get(id)?.isRoomLow !== true;
-    const mayLead = copies.slice(0, shardCount).map((list) => preferring(preferring(list, isPresent), hasRoom));
+    const mayLead = copies.slice(0, shardCount).map((list) => {
+      const present = preferring(list, isPresent);
+      const least = Math.min(...present.map((id) => this.shortage(id)));
+      return present.filter((id) => this.shortage(id) === least);
+    });
     const assigned = holders.length === 0 ? [] : [...assignLeaders(mayLead)];
     // It may lead the metadata for a while, when it has more of that than the one full node that is left.
     if (last.length > copies[shardCount]!.length) assigned.push(last[0]!);
@@ -126,6 +135,7 @@ export class DesiredPlacement {
   /**
    * `nodes` in the order in which they should try to lead: first who is assigned, so that a restart of all needs no moves;
    * then by preference, so that what a dead node led is spread; last those that are far from holding the shard, by name.
+   * Nodes that are short of disk space come after all others.
    */
   candidates(shard: ShardId, nodes: readonly NodeId[]): NodeId[] {
     const assigned = this.assigned(shard);
@@ -135,7 +145,14 @@ export class DesiredPlacement {
       const at = order.indexOf(node);
       return at === -1 ? order.length : at;
     };
-    return [...nodes].sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1));
+    return [...nodes].sort((a, b) => this.shortage(a) - this.shortage(b) || rank(a) - rank(b) || (a < b ? -1 : 1));
+  }
+
+  /** How short of disk space a node is: 0 if it has enough, 1 if it is low, 2 if it is full. */
+  shortage(node: NodeId): number {
+    const record = this.#nodes.get(node);
+    if (record?.isRoomLow !== true) return 0;
+    return isDiskFull(record) ? 2 : 1;
   }
 
   /** False: it was admitted later than this map was made, so nothing is known of it. */
@@ -151,7 +168,7 @@ export class DesiredPlacement {
 }
 
 /** What the mover needs of it. */
-export type Goals = Pick<DesiredPlacement, 'metadataShard' | 'goal' | 'candidates' | 'isKnown' | 'isGone'>;
+export type Goals = Pick<DesiredPlacement, 'metadataShard' | 'goal' | 'candidates' | 'isKnown' | 'isGone' | 'shortage'>;
 
 /** @param before what was made of an earlier map: kept when this one is the same */
 export function desiredOf(map: ClusterMap, before: DesiredPlacement | null): DesiredPlacement {

@@ -1,14 +1,14 @@
 /**
- * Reports to the cluster map when this node is low on disk space, so that other nodes lead and keep accepting mail.
+ * Records in the cluster map that this node's disk is low or full, so that other nodes lead and keep accepting mail.
  *
  * It does not step aside as a node with a stalled disk does. Equal disks fill together, and if all are low they must keep
  * electing leaders so that mail can be read and deleted.
  *
- * Leaves to others: choosing other leaders (`desired-placement.ts`). The node still follows, and stops when its disk is full.
+ * Leaves to others: choosing other leaders (`desired-placement.ts`, `next-move.ts`), pausing replicas (`full-replicas.ts`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
-import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
+import { type ClusterMap, isDiskFull, theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 
@@ -18,39 +18,42 @@ export interface FreeSpaceWatchOptions {
   readonly commands: Pick<MetadataClient, 'ask'>;
   readonly map: () => ClusterMap | null;
   readonly isLow: () => boolean;
+  readonly isFull: () => boolean;
 }
 
-/** Near its limit a disk is low and not low by turns, and leaders would go back and forth. */
+/** Free space fluctuates around its limit, so without this delay leaders would move back and forth. */
 const enoughAfterMs = 15_000;
 
 export class FreeSpaceWatch {
   readonly #o: FreeSpaceWatchOptions;
-  readonly #looks: PeriodicCheck;
+  readonly #checks: PeriodicCheck;
   #lowUntilMs = Number.NEGATIVE_INFINITY;
-  #isSaying = false;
+  #isReporting = false;
 
   constructor(options: FreeSpaceWatchOptions) {
     this.#o = options;
-    this.#looks = new PeriodicCheck(options.clock, () => void this.#look());
+    this.#checks = new PeriodicCheck(options.clock, () => void this.#check());
   }
 
   start(): void {
-    this.#looks.start();
+    this.#checks.start();
   }
 
   stop(): void {
-    this.#looks.stop();
+    this.#checks.stop();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const { self: node, clock, commands, map } = this.#o;
-    if (this.#o.isLow()) this.#lowUntilMs = clock.monotonicMs() + enoughAfterMs;
+    const isFull = this.#o.isFull();
+    if (isFull || this.#o.isLow()) this.#lowUntilMs = clock.monotonicMs() + enoughAfterMs;
     const isLow = clock.monotonicMs() < this.#lowUntilMs;
     const own = map()?.nodes.find(({ id }) => id === node);
-    if (this.#isSaying || own === undefined || (own.isRoomLow === true) === isLow) return;
-    this.#isSaying = true;
-    // Said again at the next look, where it did not come through.
-    await commands.ask(theCluster, { kind: 'room', node, isLow }).catch(() => undefined);
-    this.#isSaying = false;
+    if (this.#isReporting || own === undefined) return;
+    if ((own.isRoomLow === true) === isLow && isDiskFull(own) === isFull) return;
+    this.#isReporting = true;
+    // The next check repeats a report that failed.
+    await commands.ask(theCluster, { kind: 'room', node, isLow, isFull }).catch(() => undefined);
+    this.#isReporting = false;
   }
 }

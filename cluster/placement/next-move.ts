@@ -105,9 +105,23 @@ export function nextMove(group: GroupView, desired: Goals, nodes: NodesView, at:
   if (!nodes.mayLead) return { move: handOver(it, true), isPairing: false };
   // Nobody has started yet by this map: it says nothing of where copies should be.
   if (goal.voters.length === 0) return { move: rest, isPairing: false };
+  const roomier = roomierVoters(it);
+  const to = roomier.find((node) => nodes.isFit(node) && keepsUp(group, node, at.lagEntriesMax));
+  if (to !== undefined && at.mayTransfer) return { move: { kind: 'transfer', to, isUrgent: true }, isPairing: false };
   const promoted = promote(it);
   const move = dropLearner(it) ?? dropWitness(it) ?? promoted ?? addLearner(it) ?? removeVoter(it) ?? lead(it);
-  return { move, isPairing: ready.length > 0 && promoted === null };
+  // No event reports that a voter with more space has caught up.
+  const isWaiting = move.kind === 'rest' && roomier.length > 0;
+  return { move: isWaiting ? wait : move, isPairing: ready.length > 0 && promoted === null };
+}
+
+/** Returns the live voters that are less short of disk space than this node, the preferred one first. */
+function roomierVoters({ group, goal, desired, nodes }: Case): readonly NodeId[] {
+  const own = desired.shortage(nodes.self);
+  if (own === 0) return [];
+  const { voters, witness } = group.configuration;
+  const able = voters.filter((node) => node !== witness && goal.voters.includes(node) && nodes.isAlive(node));
+  return desired.candidates(group.shard, able).filter((node) => desired.shortage(node) < own);
 }
 
 /** Whether a follower of this leader has all but what is on its way. */
@@ -232,6 +246,7 @@ function lead(it: Case): Move {
   const idle = it.removable.every((node) => isSpare(it, node)) ? rest : wait;
   if (assigned === null || assigned === nodes.self || !nodes.isAlive(assigned)) return idle;
   if (!group.configuration.voters.includes(assigned)) return idle;
+  if (it.desired.shortage(assigned) > it.desired.shortage(nodes.self)) return idle;
   const isDue = at.isSettled && at.mayTransfer && nodes.isSteady(assigned) && nodes.isFit(assigned);
   if (!isDue || !keepsUp(group, assigned, at.lagEntriesMax)) return wait;
   return { kind: 'transfer', to: assigned, isUrgent: false };

@@ -377,6 +377,7 @@ export class HostParts {
       stepping: this.stepping,
       hearsLeader: this.#o.hearsLeader,
       intake: this.intake,
+      accepts: this.#o.intake,
       fetching: this.fetching,
       bodies: this.bodyGiving,
       copying: this.copying,

@@ -13,6 +13,9 @@ import type { CheckpointRows } from './log/checkpoints.ts';
 import type { Verdict } from './log/state-hashes.ts';
 import type { GroupWatch } from './raft-driver.ts';
 
+/** What a replica accepts from its leader, from most to least. Only `everything` includes snapshots. */
+export type Intake = 'everything' | 'entries' | 'entriesWithoutBodies' | 'nothing';
+
 export interface HostOptions {
   readonly self: NodeId;
   /** Where transactions go. */
@@ -39,6 +42,8 @@ export interface HostOptions {
   readonly copyBytesPerSecond?: () => number;
   /** While it is true, copies of states wait. Left out: there is always room for them. */
   readonly isRoomLow?: (isNeeded: boolean) => boolean;
+  /** Limits what a full disk receives. The rest is dropped without an answer, and the leader resends it. Default: no limit. */
+  readonly intake?: (shard: ShardId) => Intake;
   /**
    * This node keeps positions of the shard and never what its entries hold, also as a learner, before the others make it
    * their witness. Left out: it is a witness where the group's members say so.

@@ -192,10 +192,11 @@ export class GroupHost implements ShardLog {
 
   // ---- liveness --------------------------------------------------------------------------------------------------
 
-  /** Reports that a node is suspect or alive. All groups are notified, because the node may join any of them later. */
-  alive(node: NodeId, isAlive: boolean): void {
+  /** Reports that a node is suspect or alive. By default all groups are notified, because the node may join any of them later. */
+  alive(node: NodeId, isAlive: boolean, shards?: readonly ShardId[]): void {
     this.#event(() => {
-      for (const group of this.#groups) this.#parts.stepping.step(group, { kind: 'alive', node, isAlive });
+      const groups = shards?.map((shard) => this.#group(shard)) ?? this.#groups;
+      for (const group of groups) this.#parts.stepping.step(group, { kind: 'alive', node, isAlive });
       if (!isAlive) this.#parts.giving.missed(node);
     });
   }
@@ -264,6 +265,18 @@ export class GroupHost implements ShardLog {
     this.#event(() => {
       for (const shard of shards) this.#parts.purging.ask(this.#group(shard));
     });
+  }
+
+  /** Deletes these replicas' state, which snapshots then replace. The caller checks that other nodes have it. */
+  discard(shards: readonly ShardId[]): void {
+    this.#event(() => {
+      for (const shard of shards) this.#parts.quarantine.reinstall(this.#group(shard));
+    });
+  }
+
+  /** True while the replica waits for a snapshot and still has rows of its old state. */
+  isDiscarding(shard: ShardId): boolean {
+    return this.#group(shard).mark.installing?.isCleared === false;
   }
 
   /** Unsafe quorum recovery: makes this node the only voter of every shard. Call it only before any peer is connected. */

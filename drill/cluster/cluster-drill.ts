@@ -11,11 +11,12 @@ import { addAccount } from '../harness/process-mailboxes.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { DrillOptions } from '../options.ts';
 import type { ClusterDrillResult } from './cluster-report.ts';
+import { mountDisks, unmountDisks } from './disk-full.ts';
 import { canStallDisks } from './disk-stall.ts';
 import { MbsyncClient } from '../mail-program/mail-program.ts';
 import { domain } from './addresses.ts';
 import { annotated, timelineOf } from './evidence.ts';
-import { type FaultKind, faultKinds } from './fault-plan.ts';
+import { type FaultKind, usualFaultKinds } from './fault-plan.ts';
 import { FaultRounds } from './fault-rounds.ts';
 import { MailTraffic } from './mail-traffic.ts';
 import { inSandbox } from './sandbox.ts';
@@ -77,11 +78,16 @@ class ClusterDrill {
     this.#program?.abandon();
     await this.#traffic?.end();
     await this.#cluster?.close();
+    unmountDisks();
   }
 
   async #form(): Promise<ProcessCluster> {
     const { nodes, mailProgram } = this.#options;
     const imapSets = mailProgram ? ['imap.allowClearAuth=true'] : [];
+    const directories = Array.from({ length: nodes }, (_, at) => join(this.#directory, `n${at + 1}`));
+    if (this.#options.kinds.includes('diskFull') && !mountDisks(directories)) {
+      throw new Error('The diskFull fault must mount a tmpfs. Run the drill as root, or under "unshare -rm".');
+    }
     this.#progress(`forming a cluster of ${nodes} nodes`);
     this.#cluster = await startCluster({
       nodes,
@@ -109,7 +115,7 @@ class ClusterDrill {
   }
 
   #kinds(): { readonly kinds: readonly FaultKind[]; readonly skipped: readonly string[] } {
-    const wanted = this.#options.kinds.length === 0 ? faultKinds : this.#options.kinds;
+    const wanted = this.#options.kinds.length === 0 ? usualFaultKinds : this.#options.kinds;
     if (canStallDisks() || !wanted.includes('diskStall')) return { kinds: wanted, skipped: [] };
     const skipped = ['disk stalls, which need strace (apt-get install strace)'];
     return { kinds: wanted.filter((kind) => kind !== 'diskStall'), skipped };

@@ -5,8 +5,19 @@
 import type { Healing } from '../harness/mesh-proxy.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 
-/** In the order of the table. What each does is in `faults.ts`. */
-export const faultKinds = ['kill', 'stop', 'restart', 'partition', 'cutPair', 'oneWay', 'delay', 'diskStall'] as const;
+/** The faults that a drill injects unless `--kinds` is given. What each does is in `faults.ts`. */
+export const usualFaultKinds = [
+  'kill',
+  'stop',
+  'restart',
+  'partition',
+  'cutPair',
+  'oneWay',
+  'delay',
+  'diskStall',
+] as const;
+/** `diskFull` puts all nodes on tmpfs, which would change the timings of the other faults. */
+export const faultKinds = [...usualFaultKinds, 'diskFull'] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
 export interface PlannedFault {
@@ -21,6 +32,7 @@ export interface PlannedFault {
   readonly heals: Healing;
   /** Of a one-way cut: the victim is not heard, or does not hear, one other node or all. */
   readonly ways: 'in' | 'out';
+  /** For `diskFull`: no space at all is left. */
   readonly isAll: boolean;
   /** Of `delay`: of everything that one node sends; of `diskStall`: of every fdatasync. */
   readonly slowMs: number;
@@ -35,6 +47,7 @@ const shares: Readonly<Record<FaultKind, number>> = {
   oneWay: 0.1,
   delay: 0.07,
   diskStall: 0.05,
+  diskFull: 0.05,
 };
 
 /** Longest and shortest; most are short, so that many fit in. */
@@ -47,6 +60,8 @@ const holdMsOf: Readonly<Record<FaultKind, readonly [number, number]>> = {
   oneWay: [500, 4000],
   delay: [500, 3000],
   diskStall: [1000, 4000],
+  // The time that a full node has to hand over its shards.
+  diskFull: [10_000, 10_000],
 };
 
 const delaysMs = [20, 60, 120, 250, 600] as const;

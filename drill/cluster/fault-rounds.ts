@@ -12,6 +12,7 @@ import { formatExit } from '../harness/process-node.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import type { DrillMail } from '../mails.ts';
 import { ledBoxes } from './addresses.ts';
+import { judgeFullNode } from './disk-full.ts';
 import { inTurn, Probe, type ProbeResult } from './failover.ts';
 import { drawFault, type FaultKind, type PlannedFault } from './fault-plan.ts';
 import { inflict } from './faults.ts';
@@ -95,6 +96,11 @@ export class FaultRounds {
     const probed = Promise.all(probes.map((probe) => probe.run()));
     if (fault.kind === 'kill') await Promise.race([probed, pause(takeoverMsMax)]);
     await pause(fault.holdMs);
+    if (fault.kind === 'diskFull') {
+      const late = await this.#prepareProbes(led.get(victim.id) ?? [], other, others);
+      const wrong = await judgeFullNode(victim, other, late);
+      this.failures.push(...wrong.map((what) => `fault ${this.records.length + 1}: ${what}`));
+    }
     let isEntered = false;
     try {
       await inflicted.heal();

@@ -1,6 +1,7 @@
 /** Injects and undoes each kind of fault. */
 import type { ClusterNode } from '../harness/process-cluster-node.ts';
 import type { ProcessCluster } from '../harness/process-cluster.ts';
+import { fillDisk, nearlyFullBytes } from './disk-full.ts';
 import { stallDisk } from './disk-stall.ts';
 import type { PlannedFault } from './fault-plan.ts';
 
@@ -47,6 +48,10 @@ export function inflict(
       return { text: `${id} by ${fault.slowMs} ms`, heal: () => Promise.resolve(cluster.heal('deliver')) };
     case 'diskStall':
       return { text: `${id} by ${fault.slowMs} ms`, heal: stallDisk(victim.life.pid, fault.slowMs) };
+    case 'diskFull': {
+      const restore = fillDisk(victim.dir, fault.isAll ? 0 : nearlyFullBytes);
+      return { text: `${id} to ${fault.isAll ? 'no space' : '61 MiB'}`, heal: () => Promise.resolve(restore()) };
+    }
   }
 }
 

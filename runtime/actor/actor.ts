@@ -157,6 +157,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
    * values, so each function advances its row far enough that no value is issued twice. It may be applied more than once.
    */
   readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
+  /** True for the kinds of command that are accepted on a full disk, because they free space. Default: none is. */
+  readonly runsOnFullDisk?: ((commandKind: string) => boolean) | undefined;
   /** Creates the in-memory state of a new activation. */
   activate?(): A;
   command(turn: Turn, command: P['command'], activation: A): unknown;

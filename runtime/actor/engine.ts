@@ -26,6 +26,7 @@ import type { Commit, ShardLog } from './log.ts';
 import type { NoticeRoute, ReceivedNotice } from './notice-route.ts';
 import { Queries } from './queries.ts';
 import type { CommandRequest, QueryRequest, Settle } from './request.ts';
+import { shardOf } from './shard.ts';
 import { ShardTable } from './shard-state.ts';
 import { Timers } from './timers.ts';
 import { TurnRunner } from './turn-runner.ts';
@@ -47,8 +48,10 @@ export interface EngineOptions {
   readonly store: ReadableStore;
   readonly log: ShardLog;
   readonly hasBody: (hash: string) => boolean;
-  /** True while the disk is too full to accept a command. Commands without bodies are accepted longer: they may free space. */
+  /** True while the disk is too full for a command. Commands without bodies are accepted longer, and deletions always. */
   readonly isStorageFull: (bringsBodies: boolean) => boolean;
+  /** True if the shard can commit only with a node whose disk is full. It then accepts only deletions. Default: false. */
+  readonly needsFullNode?: (shard: ShardId) => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
@@ -174,7 +177,7 @@ export class Engine {
   /** @param settle called exactly once, never before the effect is committed */
   ask(request: CommandRequest, settle: Settle): void {
     if (this.#isStopping) return settle({ ok: false, error: stopping().data });
-    if (this.#o.isStorageFull(request.bodies.length > 0)) return settle({ ok: false, error: storageFull().data });
+    if (this.#lacksSpaceFor(request)) return settle({ ok: false, error: storageFull().data });
     this.#commands.take(request, settle);
   }
 
@@ -186,8 +189,8 @@ export class Engine {
   /** Accepts a notice from the leader of its source shard. */
   receiveNotice(received: ReceivedNotice): void {
     if (this.#isStopping) return received.done('notLeader');
-    // The source keeps the notice and sends it again.
-    if (this.#o.isStorageFull(received.bodies.length > 0)) return received.done('failed');
+    // The source keeps the notice and sends it again. A notice without bodies is small, and may be part of a deletion.
+    if (received.bodies.length > 0 && this.#lacksSpace(received.target, true)) return received.done('failed');
     this.#inbox.receive(received);
   }
 
@@ -220,6 +223,16 @@ export class Engine {
 
   dropDeadLetter(shard: number, index: number): Promise<void> {
     return this.#deadLetters.drop(shard, index);
+  }
+
+  #lacksSpaceFor({ kind, key, command, bodies }: CommandRequest): boolean {
+    const bringsBodies = bodies.length > 0;
+    if (!bringsBodies && this.#o.kinds.get(kind)?.runsOnFullDisk?.(command.kind) === true) return false;
+    return this.#lacksSpace(shardOf(kind, key, this.#o.shardCount), bringsBodies);
+  }
+
+  #lacksSpace(shard: ShardId, bringsBodies: boolean): boolean {
+    return this.#o.isStorageFull(bringsBodies) || this.#o.needsFullNode?.(shard) === true;
   }
 
   #served(shard: ShardId): void {

@@ -119,6 +119,10 @@ export interface LogParts {
   readonly writing: (bytes: number) => void;
   /** True while free space is too low for large writes that can wait. Default: always false. */
   readonly isRoomLow?: (isNeeded: boolean) => boolean;
+  /** True while the remaining space must be kept for deletions. Default: always false. */
+  readonly isExhausted?: () => boolean;
+  /** Compacts the store if there is room. Resolves with the bytes returned to the file system, or null if it did not. */
+  readonly shrinkStore?: () => Promise<number | null>;
   readonly observe: (commit: GroupCommit) => void;
   readonly fatal: (error: unknown) => void;
 }

@@ -2,6 +2,7 @@
  * The commands that need no running node: `start`, `quickstart`, `config check` and `config describe`. The composition root
  * supplies the implementation of the first two.
  */
+import { explained } from '../base/errors.ts';
 import { describeConfig, describeConfigJson } from '../config/describe.ts';
 import { type ConfigSources, formatConfigValues } from '../config/load.ts';
 import type { CliRow, OptionSpec } from './cli-row.ts';
@@ -99,7 +100,9 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
         const split = commands.splitSets?.(given.sets ?? []) ?? { node: given.sets ?? [], warnings: [] };
         const loaded = cli.configSchema.load({ ...given, sets: split.node, alsoKnown: commands.settingNames ?? [] });
         const { config, sources } = loaded;
-        const warnings = [...loaded.warnings, ...split.warnings];
+        const { inMemoryWarning } = await import('../store/file-system.ts');
+        const inMemory = inMemoryWarning(config.data);
+        const warnings = [...loaded.warnings, ...split.warnings, ...(inMemory ? [explained(inMemory).text] : [])];
         for (const warning of warnings) cli.note(`warning: ${warning}`);
         const values = formatConfigValues(cli.configSchema.keys(), config);
         const from = [...sources].map(([key, source]) => `  ${key} from ${source}: ${values.get(key)}`).join('\n');

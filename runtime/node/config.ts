@@ -113,9 +113,9 @@ export const storeConfig = configPart({
         min: 16 * mebibyte,
         max: 1024 * gibibyte,
         does:
-          'Free disk space below which new mail is rejected with 452. Below a quarter of this value all writes ' +
-          'stop, because the store does not survive a full disk. It must cover what other programs can write in a ' +
-          'second. A higher value leaves space unused.',
+          'Free disk space below which new mail is rejected with 452. The node then hands over its shards. ' +
+          'Below a quarter of this value it accepts only deletions, and stops replicating while the other nodes ' +
+          'have a majority. A higher value leaves space unused.',
       }),
       mapBytesMax: sizeBytes({
         default: 1024 * gibibyte,

@@ -9,7 +9,7 @@ import { Engine, type EngineReports } from '../actor/engine.ts';
 import type { GroupCommit, LogParts, NodeLog } from '../actor/log.ts';
 import type { NoticeRoute } from '../actor/notice-route.ts';
 import type { Clock } from '../base/clock.ts';
-import { type NodeId, randomText } from '../base/ids.ts';
+import { type NodeId, randomText, type ShardId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import type { Random } from '../base/random.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
@@ -20,6 +20,9 @@ import { keyspace, rowKey } from '../store/keys.ts';
 import { openJournaledStore } from '../store/journaled-store.ts';
 import { LayeredStore, type ReadableStore } from '../store/layered-store.ts';
 import { openLmdbStore } from '../store/lmdb-store.ts';
+import { fileSpace } from '../store/file-system.ts';
+import { ReservingStore } from '../store/reserving-store.ts';
+import { keepSpare } from '../store/spare-file.ts';
 import { SpaceGuard } from '../store/space-guard.ts';
 import type { Store } from '../store/store.ts';
 import { dataForeign } from '../store/store-errors.ts';
@@ -40,6 +43,8 @@ export interface CoreCluster {
   readonly route?: NoticeRoute;
   /** All nodes find dedup records in slots. */
   mayReuseSlots?(): boolean;
+  /** True if the shard can commit only with a node whose disk is full. */
+  needsFullNode?(shard: ShardId): boolean;
   /** The engine is there, and does not run yet. */
   connect?(engine: Engine): void;
   /** Returns a target that also reaches actors on other nodes. */
@@ -76,6 +81,8 @@ export interface Core {
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
   readonly guard: SpaceGuard;
+  /** Sets disk space aside for the time when the disk is full. Call it periodically. */
+  readonly refillReserves: () => void;
   /** Returns the compactor of the store's file, which is loaded at the first call. */
   compactor(): Promise<StoreCompactor>;
   /** Rejects new commands, waits until the accepted ones are durable, closes the store and unlocks the directory. */
@@ -85,14 +92,7 @@ export interface Core {
 /** @throws {OperationError} what keeps the data directory or its store from being opened */
 export async function openCore(options: CoreOptions): Promise<Core> {
   const { clock, random, limits, kinds, fatal, nodeId, mapBytesMax, freeBytesMin } = options;
-  const directory = openDataDirectory({
-    path: options.dataPath,
-    clock,
-    expect: { nodeId },
-    ...(options.mayCreate
-      ? { create: () => ({ clusterId: randomText(random, 26), nodeId, shardCount: shardCountOfNewCluster }) }
-      : {}),
-  });
+  const directory = openDirectory(options);
   const opened: { close(): void | Promise<void> }[] = [directory];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.toReversed()) await part.close();
@@ -104,15 +104,37 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       fatal,
       ...(mapBytesMax === undefined ? {} : { mapBytesMax }),
     });
-    opened.push(lmdb);
-    const tree = await openJournaledStore({ tree: lmdb, path: directory.journalPath, clock, random, fatal });
+    const reserving = new ReservingStore({ tree: lmdb, space: fileSpace(directory.storePath), clock });
+    opened.push(reserving);
+    const tree = await openJournaledStore({
+      tree: reserving,
+      isTight: () => reserving.isTight,
+      path: directory.journalPath,
+      clock,
+      random,
+      fatal,
+    });
     opened.push(tree);
     await confirmStore(directory, tree);
     const store = new LayeredStore(tree, random);
     const { shardCount } = directory.header;
     const guard = new SpaceGuard({ store, clock, ...(freeBytesMin === undefined ? {} : { freeBytesMin }) });
     const bodies = new BodyTracker(store);
-    const cluster = await options.openLog({
+    const reclaim = (): Promise<void> => cluster.log.reclaim().then(() => tree.checkpoint());
+    let loaded: Promise<StoreCompactor> | undefined;
+    const compactor = (): Promise<StoreCompactor> =>
+      (loaded ??= import('../store/store-compactor.ts').then(
+        ({ StoreCompactor }) =>
+          new StoreCompactor({
+            store: lmdb,
+            path: directory.storePath,
+            clock,
+            freeBytesMin,
+            isLow: () => guard.isLow(),
+            reclaim,
+          }),
+      ));
+    const cluster: CoreCluster = await options.openLog({
       self: nodeId,
       directory,
       tree,
@@ -124,6 +146,8 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       limits,
       writing: (bytes) => guard.noteWrite(bytes),
       isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
+      isExhausted: () => guard.isExhausted(),
+      shrinkStore: async () => await (await compactor()).shrink(),
       observe: options.observe,
       fatal,
     });
@@ -141,25 +165,12 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       limits,
       reports: options.reports,
       ...(route === undefined ? {} : { route }),
+      needsFullNode: (shard) => cluster.needsFullNode?.(shard) === true,
       mayReuseSlots: () => cluster.mayReuseSlots?.() ?? true,
       fatal,
     });
     cluster.connect?.(engine);
     engine.start();
-    const reclaim = (): Promise<void> => log.reclaim().then(() => tree.checkpoint());
-    let loaded: Promise<StoreCompactor> | undefined;
-    const compactor = (): Promise<StoreCompactor> =>
-      (loaded ??= import('../store/store-compactor.ts').then(
-        ({ StoreCompactor }) =>
-          new StoreCompactor({
-            store: lmdb,
-            path: directory.storePath,
-            clock,
-            freeBytesMin,
-            isLow: () => guard.isLow(),
-            reclaim,
-          }),
-      ));
     const close = async (): Promise<void> => {
       await (await loaded)?.stop();
       await cluster.handOver?.();
@@ -167,11 +178,20 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       await drained(engine, log, clock);
       await closeAll();
     };
-    return { directory, store, engine, log, cluster, guard, compactor, close };
+    const refillReserves = (): void => {
+      keepSpare(directory.path, directory.journalPath);
+      reserving.refill();
+    };
+    return { directory, store, engine, log, cluster, guard, refillReserves, compactor, close };
   } catch (error) {
     await closeAll();
     throw error;
   }
+}
+
+function openDirectory({ dataPath, clock, random, nodeId, mayCreate }: CoreOptions): DataDirectory {
+  const create = () => ({ clusterId: randomText(random, 26), nodeId, shardCount: shardCountOfNewCluster });
+  return openDataDirectory({ path: dataPath, clock, expect: { nodeId }, ...(mayCreate ? { create } : {}) });
 }
 
 const identityKey = rowKey([keyspace.meta, 'identity']);

@@ -7,10 +7,12 @@ import { takeFlat } from '../observe/flat-counts.ts';
 import type { NodeCounts, Readings, ReadingsOf } from '../observe/metric-table.ts';
 import { readMetrics } from '../observe/metrics.ts';
 import { storeApi } from './store-api.ts';
+import { inMemoryWarning } from '../store/file-system.ts';
 import type { Core } from './core.ts';
 import type { Inspection } from './core-target.ts';
 import type { Edges } from './edges.ts';
 import type { RuntimeMetrics } from './metrics.ts';
+import { spaceProblems } from './space-watch.ts';
 
 export interface NodeFacts {
   readonly node: string;
@@ -82,13 +84,12 @@ interface Problem {
 
 function problems({ core, edges }: NodeFacts): Problem[] {
   const found: Problem[] = [];
-  if (core.guard.isLow()) {
-    found.push({
-      code: 'lowSpace',
-      what: `the node rejects new mail and replicas: ${core.guard.describe()}`,
-      cure: 'free up space on the disk of the data directory, or lower store.freeBytesMin',
-    });
-  }
+  const { guard } = core;
+  const { low, full } = spaceProblems;
+  if (guard.isLow()) found.push({ code: 'lowSpace', what: `${low.effect}: ${guard.describe()}`, cure: low.fix });
+  if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
+  const inMemory = inMemoryWarning(core.directory.path);
+  if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
   for (const name of edges.down) {
     found.push({
       code: 'workerDown',

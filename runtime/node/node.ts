@@ -6,6 +6,7 @@ import type { ActorKind } from '../actor/actor.ts';
 import type { EngineReports } from '../actor/engine.ts';
 import type { GroupCommit } from '../actor/log.ts';
 import { systemClock } from '../base/clock.ts';
+import { explained } from '../base/errors.ts';
 import { nodeId } from '../base/ids.ts';
 import { invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
@@ -18,6 +19,7 @@ import { type LoopDelay, watchLoopDelay } from '../observe/event-loop.ts';
 import { Health } from '../observe/health.ts';
 import type { Logger } from '../observe/logger.ts';
 import { NodeCounts, type Readings } from '../observe/metric-table.ts';
+import { inMemoryWarning } from '../store/file-system.ts';
 import type { CertificatePem } from '../threads/control-channel.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
@@ -30,6 +32,7 @@ import { RestingHeap, type RestingHeapOptions } from '../threads/resting-heap.ts
 import { type NodeFacts, nodeInspections } from './inspections.ts';
 import { requireFreeAddresses } from './listening.ts';
 import type { RuntimeMetrics } from './metrics.ts';
+import { watchSpace } from './space-watch.ts';
 
 /** What is read at each scrape by somebody who reads the store for it. */
 export interface ReadingSource {
@@ -77,7 +80,6 @@ const conditions = {
   open: 'open',
   reach: 'reach',
 } as const;
-const spaceCheckMs = 1_000;
 /** Sessions get this long to come to an end; SIGTERM is to be done in under 5 s. */
 const edgesGraceMs = 3_000;
 /** A call that waits for other nodes ends while there is time left to say so: it is no reason to give up the start. */
@@ -189,7 +191,16 @@ export class Node {
       fatal,
     });
     this.#core = core;
-    const space = watchSpace(core, this.#health);
+    const inMemory = inMemoryWarning(core.directory.path);
+    if (inMemory !== null) log.warn({}, explained(inMemory).text);
+    const space = watchSpace({
+      guard: core.guard,
+      clock: systemClock,
+      log,
+      refill: core.refillReserves,
+      report: (problem) =>
+        problem === null ? this.#health.met(conditions.space) : this.#health.unmet(conditions.space, problem),
+    });
     this.#endSpaceWatch = space.end;
     const readings = this.#o.readings?.(core);
     this.#readings = readings;
@@ -324,31 +335,5 @@ function commitsTo(counts: NodeCounts<RuntimeMetrics>): (commit: GroupCommit) =>
     seconds.observe(commit.tookMs / 1_000);
     entries.observe(commit.entries);
     bytes.observe(commit.bytes);
-  };
-}
-
-/** Looks now and then whether the disk is too full to take mail, tells the edges, and keeps the readiness true to it. */
-function watchSpace({ guard }: Core, health: Health): { readonly topic: Topic; readonly end: () => void } {
-  const publishers = new Set<(value: unknown) => void>();
-  let isLow: boolean | undefined;
-  let cancel: (() => void) | undefined;
-  const look = (): void => {
-    const was = isLow;
-    isLow = guard.isLow();
-    if (isLow !== was) {
-      if (isLow) health.unmet(conditions.space, guard.describe());
-      else health.met(conditions.space);
-      for (const publish of publishers) publish(isLow);
-    }
-    cancel = systemClock.after(spaceCheckMs, look);
-  };
-  look();
-  return {
-    end: () => cancel?.(),
-    topic(publish) {
-      publishers.add(publish);
-      publish(isLow === true);
-      return () => void publishers.delete(publish);
-    },
   };
 }

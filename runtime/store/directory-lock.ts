@@ -13,6 +13,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { isOutOfSpace } from './file-system.ts';
+import { releaseSpare } from './spare-file.ts';
 import { dataDirectoryInUse, dataDirectoryUnusable } from './store-errors.ts';
 
 const lockName = 'ringpost.lock';
@@ -33,7 +35,8 @@ export function lockDirectory(directory: string): DirectoryLock {
   const holder = join(directory, holderName);
   const lock = acquire(directory, holder);
   held.add(lock);
-  writeFileSync(holder, `process ${process.pid} on ${hostname()}\n`, { mode: 0o600 });
+  releaseSpare(directory);
+  writeHolder(holder);
   return {
     release() {
       rmSync(holder, { force: true });
@@ -41,6 +44,16 @@ export function lockDirectory(directory: string): DirectoryLock {
       lock.close();
     },
   };
+}
+
+function writeHolder(path: string): void {
+  try {
+    writeFileSync(path, `process ${process.pid} on ${hostname()}\n`, { mode: 0o600 });
+  } catch (error) {
+    // A node must be able to start on a full disk.
+    if (!isOutOfSpace(error)) throw error;
+    rmSync(path, { force: true });
+  }
 }
 
 function acquire(directory: string, holder: string): DatabaseSync {

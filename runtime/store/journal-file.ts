@@ -1,7 +1,8 @@
 /**
  * The two journal files. They alternate: records are appended to one while the other is checkpointed.
  *
- * An append completes only after `fdatasync`. `journaled-store.ts` runs one append at a time and decides when to switch files.
+ * An append completes only after `fdatasync`, and waits while the disk is full.
+ * `journaled-store.ts` runs one append at a time and decides when to switch files.
  */
 import {
   closeSync,
@@ -16,6 +17,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Clock } from '../base/clock.ts';
+import { isOutOfSpace } from './file-system.ts';
 import { firstRecordAt } from './journal-record.ts';
 
 /**
@@ -26,22 +29,27 @@ const preparedBytesDefault = 8 * 1024 * 1024;
 const zeros = Buffer.alloc(1024 * 1024);
 /** A record up to this size is written to the page cache synchronously, which is cheaper than waking a thread of the pool. */
 const writtenHereBytesMax = 256 * 1024;
+const fullDiskRetryMs = 250;
 
 export type JournalPart = 0 | 1;
 export const otherPart = (part: JournalPart): JournalPart => (part === 0 ? 1 : 0);
 
 export class JournalFiles {
   readonly #files: readonly [number, number];
+  readonly #clock: Clock;
 
-  constructor(files: readonly [number, number]) {
+  constructor(files: readonly [number, number], clock: Clock) {
     this.#files = files;
+    this.#clock = clock;
   }
 
   append(part: JournalPart, at: number, bytes: Buffer, done: (error: Error | null) => void): void {
     const file = this.#files[part];
     const write = bytes.length <= writtenHereBytesMax ? writeHere : writeFully;
     write(file, bytes, at, (error) => {
-      if (error !== null) done(error);
+      // Nothing was synced or acknowledged, so the record can be written again. A failed sync is never retried.
+      if (isOutOfSpace(error)) this.#clock.after(fullDiskRetryMs, () => this.append(part, at, bytes, done));
+      else if (error !== null) done(error);
       else fdatasync(file, done);
     });
   }
@@ -107,9 +115,9 @@ export function readJournal(path: string, isWanted: (piece: Buffer) => boolean):
   });
 }
 
-export function openJournal(path: string): JournalFiles {
+export function openJournal(path: string, clock: Clock): JournalFiles {
   const [first, second] = journalPaths(path);
-  return new JournalFiles([openSync(first, 'r+'), openSync(second, 'r+')]);
+  return new JournalFiles([openSync(first, 'r+'), openSync(second, 'r+')], clock);
 }
 
 function writeHere(file: number, bytes: Buffer, at: number, done: (error: Error | null) => void): void {

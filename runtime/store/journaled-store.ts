@@ -44,6 +44,8 @@ export interface JournaledStoreOptions {
   readonly fatal: (error: unknown) => void;
   readonly checkpointBytes?: number;
   readonly transactionRows?: number;
+  /** True while the disk is nearly full. Transactions are then smaller, because each may copy a page for every row. */
+  readonly isTight?: () => boolean;
   /** The size to preallocate for a new file. */
   readonly preparedBytes?: number;
 }
@@ -55,6 +57,7 @@ const checkpointBytesDefault = 8 * 1024 * 1024;
  * dirty pages. This limits that memory to 16 MB.
  */
 const transactionRowsDefault = 4_000;
+const tightTransactionRows = 64;
 /** Writes wait for a running checkpoint once this multiple of `checkpointBytes` has accumulated. */
 const overrunMax = 4;
 /** An idle store checkpoints after this time, and releases its buffers after the same time again. */
@@ -97,7 +100,7 @@ export async function openJournaledStore(options: JournaledStoreOptions): Promis
     await tree.write([markRow(mark)]);
   }
   const left = readLeft(path, mark);
-  const files = openJournal(path);
+  const files = openJournal(path, options.clock);
   await writeLastAgain(files, left);
   return new JournaledStore(options, files, mark, left);
 }
@@ -342,7 +345,7 @@ export class JournaledStore implements Store {
    * after the mark, and their puts and deletes are idempotent.
    */
   async #writeSealed(mark: Mark): Promise<void> {
-    const rowsMax = this.#o.transactionRows ?? transactionRowsDefault;
+    const rowsMax = this.#o.transactionRows ?? (this.#o.isTight?.() ? tightTransactionRows : transactionRowsDefault);
     for (;;) {
       const { ops, isLast } = this.#layers.nextSlice(rowsMax);
       if (isLast) return this.#o.tree.write([...ops, markRow(mark)]);

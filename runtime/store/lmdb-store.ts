@@ -9,11 +9,12 @@
  * LMDB crashes on a damaged file and does not survive a full disk. `data-directory.ts` and `data-file.ts` check the file
  * first, and `space-guard.ts` watches free space.
  */
-import { statfsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { type RootDatabase, type RootDatabaseOptions, open } from 'lmdb';
 import type { Clock } from '../base/clock.ts';
 import { invariant } from '../base/invariant.ts';
 import { mapBytesPossible } from './address-space.ts';
+import { freeBytesAt } from './file-system.ts';
 import type { RowKey } from './keys.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
@@ -167,12 +168,11 @@ export class LmdbStore implements Store {
   }
 
   stats(): StoreStats {
-    const disk = statfsSync(this.#options.path);
     return {
       sizeBytes: statSync(this.#options.path).size,
       reusableBytes: reusableBytes(this.#db.getStats() as unknown as TreeStats),
       sizeBytesMax: this.#mapBytesMax,
-      freeBytes: disk.bavail * disk.bsize,
+      freeBytes: freeBytesAt(this.#options.path),
     };
   }
 

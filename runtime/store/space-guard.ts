@@ -1,11 +1,12 @@
 /**
- * Detects low disk space, so that messages are refused before the disk is full; LMDB does not survive a full disk. Small
- * writes that may free space (a deletion, the end of a delivery) are accepted longer.
+ * Detects a shortage of disk space in three steps, so that the last bytes are left for deletions.
+ *
+ *     low: no new mail  ->  full: only deletions; replication pauses where it can  ->  exhausted: no replicated bodies either
  *
  * The check is cheap enough for every message. Bytes written since the last sample are counted, so a burst cannot overrun it.
  * Reusable pages count as free space, and hysteresis keeps the result from flapping.
  *
- * The callers decide what each of the two thresholds refuses (the SMTP edge replies 452).
+ * The callers decide what each step refuses. `reserving-store.ts` keeps the writes that remain from failing.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Store, StoreStats } from './store.ts';
@@ -35,6 +36,13 @@ const aboveFloor = { low: 1.5, again: 1.75 } as const;
 /** Once low, there must be this much more room than the limits ask before it is called enough. */
 const recovery = 1.1;
 
+/** A full disk needs this multiple of its limit to count as merely low again. It equals `aboveFloor.low`, so full implies low. */
+const fullRecovery = 1.5;
+/** Free space and reserve together are exhausted below this part of `freeBytesMin`, or below half the reserve if that is less. */
+const exhaustedPart = 1 / 16;
+/** The reserve counts as intact down to this part of its target. */
+const intactPart = 3 / 4;
+
 export class SpaceGuard {
   readonly #store: Pick<Store, 'stats'>;
   readonly #clock: Clock;
@@ -45,6 +53,7 @@ export class SpaceGuard {
   #sampledMs = Number.NEGATIVE_INFINITY;
   #bytesSince = 0;
   #wasLow = false;
+  #wasFull = false;
 
   constructor({ store, clock, freeBytesMin = freeBytesMinDefault, fillMax = fillMaxDefault }: SpaceGuardOptions) {
     this.#store = store;
@@ -65,16 +74,28 @@ export class SpaceGuard {
     // Between the two bounds there is room for what is small and makes more.
     const aboveFull = this.#freeBytesMin * floorPart * (this.#wasLow ? aboveFloor.again : aboveFloor.low);
     this.#wasLow =
+      this.#isBlocked ||
       this.#freeBytes < aboveFull ||
       this.#roomBytes < this.#freeBytesMin * margin ||
       this.#fill > this.#fillMax / margin;
     return this.#wasLow;
   }
 
-  /** Whether nothing at all should be taken. */
+  /** True if only deletions should be accepted. */
   isFull(): boolean {
     this.#lookIfDue();
-    return this.#freeBytes < this.#freeBytesMin * floorPart || 1 - this.#fill < (1 - this.#fillMax) * floorPart;
+    const limitBytes = this.#freeBytesMin * floorPart * (this.#wasFull ? fullRecovery : 1);
+    this.#wasFull = this.#freeBytes + this.#safelyReusableBytes < limitBytes;
+    return this.#wasFull || this.#isBlocked || 1 - this.#fill < (1 - this.#fillMax) * floorPart;
+  }
+
+  /** True if the little space that remains, including the reserve, must be kept for deletions. */
+  isExhausted(): boolean {
+    this.#lookIfDue();
+    if (this.#sample === undefined || this.#isBlocked) return true;
+    const { freeBytes, reserve } = this.#sample;
+    const limitBytes = Math.min(this.#freeBytesMin * exhaustedPart, (reserve?.targetBytes ?? Infinity) / 2);
+    return freeBytes + (reserve?.leftBytes ?? 0) - this.#bytesSince / growthFactor < limitBytes;
   }
 
   /** One line for operators, e.g. `disk space is low: 120 MiB free (minimum 256 MiB), store map 3 % full (maximum 90 %)`. */
@@ -109,6 +130,17 @@ export class SpaceGuard {
    */
   get #roomBytes(): number {
     return this.#freeBytes + Math.min(recovery * this.#freeBytesMin, this.#sample?.reusableBytes ?? 0);
+  }
+
+  /** Free pages count while the reserve is intact. A shrinking reserve shows that they are too fragmented to be reused. */
+  get #safelyReusableBytes(): number {
+    const reserve = this.#sample?.reserve;
+    if (reserve === undefined || reserve.leftBytes < intactPart * reserve.targetBytes) return 0;
+    return Math.max(0, this.#sample!.reusableBytes - this.#bytesSince);
+  }
+
+  get #isBlocked(): boolean {
+    return this.#sample?.reserve?.isBlocked === true;
   }
 
   get #fill(): number {

@@ -95,6 +95,19 @@ export class StoreCompactor {
     return state;
   }
 
+  /** Runs a whole compaction. Returns the freed bytes, or null if it was refused or failed, which leaves the store as it was. */
+  async shrink(): Promise<number | null> {
+    try {
+      await this.plan();
+      this.start();
+    } catch (error) {
+      if (error instanceof OperationError) return null;
+      throw error;
+    }
+    await this.#running;
+    return this.#state?.result?.freedBytes ?? null;
+  }
+
   /** Abandons a running compaction and refuses new ones. Call it before closing the store. */
   async stop(): Promise<void> {
     this.#stopping.abort(compactionInterrupted());

@@ -42,6 +42,13 @@ export interface StoreStats {
   readonly sizeBytesMax: number;
   /** Free bytes on the underlying file system. */
   readonly freeBytes: number;
+  /** Space that is allocated for the file to grow into, and not part of `freeBytes`. Absent if the store keeps none. */
+  readonly reserve?: {
+    readonly leftBytes: number;
+    readonly targetBytes: number;
+    /** True while a write is waiting for space. */
+    readonly isBlocked: boolean;
+  };
 }
 
 export interface Store {

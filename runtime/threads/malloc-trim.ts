@@ -1,5 +1,5 @@
 /**
- * Returns the free pages of the C heap to the system with malloc_trim(3). This is the only importer of koffi.
+ * Returns the free pages of the C heap to the system with malloc_trim(3).
  *
  * Message buffers are allocated there between long-lived blocks, and glibc on its own releases only the free end of the heap.
  * Node has no API for the call. docs/performance.md has the saving.

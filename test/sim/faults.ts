@@ -9,6 +9,7 @@ import { dieForGood, leave } from './leaving.ts';
 import { changeMembers } from './membership.ts';
 import { moveCopies } from './moving.ts';
 import { putBackOldDisk } from './old-disk.ts';
+import { fillSuddenly } from './sudden-full.ts';
 import type { Flip } from './world/disk.ts';
 import type { LinkQuality } from './world/link-quality.ts';
 import type { Machine } from './world/machine.ts';
@@ -60,6 +61,8 @@ const carryOut: Readonly<Record<FaultKind, CarryOut>> = {
     world.tell('full', `the disk of ${machine.id} is nearly full for ${seconds(forMs)}`);
     world.timeline.after(forMs, nature, () => machine.disk.setRoom(null));
   },
+
+  suddenFull: fillSuddenly,
 
   jump(world, machine, { size }) {
     // Some are of hours, as when a battery is empty.

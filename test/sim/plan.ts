@@ -41,6 +41,7 @@ export const faultKinds = {
   slowLinks: 2,
   packetLoss: 2,
   starvation: 1,
+  suddenFull: 1,
 } as const satisfies Record<string, number>;
 
 export type FaultKind = keyof typeof faultKinds;
@@ -317,12 +318,19 @@ const chances: Partial<Record<FaultKind, number>> = {
   starvation: 0.15,
 };
 /** It waits for others first, so it must begin early. */
-const earliness: Partial<Record<FaultKind, number>> = { oldDisk: 0.2, leave: 0.6, removal: 0.6, move: 0.6 };
+const earliness: Partial<Record<FaultKind, number>> = {
+  suddenFull: 0.4,
+  oldDisk: 0.2,
+  leave: 0.6,
+  removal: 0.6,
+  move: 0.6,
+};
 /** In one seed; two where nothing else is said. */
 const timesMax: Partial<Record<FaultKind, number>> = {
   kill: 4,
   powerLoss: 4,
   skew: 1,
+  suddenFull: 1,
   oldDisk: 1,
   membership: 3,
   removal: 1,
@@ -336,6 +344,7 @@ const durations: Readonly<Record<FaultKind, readonly [number, number]>> = {
   stall: [500, 6_000],
   eio: [1, 1],
   full: [1_000, 5_000],
+  suddenFull: [5_000, 15_000],
   jump: [1, 1],
   skew: [1, 1],
   flip: [500, 5_000],

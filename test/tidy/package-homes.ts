@@ -17,7 +17,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   hashring: 'cluster/placement/ring.ts',
   hono: 'actors/edge/http/',
   'iconv-lite': 'actors/mail/charsets.ts',
-  koffi: 'runtime/threads/malloc-trim.ts',
+  koffi: ['runtime/threads/malloc-trim.ts', 'runtime/store/file-system.ts'],
   // The launcher only checks whether it loads.
   lmdb: ['runtime/store/lmdb-store.ts', 'bin/c-library.mjs'],
   'lru-cache': 'runtime/base/lru-cache.ts',

@@ -1,5 +1,6 @@
 /** The table of the cluster's subcommands, in the order in which help shows them, and what their nouns are. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { rebuildRow } from '../rebuild/rebuild-row.ts';
 import { clusterRows } from './cluster-rows.ts';
 import { drillRow, type StartDrill } from './drill-row.ts';
 import { type FormingCommands, formingRows } from './forming-rows.ts';
@@ -20,6 +21,7 @@ export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
     ...formingRows(commands),
     ...clusterRows,
     ...memberRows,
+    rebuildRow,
     promoteRow,
     upgradeRow(commands),
     drillRow(commands.startDrill),

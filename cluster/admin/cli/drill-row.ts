@@ -31,7 +31,10 @@ export function drillRow(start: StartDrill): CliRow {
         flags: '--seed <n>',
         summary: 'repeat the messages and faults of an earlier run (default: random, and printed)',
       },
-      { flags: '--faults <list>', summary: 'kinds of fault to inject, such as kill,partition (default: all)' },
+      {
+        flags: '--faults <list>',
+        summary: 'kinds of fault to inject, such as kill,partition (default: all but diskFull)',
+      },
       { flags: '--in-only', summary: 'send no outbound mail' },
       { flags: '--keep', summary: 'keep data, logs and a timeline of the faults' },
       { flags: '--json', summary: 'print JSON for scripts' },

@@ -60,6 +60,8 @@ type CommandOf<Kind extends ClusterCommand['kind']> = ClusterCommand & { readonl
 export const clusterActor: ActorKind<ClusterProtocol> = {
   kind: theCluster.kind,
   rowVersion: 1,
+  // A node must be able to start, report its disk and be replaced, whichever node leads the map.
+  runsOnFullDisk: () => true,
   command(turn, command) {
     switch (command.kind) {
       case 'found':

@@ -40,7 +40,7 @@ export function changedMembers(map: ClusterMap, command: MemberCommand, nowMs: n
     case 'absent':
       return absent(map, recordOf(map, command.node), command.isAbsent ? nowMs : null);
     case 'room':
-      return withRoom(map, recordOf(map, command.node), command.isLow);
+      return withRoom(map, recordOf(map, command.node), command.isLow, command.isFull === true);
     case 'move':
       return moved(map, command);
     case 'rebalance':
@@ -88,9 +88,10 @@ function absent(map: ClusterMap, record: NodeRecord, sinceMs: number | null): Cl
   return withRecord(map, sinceMs === null ? present(record) : { ...record, absentSinceMs: sinceMs });
 }
 
-function withRoom(map: ClusterMap, { isRoomLow = false, ...others }: NodeRecord, isLow: boolean): ClusterMap | null {
-  if (isRoomLow === isLow) return null;
-  return withRecord(map, isLow ? { ...others, isRoomLow: true } : others);
+function withRoom(map: ClusterMap, record: NodeRecord, isLow: boolean, isFull: boolean): ClusterMap | null {
+  const { isRoomLow = false, isDiskFull = false, ...others } = record;
+  if (isRoomLow === isLow && isDiskFull === isFull) return null;
+  return withRecord(map, { ...others, ...(isLow ? { isRoomLow: true } : {}), ...(isFull ? { isDiskFull: true } : {}) });
 }
 
 /** Without the word that nobody waits for it. */

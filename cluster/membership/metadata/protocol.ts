@@ -53,6 +53,8 @@ export interface NodeRecord {
   readonly absentSinceMs?: number;
   /** Its disk has too little room for mail: others lead, where any can. Left out: it has enough. */
   readonly isRoomLow?: boolean;
+  /** Read it with `isDiskFull`, because an older version clears only `isRoomLow`. */
+  readonly isDiskFull?: boolean;
   /** Whose place in the ring it took when it replaced that node. Left out: it has its own. */
   readonly place?: string;
   /** Absent: as a version that did not say; it does all. */
@@ -76,6 +78,9 @@ export interface MovedCopy {
   readonly from: NodeId;
   readonly to: NodeId;
 }
+
+/** True if the node accepts only deletions and pauses its replicas where it can. */
+export const isDiskFull = (node: NodeRecord): boolean => node.isRoomLow === true && node.isDiskFull === true;
 
 export const isWitness = ({ role }: Pick<NodeRecord, 'role'>): boolean => role === 'witness';
 
@@ -120,7 +125,7 @@ export type MemberCommand =
   /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
   | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }
   /** What a node says of its own disk. @throws `nodeUnknown` */
-  | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean }
+  | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean; readonly isFull?: boolean }
   /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
   /** All copies go back to where the ring wants them. */

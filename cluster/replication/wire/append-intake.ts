@@ -57,7 +57,8 @@ export class AppendIntake {
     return this.#parked.size;
   }
 
-  take(group: HostedGroup, from: NodeId, head: Append, wire: readonly WireEntry[]): void {
+  /** @param acceptsBodies false on an exhausted disk: an append that needs a new body is dropped */
+  take(group: HostedGroup, from: NodeId, head: Append, wire: readonly WireEntry[], acceptsBodies = true): void {
     let parked = this.#parked.get(group);
     // A snapshot has started and the log continues after its base, so the parked entries are obsolete.
     if (parked !== undefined && isPast(parked, head) && hasPrevious(group, head.previous)) {
@@ -65,9 +66,10 @@ export class AppendIntake {
       parked = undefined;
     }
     const isBehind = parked?.messages[0]!.message.term === head.term;
+    if (isBehind && !acceptsBodies) return;
     if (isBehind) return this.#park(group, parked!, from, head, wire);
     const message = this.#decoded(group, from, head, wire, parked !== undefined || hasPrevious(group, head.previous));
-    if (message === null) return;
+    if (message === null || (!acceptsBodies && this.#needsNewBody(message))) return;
     // A newer term makes the parked messages obsolete. The core rejects a message of an older term.
     if (parked !== undefined && message.term > parked.messages[0]!.message.term) this.#parked.delete(group);
     this.#pass(group, { from, message });
@@ -173,6 +175,12 @@ export class AppendIntake {
       }
     }
     return { hashes, before };
+  }
+
+  #needsNewBody({ entries }: Append): boolean {
+    return entries.some(
+      ({ payload }) => payload instanceof Payload && payload.hashes.some((hash) => !this.#isHere(hash)),
+    );
   }
 
   #isHere(hash: string): boolean {

@@ -9,6 +9,7 @@ import type { BodyProvider } from '../bodies/body-provider.ts';
 import { frameRefused } from '../codes.ts';
 import type { SnapshotReceiver } from '../snapshot/snapshot-receiver.ts';
 import type { SnapshotSender } from '../snapshot/snapshot-sender.ts';
+import type { Intake } from '../host-options.ts';
 import type { HostedGroup } from '../hosted-group.ts';
 import type { ReplicaPurger } from '../recovery/replica-purger.ts';
 import type { StateHashes } from '../log/state-hashes.ts';
@@ -23,6 +24,7 @@ export interface MessageReceiverOptions {
   /** True if a live peer claims to lead the shard. */
   readonly hearsLeader: (shard: ShardId) => boolean;
   readonly intake: AppendIntake;
+  readonly accepts: ((shard: ShardId) => Intake) | undefined;
   readonly fetching: BodyFetcher;
   readonly bodies: BodyProvider;
   readonly copying: SnapshotReceiver;
@@ -77,7 +79,13 @@ export class MessageReceiver implements TransportEvents {
     const group = groups[of.shard]!;
     if (of.kind === 'host') return this.#takeHost(group, from, of.message);
     const { message } = of;
-    if (message.kind === 'append') return intake.take(group, from, message, of.entries);
+    if (message.kind === 'append' || message.kind === 'install') {
+      const accepted = this.#o.accepts?.(group.shard) ?? 'everything';
+      if (accepted === 'nothing' || (message.kind === 'install' && accepted !== 'everything')) return;
+      if (message.kind === 'append') {
+        return intake.take(group, from, message, of.entries, accepted !== 'entriesWithoutBodies');
+      }
+    }
     // A replica that lost the end of its log cannot compare logs, so it must not vote.
     const isPoll = message.kind === 'vote' || message.kind === 'preVote';
     if (isPoll && group.mark.installing?.isMute === true) return;

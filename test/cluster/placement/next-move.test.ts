@@ -24,6 +24,15 @@ const tables: Readonly<Record<string, readonly Row[]>> = {
     ['1 2 | 3~', '1 2 3', '', 'wait'],
     ['1 2 | 3~', '1 2 3', 'dead3', 'rest'],
   ],
+  'a node that is short of disk space hands over to one that has more': [
+    ['1 2 3', '1 2 3', 'diskLow1', 'transfer 2'],
+    ['1 2 3', '1 2 3', 'diskLow1 assigned2 dead2', 'transfer 3'],
+    ['1 2 3', '1 2 3', 'diskFull1 diskFull2 diskLow3', 'transfer 3'],
+    ['1 2 3', '1 2 3', 'diskLow1 diskLow2 stuck3', 'wait'],
+    ['1 2 3', '1 2 3', 'diskLow1 diskLow2 diskLow3', 'rest'],
+    ['1 2 3', '1 2 3', 'diskLow1 diskLow2 witness3', 'rest'],
+    ['1 2 3', '1 2 3', 'diskLow2 assigned2', 'rest'],
+  ],
   'two nodes: two voters are what is wanted': [
     ['1', '1 2', '', 'addLearner 2'],
     ['1 | 2~', '1 2', '', 'wait'],

@@ -14,7 +14,7 @@ export const n = (number: string | number): NodeId => nodeId(`n${number}`);
 
 /** `dead3`: n3 is suspect; `weak`: this node should lead nothing; `stuck2`: the voter n2 does not keep up; `witness3`: n3 is that where it votes. */
 const circumstances = [
-  ...['dead', 'gone', 'unknown', 'unfit', 'fresh', 'full', 'stuck', 'assigned', 'witness'],
+  ...['dead', 'gone', 'unknown', 'unfit', 'fresh', 'full', 'stuck', 'assigned', 'witness', 'diskLow', 'diskFull'],
   ...['changing', 'unserved', 'handing', 'weak', 'new', 'tried', 'overdue'],
 ];
 
@@ -73,6 +73,7 @@ export function shardOfWords(is: string, want: string, when = ''): Said {
       candidates: (_, nodes) => [...nodes].sort(),
       isKnown: (node) => !isSaid('unknown', node),
       isGone: (node) => isSaid('gone', node),
+      shortage: (node) => (isSaid('diskFull', node) ? 2 : Number(isSaid('diskLow', node))),
     },
     nodes: {
       self,

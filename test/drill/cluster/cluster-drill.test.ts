@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodeProgram, repositoryRoot } from '../../../drill/harness/child.ts';
 import { type CliResult, runCommand } from '../../../drill/harness/process-command.ts';
-import { faultKinds } from '../../../drill/cluster/fault-plan.ts';
+import { usualFaultKinds } from '../../../drill/cluster/fault-plan.ts';
 
 function drillOf(fault: string, faults: string): Promise<CliResult> {
   const fake = join(repositoryRoot, 'test/drill/fake/fake-cluster.ts');
@@ -39,7 +39,7 @@ function counts(result: CliResult): Counts {
 
 void test('cluster drill: a sound cluster passes, through every kind of fault', async () => {
   // A stalled disk needs strace, and the stand-in syncs nothing.
-  const kinds = faultKinds.filter((kind) => kind !== 'diskStall');
+  const kinds = usualFaultKinds.filter((kind) => kind !== 'diskStall');
   const result = await drillOf('', kinds.join());
   const { accepted, found, lost, doubled, faults, failover, failures, wrong, error } = counts(result);
   // As values: of a long failure, the end is what gets shown.

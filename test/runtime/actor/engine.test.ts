@@ -204,6 +204,20 @@ void test('a disk with little room: a mail is refused, what brings no body is do
   assert.deepEqual(codes, ['done', 'done', 'storageFull', 'done', 'storageFull', 'storageFull']);
 });
 
+void test('a deletion runs on a full disk, unless it brings a body', async () => {
+  const bytes = new TextEncoder().encode('Subject: x\r\n\r\n');
+  const deleting = { ...counterKind, runsOnFullDisk: (command: string) => command === 'add' };
+  const world = await engineWorld([deleting], { isStorageFull: () => true });
+  const asked = [[], [{ hash: bodyHash(bytes), bytes }]].map((bodies) => {
+    return world.ask('counter', 'a', { kind: 'add', by: 1 } as never, { bodies });
+  });
+  await world.settle();
+  assert.deepEqual(
+    asked.map(({ outcome }) => (outcome?.ok === false ? outcome.error.code : outcome?.ok)),
+    [true, 'storageFull'],
+  );
+});
+
 void test('stopping: no command is taken any more, what was taken is answered', async () => {
   const world = await engineWorld([counterKind]);
   const taken = world.ask('counter', 'a', { kind: 'add', by: 1 } as never);

@@ -136,3 +136,19 @@ void test('space guard: it describes itself in one line', () => {
     'disk space is low: 120 MiB free (minimum 256 MiB), store map 1 % full (maximum 90 %)',
   );
 });
+
+void test('space guard: free pages keep a disk from being full only while the reserve is intact', () => {
+  const levels = (freeMiB: number, reusableMiB: number, leftMiB: number, isBlocked = false): boolean[] => {
+    const reserve = { leftBytes: leftMiB * MiB, targetBytes: 32 * MiB, isBlocked };
+    const sizes = { sizeBytes: 500 * MiB, sizeBytesMax: 10_000 * MiB };
+    const stats = (): StoreStats => ({ ...sizes, freeBytes: freeMiB * MiB, reusableBytes: reusableMiB * MiB, reserve });
+    const clock: Clock = { nowMs: () => 0, monotonicMs: () => 0, after: () => () => {}, soon() {} };
+    const guard = new SpaceGuard({ store: { stats }, clock });
+    return [guard.isLow(), guard.isFull(), guard.isExhausted()];
+  };
+  assert.deepEqual(levels(61, 0, 32), [true, true, false]);
+  assert.deepEqual(levels(0, 200, 32), [true, false, false]);
+  assert.deepEqual(levels(0, 200, 20), [true, true, false]);
+  assert.deepEqual(levels(0, 200, 15), [true, true, true]);
+  assert.deepEqual(levels(1000, 0, 32, true), [true, true, true]);
+});

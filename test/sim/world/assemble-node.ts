@@ -59,6 +59,7 @@ export function openNode(place: NodePlace): OpenedNode {
     fatal,
     writing: (bytes) => guard.noteWrite(bytes),
     isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
+    isExhausted: () => guard.isExhausted(),
     observe: () => undefined,
   };
   const cluster: Cluster = new Cluster({
@@ -91,6 +92,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     route: cluster.route,
     hasBody: (hash) => bodies.isExpected(hash),
     isStorageFull: (bringsBodies) => (bringsBodies ? guard.isLow() : guard.isFull()),
+    needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
     reports: engineReports(events),
   });

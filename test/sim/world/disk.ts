@@ -73,6 +73,11 @@ export class SimDisk {
     this.#lanes = newLanes();
   }
 
+  /** True while a fault limits its free space. */
+  get isShort(): boolean {
+    return this.rows.bytesMax < bytesMaxUsual;
+  }
+
   /** Room that is left, as `stats` tells it. Null: as much as ever. */
   setRoom(bytes: number | null): void {
     this.rows.bytesMax = bytes === null ? bytesMaxUsual : this.rows.sizeBytes + bytes;

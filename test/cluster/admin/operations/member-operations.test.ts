@@ -205,7 +205,14 @@ void test('low room is in the map at once, also after an outage, and out of it o
   const clock = new FakeClock();
   const { state, commands } = actor(mapOf({ nodes: ['n1', 'n2'] }));
   let isLowNow = false;
-  const watch = new FreeSpaceWatch({ self: n1, clock, commands, map: () => state.map, isLow: () => isLowNow });
+  const watch = new FreeSpaceWatch({
+    self: n1,
+    clock,
+    commands,
+    map: () => state.map,
+    isLow: () => isLowNow,
+    isFull: () => false,
+  });
   const saidAfter = async (seconds: number, isLow: boolean): Promise<boolean | undefined> => {
     isLowNow = isLow;
     for (let i = 0; i < seconds; i++) {

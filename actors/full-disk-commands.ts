@@ -1,0 +1,34 @@
+/**
+ * The commands that are accepted on a full disk: deletions, and the small steps that lead to one or let a node start.
+ *
+ * Queries, notices without bodies and timers always run. Commands that bring a message body never do.
+ */
+import type { ActorKind } from '../runtime/actor/actor.ts';
+import { accounts } from './account/protocol.ts';
+import { addresses } from './address/protocol.ts';
+import { deliveryDomains } from './delivery-domain/protocol.ts';
+import { localDomains } from './local-domain/protocol.ts';
+import { mailboxes } from './mailbox/protocol.ts';
+import { clusterSettings } from './settings/protocol.ts';
+
+type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
+
+const only =
+  (...commands: readonly string[]): Rule =>
+  (command) =>
+    commands.includes(command);
+
+export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>([
+  [accounts.kind, only('setEnabled', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest')],
+  // Removing an account retargets the aliases that include it.
+  [addresses.kind, only('release', 'retarget')],
+  // Every step of a delivery leads to the removal of the message from its queue.
+  [deliveryDomains.kind, (command) => command !== 'enqueue'],
+  [localDomains.kind, only('forget', 'remove', 'removeKey')],
+  // SELECT claims recent messages, and many clients delete a message by moving it to the trash.
+  [
+    mailboxes.kind,
+    only('claimRecent', 'setFlags', 'move', 'expunge', 'deleteFolder', 'unsubscribe', 'removeAddress', 'purge'),
+  ],
+  [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
+]);

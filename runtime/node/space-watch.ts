@@ -1,0 +1,68 @@
+/** Checks free space every second, refills the reserves, and reports each change to the log, the readiness and the edges. */
+import type { Clock } from '../base/clock.ts';
+import type { Logger } from '../observe/logger.ts';
+import type { SpaceGuard } from '../store/space-guard.ts';
+import type { Topic } from './core-target.ts';
+
+export interface SpaceWatchOptions {
+  readonly guard: Pick<SpaceGuard, 'isLow' | 'isFull' | 'describe'>;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
+  readonly refill: () => void;
+  /** Receives the reason why the node is not ready, or null when it has enough space. */
+  readonly report: (problem: string | null) => void;
+}
+
+type Level = 'enough' | 'low' | 'full';
+
+const checkMs = 1_000;
+
+/** What a node does at each level, and what the operator should do. Also shown by `ringpost status`. */
+export const spaceProblems = {
+  low: {
+    effect: 'the node rejects new mail and replicas',
+    fix: 'free up space on the disk of the data directory, or lower store.freeBytesMin',
+  },
+  full: {
+    effect:
+      'the disk is full: the node accepts only deletions, and stops replicating while other nodes have a majority',
+    fix: 'free up space or enlarge the disk. If that is impossible in a cluster, delete mail and run "ringpost rebuild"',
+  },
+} as const;
+
+export function watchSpace(options: SpaceWatchOptions): { readonly topic: Topic; readonly end: () => void } {
+  const { guard, clock, log, refill, report } = options;
+  const publishers = new Set<(value: unknown) => void>();
+  let level: Level = 'enough';
+  let cancel: (() => void) | undefined;
+  const changed = (): void => {
+    if (level === 'enough') {
+      log.info({ space: level }, guard.describe());
+      report(null);
+    } else {
+      const { effect, fix } = spaceProblems[level];
+      log[level === 'full' ? 'error' : 'warn']({ space: level }, `${effect} (${guard.describe()}). Fix: ${fix}.`);
+      report(level === 'full' ? `${effect} (${guard.describe()})` : guard.describe());
+    }
+    for (const publish of publishers) publish(level !== 'enough');
+  };
+  const check = (): void => {
+    const before = level;
+    level = guard.isFull() ? 'full' : guard.isLow() ? 'low' : 'enough';
+    if (level !== before) changed();
+    cancel = clock.after(checkMs, () => {
+      refill();
+      check();
+    });
+  };
+  report(null);
+  check();
+  return {
+    end: () => cancel?.(),
+    topic(publish) {
+      publishers.add(publish);
+      publish(level !== 'enough');
+      return () => void publishers.delete(publish);
+    },
+  };
+}
