@@ -38,6 +38,7 @@ import type { AboutNode } from './membership/node-description.ts';
 import { feature, isOn } from './membership/metadata/features.ts';
 import { type ClusterMap, type Mark, theCluster } from './membership/metadata/protocol.ts';
 import { type Channel, ChannelMultiplexer, channel } from './mesh/channel-multiplexer.ts';
+import { type LinkSlack, linkSlackOf } from './mesh/link-slack.ts';
 import type { Transport } from './mesh/transport.ts';
 import { AbsenceWatch } from './placement/absence.ts';
 import { Departure } from './placement/departure.ts';
@@ -120,6 +121,7 @@ export class Cluster implements CoreCluster {
   readonly calls: PeerCalls;
   readonly #fullReplicas: FullReplicas;
   readonly #freeSpace: FreeSpaceWatch;
+  readonly #slackMs: LinkSlack;
   readonly #departure: Departure;
   readonly #o: ClusterOptions;
   readonly #leaders: LeaderHints;
@@ -142,6 +144,7 @@ export class Cluster implements CoreCluster {
     });
     this.#fullReplicas = this.#newFullReplicas();
     this.liveness = this.#newLiveness();
+    this.#slackMs = linkSlackOf(this.liveness);
     this.#knownPeers = new KnownPeers({
       self: options.parts.self,
       known: options.known,
@@ -264,6 +267,7 @@ export class Cluster implements CoreCluster {
       self,
       clock,
       host: this.host,
+      slackMs: this.#slackMs(),
       candidates: (shard, configuration) => candidatesOf(this.#desired, shard, configuration),
       isAlive: (node) => this.liveness.isAlive(node),
     });
@@ -415,6 +419,7 @@ export class Cluster implements CoreCluster {
       transport: this.#channels.of(channel.calls),
       clock: parts.clock,
       limits: parts.limits,
+      slackMs: this.#slackMs,
       reports: { refusedFrame: (from, error) => events.refused(from, 'an RPC frame', error) },
     });
   }
@@ -446,6 +451,7 @@ export class Cluster implements CoreCluster {
     return new NoticeTransport({
       self,
       clock,
+      slackMs: this.#slackMs,
       valueBounds: this.calls.valueBounds,
       transport: this.#channels.of(channel.notices),
       shards: groupCount(shardCount),
@@ -471,6 +477,7 @@ export class Cluster implements CoreCluster {
       host: this.host,
       desired: () => this.#desired,
       peers: () => this.liveness.peers(),
+      roundTripMs: () => this.liveness.roundTripMs(),
       mayLead: () => this.liveness.mayLead,
     });
   }
@@ -517,6 +524,7 @@ export class Cluster implements CoreCluster {
       clock,
       commands,
       metadataShard: metadataShard(shardCount),
+      slackMs: this.#slackMs,
       status: () => this.host.status(),
       movedOff: () => this.#o.events.movedOff?.(),
     });

@@ -385,6 +385,7 @@ export class NodeCluster {
       known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
       // One that is let in by a map of the older generation would be refused by this very node.
       join: () => (this.#map?.generation === this.#generation ? this.#joining.endpoint : null),
+      timeoutScale: (peer) => this.cluster.liveness.timeoutScale(peer),
       misbehaved: (peer, reason) => void this.#reporting.refused(peer, linkCut(reason)),
       refused: (refusal) => {
         if (!this.#promotions.follows(refusal)) this.#eviction.refused(refusal);
