@@ -226,7 +226,7 @@ export class Cluster implements CoreCluster {
       peerTopics: [clusterApi.ledGroups.name],
     });
     const { self, shardCount, clock, fatal, shrinkStore = () => Promise.resolve(null) } = this.#o.parts;
-    return withRebuild(withMergedReports(target, gathering, clock), gathering, {
+    return withRebuild(withMergedReports(target, gathering, clock, this.#slackMs), gathering, {
       self,
       shardCount,
       clock,
