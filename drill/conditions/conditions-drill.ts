@@ -85,7 +85,7 @@ async function measure(run: Run): Promise<ConditionsResult> {
   return { conditions, nodes, minutes, seed, servedMs, load, stability: watch.stability, operations, mail, differing };
 }
 
-/** Kills all nodes and starts them under the conditions. `servedMs` counts from when the last one opened its mesh port. */
+/** Kills all nodes and starts them under the conditions. `servedMs` counts from when the last one opened its ports. */
 async function coldStart(
   { cluster, environment, progress }: Run,
   members: readonly ClusterNode[],
@@ -94,18 +94,21 @@ async function coldStart(
   progress('starting all nodes again under the conditions');
   environment.apply(cluster);
   await Promise.all(members.map((node) => node.spawn()));
-  for (const { id, meshPort } of members) {
-    await until(`${id} opens its mesh port`, () => isListening(cluster.meshListenHost, meshPort), startMsMax);
+  const spawnedAtMs = systemClock.monotonicMs();
+  for (const { id, life, smtpPort } of members) {
+    // `ready` reports the last log lines of a node that has exited.
+    await until(`${id} opens its ports`, () => life.exit !== undefined || isListening(smtpPort), startMsMax);
   }
   const openedAtMs = systemClock.monotonicMs();
+  progress(`all ports open after ${Math.round(openedAtMs - spawnedAtMs)} ms`);
   for (const { life } of members) await life.ready(startMsMax);
   await cluster.waitServed({ through: members, timeoutMs: startMsMax, everyMs: 250 });
   return { openedAtMs, servedMs: systemClock.monotonicMs() - openedAtMs };
 }
 
-function isListening(host: string, port: number): Promise<boolean> {
+function isListening(port: number): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port }, () => {
+    const socket = connect({ host: '127.0.0.1', port }, () => {
       socket.destroy();
       resolve(true);
     });

@@ -18,7 +18,7 @@ export interface ConditionsResult {
   readonly nodes: number;
   readonly minutes: number;
   readonly seed: number;
-  /** From when the last node opened its mesh port until every node was ready and saw all shards served. */
+  /** From when the last node opened its ports until every node was ready and saw all shards served. */
   readonly servedMs: number;
   readonly load: LoadOutcome;
   readonly stability: Stability;

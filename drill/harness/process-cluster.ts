@@ -166,10 +166,6 @@ export class ProcessCluster {
     return new ProcessCluster(nodes, links, meshHosts);
   }
 
-  get meshListenHost(): string {
-    return this.#meshHosts.listenHost;
-  }
-
   /** The address at which one node dials another, which is their proxy if there is one. */
   meshAddress(from: ClusterNode, to: ClusterNode): string {
     const link = this.#links.find((each) => each.from === from.id && each.to === to.id);
