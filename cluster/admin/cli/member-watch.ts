@@ -14,10 +14,12 @@ import { awayCodes } from './watch.ts';
 import { type ClusterFacts, factsOf, isAtGoal, type ShardFact } from '../status/facts.ts';
 
 export const lookMs = 300;
-/** Leaders go, and are elected, within a second: what is left after so long stays. */
+/** On a LAN, transfers and elections take under a second. An operation without progress for this long is stuck. */
 const stuckMsMax = 5_000;
-/** From the last copy to the end of the process: sessions get some seconds. */
-const goneMsMax = 15_000;
+/** A report needs a round trip to the other nodes, so its duration tells how much longer to wait on slow links. */
+const stuckReadsMax = 10;
+/** From when the admin socket closes to the end of the process, which reports over the mesh that it has left. */
+const goneMsMax = 45_000;
 
 /** @returns what is left of it: more than 0 only of leaders that nobody takes, and of shards that wait for the dead behind `--force` */
 export async function watchOrder(
@@ -30,7 +32,10 @@ export async function watchOrder(
   const progress = startProgress(cli.io, cli.clock, isDrain ? 'leaders moved' : 'shards done', false);
   let hopedMs = cli.clock.monotonicMs();
   let most = 0;
+  let fewest = Number.POSITIVE_INFINITY;
+  let slowestReadMs = 0;
   for (;;) {
+    const askedMs = cli.clock.monotonicMs();
     const report = await readOrGone(cli, order, read);
     if (report === null) break;
     const facts = factsOf(report);
@@ -38,8 +43,11 @@ export async function watchOrder(
     most = Math.max(most, left ?? 0);
     if (left !== null) progress.report(most - left, most === 0 ? 1 : (most - left) / most);
     const nowMs = cli.clock.monotonicMs();
-    if (!isDrain && !isStuck(order, facts)) hopedMs = nowMs;
-    const isOver = nowMs - hopedMs > stuckMsMax;
+    slowestReadMs = Math.max(slowestReadMs, nowMs - askedMs);
+    const isProgressing = isDrain ? left !== null && left < fewest : !isStuck(order, facts);
+    if (isProgressing) hopedMs = nowMs;
+    fewest = Math.min(fewest, left ?? fewest);
+    const isOver = nowMs - hopedMs > stuckMsMax + stuckReadsMax * slowestReadMs;
     if (order.kind !== 'leave' && left !== null && (left === 0 || isOver)) {
       progress.end();
       return left;
