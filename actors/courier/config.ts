@@ -1,6 +1,6 @@
 /** Configuration keys of outbound delivery. The cluster-wide settings are in `settings.ts`. */
 import { isIP } from 'node:net';
-import { count, field, InvalidValueError } from '../../runtime/config/fields.ts';
+import { count, field, InvalidValueError, milliseconds } from '../../runtime/config/fields.ts';
 import { entriesOf } from '../../runtime/config/host-ports.ts';
 import { configPart } from '../../runtime/config/schema.ts';
 
@@ -31,6 +31,17 @@ export const courierConfig = configPart({
           'domains.<domain>.source. Addresses with the same name are used in turn. Each needs forward-confirmed ' +
           'reverse DNS and its own ip4: or ip6: term in the SPF record of every sending domain. "ringpost dns" does ' +
           'not list these terms.',
+      }),
+    },
+    shutdown: {
+      graceMs: milliseconds({
+        default: 60_000,
+        min: 0,
+        max: 600_000,
+        does:
+          'Maximum time that SIGTERM and "ringpost drain" wait for remote servers to confirm messages that are already ' +
+          'sent. A message that is unconfirmed when the node stops is in doubt, and may be delivered twice. The stop ' +
+          'timeout of the service manager should be at least 15 seconds longer.',
       }),
     },
   }),

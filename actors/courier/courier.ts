@@ -18,8 +18,9 @@ import { domainOf } from '../delivery-domain/lanes.ts';
 import { type ClusterSettings, termsOf } from '../delivery-domain/policy.ts';
 import { type CourierId, deliveryDueTopic } from '../delivery-domain/protocol.ts';
 import { localDomains } from '../local-domain/protocol.ts';
-import { Dialogue, type DialogueContext } from './dialogue.ts';
+import { Dialogue } from './dialogue.ts';
 import { type CourierLimits, courierLimits } from './limits.ts';
+import type { DialogueContext } from './message-sender.ts';
 import type { OwnNames } from './next-hops.ts';
 import { isLoopback } from './open-session.ts';
 import { type Begun, QueueClient } from './queue-client.ts';
@@ -58,7 +59,7 @@ export interface CourierOptions {
 }
 
 export interface CourierHandle {
-  /** No new mail; what is being sent may end within the time, and its results are told. */
+  /** Hands back the messages whose final dot was not sent, and waits up to `graceMs` for the results of the others. */
   stop(graceMs: number): Promise<void>;
   stats(): CourierStats;
 }
@@ -71,8 +72,8 @@ export function startCourier(options: CourierOptions): CourierHandle {
 
 /** A dialogue that keeps its place for longer gives it to whoever waits. */
 const turnMsMax = 10_000;
-/** Of the grace time: what sending may take; the rest is for telling. */
-const sendingShare = 0.7;
+/** The core publishes true while the node is drained or about to stop. */
+const closedTopic = 'closed';
 
 class Courier implements CourierHandle {
   readonly #o: CourierOptions;
@@ -88,7 +89,8 @@ class Courier implements CourierHandle {
   #connections = 0;
   #isStopping = false;
   #hasGivenUp = false;
-  #whenIdle: (() => void) | null = null;
+  #isDrained = false;
+  readonly #waiters = new Set<() => void>();
   #cancelLook: (() => void) | null = null;
   #unfollow: (() => void)[] = [];
 
@@ -115,10 +117,10 @@ class Courier implements CourierHandle {
       clock,
       limits,
       principal: this.#principal,
-      courier: options.courier,
+      courier: { ...options.courier, recordsDots: true },
       log: options.log,
       settings: () => this.#settings!,
-      isStopping: () => this.#isStopping,
+      isStopping: () => this.#isClosed,
       hasGivenUp: () => this.#hasGivenUp,
       takeReports: (queue, reports) => this.#reports.take(queue, reports),
     });
@@ -138,6 +140,7 @@ class Courier implements CourierHandle {
         this.#settings = settings;
         this.#pump();
       }),
+      core.subscribe(closedTopic, (isClosed) => this.#setDrained(isClosed === true)),
       core.subscribe(deliveryDueTopic, (domain) => {
         if (typeof domain === 'string') this.#due(domain);
       }),
@@ -150,30 +153,64 @@ class Courier implements CourierHandle {
       domainsServed: this.#line.servedCount,
       domainsWaiting: this.#line.waitingCount,
       reportsInHand: this.#reports.inHand,
+      openDots: this.#openDots(),
       counts: this.#counts,
     };
   }
 
   async stop(graceMs: number): Promise<void> {
-    const { clock } = this.#o;
+    const { lastReportMsMax } = this.#limits;
     this.#isStopping = true;
     this.#line.clear();
     this.#cancelLook?.();
     this.#reports.stop();
     for (const end of this.#unfollow.splice(0)) end();
-    const cut = clock.after(graceMs * sendingShare, () => {
-      for (const dialogue of this.#dialogues.keys()) dialogue.cut(stopping);
-    });
-    await new Promise<void>((resolve) => {
-      const late = clock.after(graceMs, resolve);
-      this.#whenIdle = () => {
-        late();
-        resolve();
-      };
-      if (this.#connections === 0) this.#whenIdle();
-    });
-    cut();
+    for (const dialogue of this.#dialogues.keys()) dialogue.handBack();
+    const messages = this.#openDots();
+    if (messages > 0) this.#o.log.info({ messages, graceMs }, 'waiting for remote servers to confirm sent messages');
+    await this.#until(() => this.#openDots() === 0, graceMs);
+    for (const dialogue of this.#dialogues.keys()) dialogue.cut(stopping);
+    const unconfirmed = this.#openDots();
+    if (unconfirmed > 0) {
+      this.#o.log.warn({ messages: unconfirmed }, 'shutdown.graceMs has passed; unconfirmed messages will be in doubt');
+    }
+    await this.#until(() => this.#connections === 0, lastReportMsMax);
     this.#hasGivenUp = true;
+  }
+
+  /** Waits until the condition holds after a report or the end of a dialogue, or until the timeout. */
+  async #until(isMet: () => boolean, timeoutMs: number): Promise<void> {
+    if (isMet()) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const check = (): void => {
+      if (isMet()) resolve();
+    };
+    const cancel = this.#o.clock.after(timeoutMs, resolve);
+    this.#waiters.add(check);
+    await promise;
+    this.#waiters.delete(check);
+    cancel();
+  }
+
+  #progressed(): void {
+    for (const check of this.#waiters) check();
+  }
+
+  #openDots(): number {
+    let count = 0;
+    for (const dialogue of this.#dialogues.keys()) count += dialogue.openDots;
+    return count;
+  }
+
+  /** True while no attempt may start. Domains that become due during a drain stay in line for its end. */
+  get #isClosed(): boolean {
+    return this.#isStopping || this.#isDrained;
+  }
+
+  #setDrained(isDrained: boolean): void {
+    this.#isDrained = isDrained;
+    if (isDrained) for (const dialogue of this.#dialogues.keys()) dialogue.handBack();
+    else this.#pump();
   }
 
   #due(domain: string): void {
@@ -184,7 +221,7 @@ class Courier implements CourierHandle {
   }
 
   #pump(): void {
-    while (this.#settings !== null && !this.#isStopping && this.#connections < this.#o.connectionsMax) {
+    while (this.#settings !== null && !this.#isClosed && this.#connections < this.#o.connectionsMax) {
       const domain = this.#line.next();
       if (domain === null) return;
       this.#connections++;
@@ -200,7 +237,7 @@ class Courier implements CourierHandle {
     const hasTalk = begun !== null;
     if (hasTalk) await this.#converse(begun, isOpening);
     this.#connections--;
-    if (this.#connections === 0) this.#whenIdle?.();
+    this.#progressed();
     // Its other dialogues bring what comes in: asking for one more at each mail would only cost.
     if (!hasTalk && this.#line.hasSeveral(domain))
       clock.after(this.#limits.askAgainMs, () => this.#leave(domain, true, 0));
@@ -231,9 +268,11 @@ class Courier implements CourierHandle {
     const { queue: domain, jobs, loan } = begun;
     const sinceMs = this.#o.clock.monotonicMs();
     const terms = termsOf(domain, () => this.#settings!);
-    let isDrained = false;
+    let isQueueEmpty = false;
     const dialogue: Dialogue = new Dialogue(domainOf(domain), this.#context, {
-      confirm: (job) => this.#desk.confirm(begun, job),
+      requestDot: (job) => this.#desk.requestDot(begun, job),
+      keepAlive: () => this.#desk.keepAlive(begun),
+      reported: () => this.#progressed(),
       renew: (held, leaseMs) => this.#desk.renew(begun, held, leaseMs),
       settle: async (job, result) => {
         const go = await this.#desk.settle(begun, result);
@@ -243,7 +282,7 @@ class Courier implements CourierHandle {
       },
       finish: async (results, mailsMax) => {
         const work = await this.#desk.finish(begun, results, mailsMax);
-        isDrained = mailsMax > 0 && work?.dialogue == null;
+        isQueueEmpty = mailsMax > 0 && work?.dialogue == null;
         return work;
       },
       way: () => terms().way,
@@ -265,6 +304,8 @@ class Courier implements CourierHandle {
     });
     this.#line.more(domain);
     this.#dialogues.set(dialogue, { domain, sinceMs });
+    // The drain or the shutdown began while `begin` was on its way.
+    if (this.#isClosed) dialogue.handBack();
     try {
       await dialogue.run(jobs);
     } finally {
@@ -272,18 +313,18 @@ class Courier implements CourierHandle {
       await loan?.end();
     }
     // It ended for reasons of ours: there may be more.
-    if (!isDrained && !isOpening.value) this.#due(domain);
+    if (!isQueueEmpty && !isOpening.value) this.#due(domain);
   }
 
   #mayGoOn(domain: string, sinceMs: number): boolean {
-    if (this.#isStopping) return false;
+    if (this.#isClosed) return false;
     if (this.#connections < this.#o.connectionsMax || !this.#line.hasFirst) return true;
     return !this.#line.hasSeveral(domain) && this.#o.clock.monotonicMs() - sinceMs < turnMsMax;
   }
 
   /** While others wait, servers that say nothing may keep a share of the connections, and no more. */
   #lookForSilent(): void {
-    if (this.#cancelLook !== null || this.#isStopping) return;
+    if (this.#cancelLook !== null || this.#isClosed) return;
     const { clock, connectionsMax } = this.#o;
     this.#cancelLook = clock.after(this.#limits.silentMs / 2, () => {
       this.#cancelLook = null;

@@ -46,7 +46,7 @@ export interface CourierLimits {
 
   /** Mails of the first `begin`: of a server that is not known yet, few are in hand when it proves slow. */
   readonly firstMailsMax: number;
-  /** Mails that one answer of the queue brings. Each is in doubt when this thread dies. */
+  /** Mails that one answer of the queue brings. */
   readonly mailsMax: number;
   /** Ask for as many mails as take about this long, judged by those before. */
   readonly mailsMs: number;
@@ -55,8 +55,14 @@ export interface CourierLimits {
   /** Wait before a `finish` that was not taken is sent again; doubles up to the next. */
   readonly repeatMsMin: number;
   readonly repeatMsMax: number;
-  /** How long `confirm` is asked again while the core is busy; then nothing is sent. */
+  /** How long the request to send a final dot is repeated while the queue does not answer. Then the message is handed back. */
   readonly confirmMsMax: number;
+  /** Interval of `keepAlive`. The queue allows four seconds of silence. */
+  readonly keepAliveMs: number;
+  /** At shutdown, the time for reports to the queue after the last reply. Messages that were not handed back by then are fenced. */
+  readonly lastReportMsMax: number;
+  /** Further time for a reply when its timeout fired late, because the process was paused or starved. */
+  readonly afterPauseMsMax: number;
 
   /** A body up to this is read at once; a larger one in pieces of this, each when the one before is on its way. */
   readonly pieceBytes: number;
@@ -116,6 +122,9 @@ export const courierLimits: CourierLimits = {
   repeatMsMin: 100,
   repeatMsMax: 5 * second,
   confirmMsMax: 20 * second,
+  keepAliveMs: second,
+  lastReportMsMax: 1_500,
+  afterPauseMsMax: 30 * second,
 
   pieceBytes: 256 * 1024,
 

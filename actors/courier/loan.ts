@@ -17,6 +17,7 @@ export class Loan {
   #place: string | null = null;
   /** Permits that no mail took yet. */
   #unused = 0;
+  #isKeepingAlive = false;
 
   constructor(ask: AskSite) {
     this.#ask = ask;
@@ -37,6 +38,15 @@ export class Loan {
     this.#place = lent.place;
     this.#unused = lent.mails;
     return lent.mails;
+  }
+
+  /** Tells the site that the slot is still in use. It does not wait, so a slow site cannot make the dialogue lapse. */
+  keepAlive(tell: (place: string) => Promise<unknown>): void {
+    if (this.#place === null || this.#isKeepingAlive) return;
+    this.#isKeepingAlive = true;
+    void tell(this.#place).finally(() => {
+      this.#isKeepingAlive = false;
+    });
   }
 
   /** The queue had so many for the last permits. */

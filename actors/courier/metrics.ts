@@ -36,6 +36,9 @@ export const courierMetrics = {
       help: 'Destination domains with mail due, by state: served (has a connection) or waiting (needs one). A domain can be both.',
       label: 'state',
     },
+    ringpost_courier_unconfirmed: {
+      help: 'Outbound messages at or after their final dot whose result is not committed yet. A crash would leave them in doubt.',
+    },
     ringpost_courier_reports: { help: 'Delivery status notifications (DSNs) being composed.' },
   },
 } as const satisfies MetricTable;

@@ -21,6 +21,7 @@ import {
   type Report,
   type Work,
 } from '../delivery-domain/protocol.ts';
+import { mayDotBeSent } from './dot-request.ts';
 import type { CourierLimits } from './limits.ts';
 import { Loan } from './loan.ts';
 import { partsOf } from './parts.ts';
@@ -33,7 +34,7 @@ export interface QueueClientOptions {
   readonly limits: CourierLimits;
   readonly log: Logger;
   readonly settings: () => ClusterSettings;
-  /** No new mail. */
+  /** True while the node is stopping or drained. */
   readonly isStopping: () => boolean;
   /** What could not be told by now is not told any more. */
   readonly hasGivenUp: () => boolean;
@@ -48,6 +49,9 @@ export interface Begun {
   /** Null: the queue keeps its limits itself. */
   readonly loan: Loan | null;
 }
+
+/** `handBack`: the message returns to the queue as not attempted. `defer`: asking again at once would fail in the same way. */
+export type DotAnswer = 'go' | 'handBack' | 'defer';
 
 export class QueueClient {
   readonly #o: QueueClientOptions;
@@ -116,16 +120,35 @@ export class QueueClient {
     }
   }
 
-  /** Whether the attempt still stands. Never throws. */
-  async confirm({ queue }: Begun, { itemId, attemptId }: Job): Promise<boolean> {
-    const { core, clock, limits, principal, isStopping } = this.#o;
+  /** Returns false only when the queue says that it has closed the dialogue. Never throws. */
+  async keepAlive({ queue, dialogue, loan }: Begun): Promise<boolean> {
+    const { core, principal } = this.#o;
+    // Failures are not logged: this runs every second, and the dialogue's other requests report an unreachable queue.
+    const ask = (key: string, name: string): Promise<boolean> =>
+      core.ask(deliveryDomains.ref(key), { kind: 'keepAlive', dialogue: name } as const, { principal }).then(
+        ({ isOpen }) => isOpen,
+        () => true,
+      );
+    loan?.keepAlive((place) => ask(siteOf(queue), place));
+    return await ask(queue, dialogue);
+  }
+
+  /** Asks whether the final dot may be sent, and has that recorded if the job requires it. Never throws. */
+  async requestDot({ queue }: Begun, job: Job): Promise<DotAnswer> {
+    const { core, clock, limits, principal, log, isStopping } = this.#o;
     const untilMs = clock.monotonicMs() + limits.confirmMsMax;
     for (;;) {
       try {
-        const query = { kind: 'confirm', itemId, attemptId } as const;
-        return (await core.query(deliveryDomains.ref(queue), query, { principal })).go;
+        return (await mayDotBeSent(core, queue, job, { principal })) ? 'go' : 'handBack';
       } catch (error) {
-        if (!errorData(error).transient || clock.monotonicMs() >= untilMs || isStopping()) return false;
+        if (!errorData(error).transient) {
+          log.warn(
+            { domain: queue, messageId: job.mailId, err: error },
+            'the queue rejected the record of a final dot',
+          );
+          return 'defer';
+        }
+        if (clock.monotonicMs() >= untilMs || isStopping()) return 'handBack';
       }
       await this.#pause(limits.repeatMsMin);
     }

@@ -48,6 +48,7 @@ export class Session {
   #alarmAtMs = 0;
   #heardMs: number;
   #cancelAlarm: (() => void) | null = null;
+  #cancelExtraTime: (() => void) | null = null;
   #end: Reply | null = null;
   #onDrain: (() => void) | null = null;
   #corks = 0;
@@ -145,6 +146,7 @@ export class Session {
     if (this.#end !== null) return;
     this.#end = why;
     this.#cancelAlarm?.();
+    this.#cancelExtraTime?.();
     this.#socket.destroy();
     for (const { resolve } of this.#expected.splice(0)) resolve(why);
     this.#onDrain?.();
@@ -175,6 +177,7 @@ export class Session {
       return;
     }
     this.#expected.shift();
+    this.#cancelExtraTime?.();
     if (next !== undefined) this.#watch(next.msMax);
     head.resolve(reply);
     // RFC 5321 §3.8: the server closes the connection, whatever it was asked.
@@ -198,7 +201,21 @@ export class Session {
       if (this.#expected.length === 0) return;
       const leftMs = this.#lateAtMs - this.#clock.monotonicMs();
       if (leftMs > 0) this.#alarmIn(leftMs);
-      else this.end(noReply('4.4.2', 'timed out waiting for a reply'));
+      else this.#timeOut(-leftMs);
     });
+  }
+
+  /**
+   * After a pause, timers fire before sockets are read, and the command may not even have left before the pause. So the reply gets
+   * back the time by which the alarm was late, and the socket is read once more.
+   */
+  #timeOut(overdueMs: number): void {
+    const [awaited] = this.#expected;
+    const endIfUnanswered = (): void => {
+      if (this.#expected[0] === awaited) this.end(noReply('4.4.2', 'timed out waiting for a reply'));
+    };
+    const extraMs = Math.min(overdueMs, this.#limits.afterPauseMsMax);
+    // Not the alarm itself: a reply that arrives meanwhile sets a new one for the next reply.
+    this.#cancelExtraTime = this.#clock.after(extraMs, () => this.#clock.soon(endIfUnanswered));
   }
 }

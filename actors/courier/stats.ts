@@ -39,6 +39,8 @@ export interface CourierStats {
   readonly domainsWaiting: number;
   /** Reports that wait here or are being written. */
   readonly reportsInHand: number;
+  /** Messages whose final dot was requested or sent, and whose result is not committed yet. */
+  readonly openDots: number;
   readonly counts: CourierCounts;
 }
 
@@ -49,6 +51,7 @@ export function flatStats({
   domainsServed,
   domainsWaiting,
   reportsInHand,
+  openDots,
 }: CourierStats): EdgeStats {
   const { attempts, deferrals, reports, attemptSeconds, outboundSeconds } = counts;
   return flatCounts<typeof courierMetrics>({
@@ -65,6 +68,7 @@ export function flatStats({
         ['waiting', domainsWaiting],
       ],
       ringpost_courier_reports: reportsInHand,
+      ringpost_courier_unconfirmed: openDots,
     },
   });
 }

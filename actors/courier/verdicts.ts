@@ -31,5 +31,5 @@ export function uniformResult(
   );
 }
 
-/** Of a mail that was not begun by then nothing is said: it is the next courier's. */
-export const stopping = noReply('4.3.2', 'not attempted: this node is shutting down');
+/** Ends a dialogue whose messages go back to the queue. It is reported only for a message whose final dot was sent. */
+export const stopping = noReply('4.3.2', 'this node is shutting down');

@@ -9,7 +9,9 @@ import type { ActorKind, View } from '../../runtime/actor/actor.ts';
 import { Continue } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import { control } from './control.ts';
+import { keepAlive } from './dialogues.ts';
 import { enqueue } from './enqueue.ts';
+import { recordDot } from './fence.ts';
 import { forget, forgetPrints, forgetTimer } from './memory.ts';
 import { renew, settle } from './progress.ts';
 import type {
@@ -30,6 +32,8 @@ const commands: CommandTable<Queue, DeliveryDomainCommand, DeliveryDomainAnswers
   enqueue: (queue, { message, recipients }) => enqueue(queue, message, recipients, true),
   begin,
   finish,
+  recordDot,
+  keepAlive,
   renew,
   settle,
   lend,
@@ -103,6 +107,7 @@ function wake(queue: Queue): void {
 /** Whether somebody has to be told of work that is there: not while the courier that asks goes on with it. */
 function leavesWork(command: DeliveryDomainCommand, answer: unknown): boolean {
   if (command.kind === 'finish') return (answer as Work).dialogue === null;
+  if (command.kind === 'recordDot' || command.kind === 'keepAlive') return false;
   return command.kind !== 'reported' && !(answer instanceof Continue);
 }
 

@@ -4,13 +4,13 @@
  * Each is written to the in-doubt ledger, and then retried, held or dropped according to the policy.
  */
 import { expire, isTooOld, retryMs } from './expiry.ts';
+import { fence, isFenceable } from './fence.ts';
 import { enterLedger } from './memory.ts';
-import type { CourierId, DeliveryPolicy, InDoubtEntry } from './protocol.ts';
+import type { DeliveryPolicy, InDoubtEntry } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
-import { type DialogueRow, dialogueKey } from './rows.ts';
 
 /** Looked at in one turn; more than a turn may work through (`Queue.mayGoOn`). */
-const attemptsPerTurnMax = 1_000;
+export const attemptsPerTurnMax = 1_000;
 
 export interface Doubt {
   readonly cause: InDoubtEntry['cause'];
@@ -71,53 +71,25 @@ const causes: Readonly<Record<InDoubtEntry['cause'], string>> = {
   noReply: 'the connection closed after the message was sent but before it was confirmed',
 };
 
-/** Attempts whose time is up. */
+/** Ends the attempts whose lease is over. */
 export function timeOut(queue: Queue, policy: DeliveryPolicy): void {
   const { turn, head } = queue;
   if (head.attempting === 0) return;
   for (const { id } of queue.earliest('a', attemptsPerTurnMax, turn.nowMs)) {
-    if (!doubtAll(queue, id, 'timeout', policy)) return;
+    const item = queue.item(id);
+    if (item !== null && !abandon(queue, item, 'timeout', policy)) return;
   }
 }
 
-/** It has its place for as long as its attempts have. */
-export function keepDialogue(
-  { turn }: Queue,
-  dialogue: string,
-  courier: CourierId,
-  { attemptTimeoutMs }: DeliveryPolicy,
-  inHand: number,
-): void {
-  turn.put(dialogueKey(dialogue), { courier, untilMs: turn.nowMs + attemptTimeoutMs, inHand } satisfies DialogueRow);
-}
-
-/** Dialogues whose courier is gone, and those whose time is up. */
-export function endLostDialogues(queue: Queue, courier: CourierId | null, policy: DeliveryPolicy): void {
-  const { turn, head } = queue;
-  if (head.dialogues === 0) return;
-  const lost = new Set<string>();
-  for (const { key, value } of turn.range<DialogueRow>({ prefix: ['g'], limit: attemptsPerTurnMax })) {
-    const isOld = courier !== null && value.courier.node === courier.node && value.courier.start !== courier.start;
-    if (isOld) lost.add(String(key[1]));
-    // Of a courier that is gone too, the slot is held until then: the remote server may not know of its end.
-    if (value.untilMs > turn.nowMs) continue;
-    turn.delete(dialogueKey(String(key[1])));
-    head.dialogues--;
-  }
-  if (lost.size === 0 || head.attempting === 0) return;
-  for (const { id: itemId } of queue.earliest('a', attemptsPerTurnMax)) {
-    const dialogue = queue.item(itemId)?.state.attempt?.dialogue;
-    if (dialogue === undefined || !lost.has(dialogue)) continue;
-    if (!doubtAll(queue, itemId, 'courierLost', policy)) return;
-  }
-}
-
-/** False: the turn has done enough, and the next one goes on. */
-function doubtAll(queue: Queue, itemId: string, cause: 'timeout' | 'courierLost', policy: DeliveryPolicy): boolean {
-  const item = queue.item(itemId);
-  if (item === null || item.state.state !== 'attempting') return true;
+/**
+ * Ends a running attempt without a result. It is in doubt unless it certainly sent no final dot.
+ * @returns false when the turn is full, and the attempt is left to the next one
+ */
+export function abandon(queue: Queue, item: Item, cause: 'timeout' | 'courierLost', policy: DeliveryPolicy): boolean {
+  if (item.state.state !== 'attempting') return true;
   if (!queue.mayGoOn(item)) return false;
   const positions = queue.left(item).map(([position]) => position);
-  enterDoubt(queue, item, { cause, mx: null, positions, policy });
+  if (isFenceable(item)) fence(queue, item, policy);
+  else enterDoubt(queue, item, { cause, mx: null, positions, policy });
   return true;
 }

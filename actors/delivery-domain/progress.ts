@@ -15,8 +15,9 @@ export function renew(queue: Queue, { dialogue, attempts, leaseMs }: Command<'re
   const { turn } = queue;
   const untilMs = turn.nowMs + leaseMs;
   const open = turn.get<DialogueRow>(dialogueKey(dialogue));
-  if (open === undefined) return { attemptIds: [] };
-  if (open.untilMs < untilMs) turn.put(dialogueKey(dialogue), { ...open, untilMs } satisfies DialogueRow);
+  // A dialogue that has lapsed has no slot, but may still wait for the reply to a final dot.
+  if (open !== undefined && open.untilMs < untilMs)
+    turn.put(dialogueKey(dialogue), { ...open, untilMs } satisfies DialogueRow);
   const attemptIds: string[] = [];
   for (const ref of attempts) {
     const item = running(queue, ref);
@@ -47,7 +48,8 @@ export function settle(queue: Queue, { result }: Command<'settle'>): DeliveryDom
   return { go: true };
 }
 
-function running(queue: Queue, { itemId, attemptId }: AttemptRef): Item | null {
+/** Returns the item if this attempt of it is still running. */
+export function running(queue: Queue, { itemId, attemptId }: AttemptRef): Item | null {
   const item = queue.item(itemId);
   return item?.state.state === 'attempting' && item.state.attempt?.id === attemptId ? item : null;
 }

@@ -6,9 +6,10 @@
  *                                   |            ^ announce: there is something to do
  *                                   +-- reports --> courier writes DSNs, which are ordinary mail
  *
- * A courier requests work with `begin`; the attempts are committed before the response is sent. It calls `confirm` before each
- * final dot, and reports results with `finish`, which also returns the next messages. An unfinished attempt enters the in-doubt
- * ledger when its lease ends or its courier has restarted. A long attempt extends its lease (`renew`) and reports finished
+ * A courier requests work with `begin`; the attempts are committed before the response is sent. It commits `recordDot` before each
+ * final dot, and reports results with `finish`, which also returns the next messages. If the courier is lost, an attempt without
+ * the dot record is fenced and retried at once. One with the record enters the in-doubt ledger when its lease ends or its courier
+ * has restarted. A long attempt keeps its dialogue open (`keepAlive`), extends its lease (`renew`) and reports finished
  * recipients before it tries another server (`settle`).
  */
 import { type BodyRef, defineActor } from '../../runtime/actor/actor.ts';
@@ -25,6 +26,8 @@ export interface CourierId {
   readonly node: string;
   /** Differs at every start. */
   readonly start: string;
+  /** The courier obeys `Job.needsDotRecord` and sends `keepAlive`. Absent for older couriers. */
+  readonly recordsDots?: boolean;
 }
 
 /** What holds for the domain now. A handler cannot ask the settings, so whoever asks says it. */
@@ -67,6 +70,13 @@ export interface Job {
   readonly route: string | null;
   /** Name of the addresses that it is sent from, for whichever courier does it; null: the usual one. */
   readonly source: string | null;
+  /**
+   * The final dot may be sent only after `recordDot` has agreed, even if a later leader does not know that command.
+   * Absent in the jobs of an older leader, which use `confirm`.
+   */
+  readonly needsDotRecord?: boolean;
+  /** Earlier attempts in a row that were fenced. Absent when there were none. */
+  readonly fences?: number;
 }
 
 export type AttemptRef = Pick<Job, 'itemId' | 'attemptId'>;
@@ -168,6 +178,10 @@ export type DeliveryDomainCommand =
       readonly attempts: readonly AttemptRef[];
       readonly leaseMs: number;
     }
+  /** Records that the final dot is about to be sent. Older leaders refuse this command and `keepAlive` with `unknownCommand`. */
+  | ({ readonly kind: 'recordDot' } & AttemptRef)
+  /** Reports that the courier of a dialogue (or of a place lent by a site) is still working. */
+  | { readonly kind: 'keepAlive'; readonly dialogue: string }
   /** Records the delivered and failed recipients of an attempt that continues for the others. */
   | { readonly kind: 'settle'; readonly result: AttemptResult }
   /**
@@ -261,7 +275,7 @@ export interface QueueSummary {
 export const oldestLooksMax = 64;
 
 export type DeliveryDomainQuery =
-  /** True while the attempt is begun and nobody called it back: asked right before the final dot. */
+  /** True while the attempt is running. Replaces `recordDot` for a job without `needsDotRecord`. */
   | { readonly kind: 'confirm'; readonly itemId: ItemId; readonly attemptId: string }
   | { readonly kind: 'items'; readonly after: ItemId | null; readonly limit: number }
   | { readonly kind: 'item'; readonly itemId: ItemId }
@@ -299,6 +313,10 @@ export interface DeliveryDomainAnswers {
   renew: { readonly attemptIds: readonly string[] };
   /** False: nothing was recorded, and the courier must end the attempt with `finish`. */
   settle: { readonly go: boolean };
+  /** False: the attempt was fenced or has ended, and the dot must not be sent. */
+  recordDot: { readonly go: boolean };
+  /** False: the queue has closed the dialogue, and its attempts without a dot record will be refused. */
+  keepAlive: { readonly isOpen: boolean };
   /** `place` null: none, or no longer. */
   lend: { readonly place: string | null; readonly mails: number };
   reported: Record<string, never>;

@@ -1,6 +1,8 @@
 /** Applies the per-recipient results of an attempt to its queue item. */
+import { takeFromDialogue } from './dialogues.ts';
 import { enterDoubt } from './doubt.ts';
 import { expire, isTooOld, retryMs, type Settled, warnOfDelay } from './expiry.ts';
+import { isFenceable } from './fence.ts';
 import { forgetMail } from './memory.ts';
 import type { AttemptResult, DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
@@ -10,16 +12,36 @@ import type { StateRow } from './rows.ts';
 const replyCharactersMax = 300;
 
 /**
- * A result of an attempt that is not known (any more) changes nothing; one that comes late still counts.
- * @returns whether the attempt was in hand until now
+ * Applies a result. That of a fenced or unknown attempt changes nothing. That of an attempt in doubt still counts.
+ * @returns whether the attempt was running until now
  */
 export function takeResult(queue: Queue, result: AttemptResult, policy: DeliveryPolicy): boolean {
   const item = queue.item(result.itemId);
-  if (item === null || item.state.attempt?.id !== result.attemptId) return false;
+  if (item === null) return false;
+  if (item.state.attempt?.id !== result.attemptId) {
+    if (item.state.doubted?.includes(result.attemptId) === true) takeOvertakenResult(queue, item, result);
+    return false;
+  }
   const wasInHand = item.state.state === 'attempting';
   if (result.recipients.length === 0) putBack(queue, item);
   else endAttempt(queue, item, result, policy);
   return wasInHand;
+}
+
+/**
+ * Applies the deliveries of an attempt in doubt whose retry has already begun, and cancels that retry if it has sent no dot.
+ * Failures are left to the retry, which may deliver what a bounce would call undeliverable.
+ */
+function takeOvertakenResult(queue: Queue, item: Item, result: AttemptResult): void {
+  const recipients = result.recipients.filter(({ outcome }) => outcome === 'delivered');
+  const left = positionsOf(settleFinal(queue, item, { ...result, recipients })('deferred'));
+  if (left.length === queue.left(item).length) return;
+  const { state, attempt } = item.state;
+  const isCancelled = state === 'attempting' && (left.length === 0 || isFenceable(item));
+  if (isCancelled) takeFromDialogue(queue, attempt!.dialogue);
+  if (left.length === 0) queue.remove(item);
+  else if (isCancelled) queue.change(item, { state: 'queued', attempt: null, dueMs: queue.turn.nowMs, left });
+  else queue.change(item, { left });
 }
 
 function endAttempt(queue: Queue, item: Item, result: AttemptResult, policy: DeliveryPolicy): void {
@@ -75,9 +97,11 @@ function goOn(
     else defer(queue, item, deferred, policy);
     return;
   }
-  // Those of whom nobody knows go their own way; the others are merely late.
-  if (deferred.length > 0) deferApart(queue, item, deferred, policy);
-  enterDoubt(queue, item, { cause: 'noReply', mx, positions: positionsOf(inDoubt), policy });
+  // Deferred recipients become an item of their own, unless the late result of an earlier attempt must still find them here.
+  const staysTogether = item.state.doubted !== undefined && policy.inDoubt === 'retry';
+  if (deferred.length > 0 && !staysTogether) deferApart(queue, item, deferred, policy);
+  const positions = positionsOf(staysTogether ? [...inDoubt, ...deferred] : inDoubt);
+  enterDoubt(queue, item, { cause: 'noReply', mx, positions, policy });
 }
 
 const positionsOf = (settled: readonly Settled[]): number[] =>
@@ -122,6 +146,7 @@ function deferredState(queue: Queue, item: Item, left: readonly Settled[], polic
     left: positionsOf(left),
     lastReply: replyText(left[0]!.result),
     isWarned: warnOfDelay(queue, item, left, policy),
+    ...(item.state.fences === undefined ? {} : { fences: 0 }),
   };
 }
 

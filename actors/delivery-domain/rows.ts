@@ -64,6 +64,10 @@ export interface HeadRow {
   readonly from: Readonly<Record<BusyIndex, number>>;
   /** Queues that wait for a place or a permit of this one. Left out: none does, as nearly always. */
   readonly waiting?: readonly string[];
+  /** No dialogue lapses before this time (`dialogues.ts`). Meaningless while no dialogue is open. */
+  readonly lapseMs?: number;
+  /** Each dialogue holds only one message, because the servers are slow or messages were fenced. */
+  readonly isOneAtATime?: boolean;
 }
 
 /** Indexes by time from whose front every attempt takes rows: `dueKey`, `attemptKey`. */
@@ -100,6 +104,8 @@ export interface AttemptRow {
   readonly dialogue: string;
   readonly begunMs: number;
   readonly untilMs: number;
+  /** Absent if an older courier or leader began the attempt. Its final dot may then be sent at any time. */
+  readonly dot?: 'unsent' | 'recorded';
 }
 
 export interface StateRow {
@@ -116,6 +122,10 @@ export interface StateRow {
   readonly isWarned: boolean;
   /** Dropped by an operator: gone at that time; `state` is held meanwhile. */
   readonly droppedUntilMs: number | null;
+  /** Attempts that were fenced since the last one with a result. */
+  readonly fences?: number;
+  /** Ids of the latest attempts that ended in doubt and were followed by another. Their results still count. */
+  readonly doubted?: readonly string[];
 }
 
 export function countedAs({ state, droppedUntilMs }: StateRow): QueueState {
@@ -128,6 +138,9 @@ export interface DialogueRow {
   readonly untilMs: number;
   /** Mails that it was given and has told nothing of. */
   readonly inHand: number;
+  /** How long its courier may be silent, and when that time ends. Absent for a courier that sends no `keepAlive`. */
+  readonly silenceMs?: number;
+  readonly lapseMs?: number;
 }
 
 export type ReportRow = Report;

@@ -4,7 +4,7 @@
  * Loans and the site's own use count against the same limits. A slot that is not returned is freed when its lease ends. A
  * refused borrower is notified when capacity is free. Couriers request the loan before they ask the borrower for mail.
  */
-import { keepDialogue } from './doubt.ts';
+import { closeDialogue, keepDialogue } from './dialogues.ts';
 import {
   type DeliveryDomainAnswers,
   type DeliveryDomainCommand,
@@ -32,13 +32,10 @@ export function lend(queue: Queue, command: Lend): DeliveryDomainAnswers['lend']
   // One that gets no more mail may have some in hand.
   if (mails > 0 || (isOpen && mailsMax > 0)) {
     if (!isOpen) head.dialogues++;
-    keepDialogue(queue, place, courier, policy, mails);
+    keepDialogue(queue, place, { courier, policy, inHand: mails });
     return { place, mails };
   }
-  if (isOpen) {
-    turn.delete(dialogueKey(place));
-    head.dialogues--;
-  }
+  if (isOpen) closeDialogue(queue, place);
   return { place: null, mails: 0 };
 }
 

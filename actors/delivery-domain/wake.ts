@@ -37,6 +37,7 @@ export function nextWakeMs(queue: Queue): number | null {
   };
   const [attempt] = head.attempting > 0 ? queue.earliest('a', 1) : [];
   if (attempt !== undefined) times.push(attempt.timeMs);
+  if (head.dialogues > 0 && head.lapseMs !== undefined) times.push(head.lapseMs);
   const dropped = head.dropped > 0 ? first('x') : null;
   if (dropped !== null) times.push(dropped);
   if (head.queued + head.inDoubt > 0 && !head.isPaused) {
@@ -72,10 +73,16 @@ export function takePermit(queue: Queue, policy: DeliveryPolicy): boolean {
   return true;
 }
 
+/** Whether a dialogue may have lapsed. Only the request of a courier ends such a dialogue. */
+export function mayHaveLapsed({ head, turn }: Queue): boolean {
+  return head.dialogues > 0 && head.lapseMs !== undefined && head.lapseMs <= turn.nowMs;
+}
+
 /** Whether a courier would get something to do now. */
 export function hasWorkNow(queue: Queue): boolean {
   const { head, turn } = queue;
   if (queue.isBehind) return false;
+  if (mayHaveLapsed(queue)) return true;
   if (head.reports > 0) {
     const [report] = turn.range({ prefix: ['e'], limit: 1 });
     if (report !== undefined && Number(report.key[1]) <= turn.nowMs) return true;

@@ -5,7 +5,8 @@
  * domain is probed with one connection and one message at a time.
  */
 import { age } from './age.ts';
-import { endLostDialogues, keepDialogue, timeOut } from './doubt.ts';
+import { closeDialogue, endLostDialogues, keepDialogue } from './dialogues.ts';
+import { timeOut } from './doubt.ts';
 import { retryMs } from './expiry.ts';
 import { forgetMail } from './memory.ts';
 import type {
@@ -20,12 +21,16 @@ import type {
 import type { Item, Queue } from './queue.ts';
 import { dueReports } from './reports.ts';
 import { takeResult } from './results.ts';
-import { type DialogueRow, dialogueKey } from './rows.ts';
-import { mayTryAtMs, takePermit } from './wake.ts';
+import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
+import { mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
 
 const mailsPerAskMax = 100;
 /** Dropped items that one turn ends. */
 const droppedPerTurnMax = 50;
+/** When a delivery takes this long, a waiting message is better served by another connection than by a batch. */
+const slowDeliveryMs = 2_000;
+/** Earlier attempts in doubt whose late results an item still recognises. */
+const doubtedMax = 4;
 
 type Begin = DeliveryDomainCommand & { readonly kind: 'begin' };
 type Finish = DeliveryDomainCommand & { readonly kind: 'finish' };
@@ -40,10 +45,10 @@ export function begin(queue: Queue, { courier, policy, mailsMax }: Begin): Work 
   const mayOpen = !head.isPaused && !isFull();
   if (!mayOpen) return { dialogue: null, jobs: [], reports: dueReports(queue, policy) };
   const dialogue = turn.newId();
-  const jobs = takeJobs(queue, dialogue, policy, isProbe ? 1 : mailsMax);
+  const jobs = takeJobs(queue, dialogue, courier, policy, isProbe ? 1 : batchMax(queue, mailsMax, 0));
   if (jobs.length > 0) {
     head.dialogues++;
-    keepDialogue(queue, dialogue, courier, policy, jobs.length);
+    keepDialogue(queue, dialogue, { courier, policy, inHand: jobs.length, jobs });
   }
   return { dialogue: jobs.length === 0 ? null : dialogue, jobs, reports: dueReports(queue, policy) };
 }
@@ -53,21 +58,32 @@ export function finish(queue: Queue, { courier, policy, dialogue, results, mails
   let told = 0;
   for (const result of results) if (takeResult(queue, result, policy)) told++;
   noteReach(queue, results, policy);
+  notePace(queue, results);
   if (mayBeDue(queue, courier)) keepHouse(queue, courier, policy);
   came(queue, courier, policy, true);
   const open = turn.get<DialogueRow>(dialogueKey(dialogue));
   if (open === undefined) return { dialogue: null, jobs: [], reports: dueReports(queue, policy) };
   const goesOn =
     mailsMax > 0 && !queue.isBehind && !head.isPaused && head.unreached === 0 && head.dialogues <= policy.concurrency;
-  const jobs = goesOn ? takeJobs(queue, dialogue, policy, mailsMax) : [];
-  // Results may be told while others of the dialogue are still being sent: it keeps its slot until the last.
-  const inHand = Math.max(0, open.inHand - told) + jobs.length;
-  if (inHand > 0) keepDialogue(queue, dialogue, courier, policy, inHand);
-  else {
-    turn.delete(dialogueKey(dialogue));
-    head.dialogues--;
-  }
+  // Results may arrive while other messages of the dialogue are still being sent. It keeps its slot until the last one.
+  const held = Math.max(0, open.inHand - told);
+  const jobs = goesOn ? takeJobs(queue, dialogue, courier, policy, batchMax(queue, mailsMax, held)) : [];
+  const inHand = held + jobs.length;
+  if (inHand === 0) closeDialogue(queue, dialogue);
+  else keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, ...(held > 0 ? { before: open } : {}) });
   return { dialogue: inHand === 0 ? null : dialogue, jobs, reports: dueReports(queue, policy) };
+}
+
+/** Returns how many messages a dialogue that still holds `held` may get. */
+function batchMax({ head }: Queue, mailsMax: number, held: number): number {
+  return head.isOneAtATime === true ? Math.min(mailsMax, 1 - held) : mailsMax;
+}
+
+function notePace({ head }: Queue, results: readonly AttemptResult[]): void {
+  const deliveries = results.filter(({ recipients }) => recipients.some(({ outcome }) => outcome === 'delivered'));
+  if (deliveries.length === 0) return;
+  if (deliveries.every(({ tookMs }) => tookMs >= slowDeliveryMs)) head.isOneAtATime = true;
+  else delete head.isOneAtATime;
 }
 
 /** @param takesMail else it cannot have any now, and its site will say when */
@@ -82,8 +98,9 @@ function came({ head }: Queue, courier: CourierId, policy: DeliveryPolicy, takes
  * each time took four ranges a command, a tenth of what a delivery cost. A dialogue whose time is up is looked for when there
  * is no room for another.
  */
-function mayBeDue({ head, turn }: Queue, courier: CourierId): boolean {
-  const isNews = head.courierStart !== courier.start || head.unreached > 0;
+function mayBeDue(queue: Queue, courier: CourierId): boolean {
+  const { head, turn } = queue;
+  const isNews = head.courierStart !== courier.start || head.unreached > 0 || mayHaveLapsed(queue);
   return isNews || head.wakeMs === null || head.wakeMs <= turn.nowMs;
 }
 
@@ -111,7 +128,7 @@ export function endDrops(queue: Queue): void {
   if (due.length === droppedPerTurnMax) queue.isBehind = true;
 }
 
-function takeJobs(queue: Queue, dialogue: string, policy: DeliveryPolicy, mailsMax: number): Job[] {
+function takeJobs(queue: Queue, dialogue: string, courier: CourierId, policy: DeliveryPolicy, mailsMax: number): Job[] {
   const { turn } = queue;
   if (mayTryAtMs(queue) > turn.nowMs) return [];
   const limit = Math.min(mailsMax, mailsPerAskMax);
@@ -121,22 +138,26 @@ function takeJobs(queue: Queue, dialogue: string, policy: DeliveryPolicy, mailsM
     const item = queue.item(id);
     if (item === null) continue;
     if (!takePermit(queue, policy)) break;
-    const attemptId = turn.newId();
     const times = { begunMs: turn.nowMs, untilMs: turn.nowMs + policy.attemptTimeoutMs };
-    const attempt = { id: attemptId, dialogue, ...times };
-    queue.change(item, { state: 'attempting', dueMs: null, attempt });
-    jobs.push(jobOf(queue, item, attemptId, policy.source));
+    const dot = courier.recordsDots === true ? ({ dot: 'unsent' } as const) : {};
+    const attempt: AttemptRow = { id: turn.newId(), dialogue, ...times, ...dot };
+    // A waiting item has an attempt only if that attempt ended in doubt.
+    const { attempt: earlier, doubted = [] } = item.state;
+    const remembered = earlier === null ? {} : { doubted: [...doubted, earlier.id].slice(-doubtedMax) };
+    queue.change(item, { state: 'attempting', dueMs: null, attempt, ...remembered });
+    jobs.push(jobOf(queue, item, attempt, policy.source));
   }
   return jobs;
 }
 
-function jobOf(queue: Queue, item: Item, attemptId: string, source: string | null): Job {
+function jobOf(queue: Queue, item: Item, { id: attemptId, dot }: AttemptRow, source: string | null): Job {
   const { message, enqueuedMs } = item.row;
   const { mailId, body, prefix, envelope, dsn, smtpUtf8 } = message;
   const mail = { mailId, body, prefix, envelope, dsn, smtpUtf8 };
   const recipients = queue.left(item).map(([, recipient]) => recipient);
-  const { attempts, route } = item.state;
-  return { itemId: item.id, attemptId, ...mail, recipients, attempts, enqueuedMs, route, source };
+  const { attempts, route, fences = 0 } = item.state;
+  const fencing = { ...(dot === undefined ? {} : { needsDotRecord: true }), ...(fences === 0 ? {} : { fences }) };
+  return { itemId: item.id, attemptId, ...mail, recipients, attempts, enqueuedMs, route, source, ...fencing };
 }
 
 /** A domain of which no server answered rests; the first answer, of whatever kind, ends that. */

@@ -45,6 +45,7 @@ export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
       name: 'courier',
       entry: new URL('../courier/worker.ts', import.meta.url),
       config: () => courierWorkerConfig(facts.config),
+      finishMsMax: facts.config.shutdown.graceMs,
     },
   ];
 }

@@ -1,6 +1,7 @@
 /** The client traffic of a node, as `ringpost status` shows it. */
 import type { Edges } from '../../runtime/node/edges.ts';
 import { flatName } from '../../runtime/observe/flat-counts.ts';
+import type { courierMetrics } from '../courier/metrics.ts';
 import type { edgeMetrics } from './metrics.ts';
 
 export interface Traffic {
@@ -17,6 +18,13 @@ type Metrics = typeof edgeMetrics;
 const sessions: keyof Metrics['gauges'] = 'ringpost_sessions';
 const accepted: keyof Metrics['counters'] = 'ringpost_mails_accepted_total';
 const refused: keyof Metrics['counters'] = 'ringpost_mails_refused_total';
+
+const unconfirmed: keyof (typeof courierMetrics)['gauges'] = 'ringpost_courier_unconfirmed';
+
+/** Returns the number of outbound messages that would be in doubt if the process ended now. */
+export async function readUnconfirmed(edges: Pick<Edges, 'stats'>): Promise<number> {
+  return (await edges.stats('courier'))[flatName(unconfirmed, '')] ?? 0;
+}
 
 export async function readTraffic(edges: Pick<Edges, 'stats'>): Promise<Traffic> {
   const [smtp, all] = await Promise.all([edges.stats('smtp'), edges.stats('')]);

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { nodeId, shardId } from '../../runtime/base/ids.ts';
 import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
+import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { clusterApi } from './api.ts';
 
 const expiresMsMax = 30 * 24 * 3_600_000;
@@ -41,6 +42,14 @@ export const memberOrder = adminRow({
   run: ({ core }, args) => clusterApi.orderMembers.call(core, args),
 });
 
+export const drainStatus = adminRow({
+  name: 'drain-status',
+  permission: 'cluster.write',
+  summary: 'Count the sent messages that remote servers have not confirmed to this node yet',
+  args: z.strictObject({}),
+  run: ({ core }) => drainProgress.call(core, undefined),
+});
+
 export const clusterPromote = adminRow({
   name: 'cluster-promote',
   permission: 'cluster.write',
@@ -65,6 +74,7 @@ export const endpoints: readonly AdminRow[] = [
   clusterReport,
   joinTokenCreate,
   memberOrder,
+  drainStatus,
   clusterPromote,
   authorityChange,
 ];

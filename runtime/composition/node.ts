@@ -1,7 +1,7 @@
 /** Connects the runtime, the cluster and the mail subsystems into one node. */
 import { queueReadings } from '../../actors/delivery-domain/queue-readings.ts';
 import { clientListeners } from '../../actors/edge/config.ts';
-import { readTraffic } from '../../actors/edge/traffic.ts';
+import { readTraffic, readUnconfirmed } from '../../actors/edge/traffic.ts';
 import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import { replicationValuesOf } from '../../actors/settings/replication.ts';
 import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
@@ -11,6 +11,7 @@ import { NodeCluster } from '../../cluster/node/node-cluster.ts';
 import { systemClock } from '../base/clock.ts';
 import { assertLimits } from '../base/limits.ts';
 import type { LoadedConfig } from '../config/load.ts';
+import { drainProgress } from '../lifecycle/drain-progress.ts';
 import { exitOnFatalError, type ManagedNode } from '../lifecycle/node-process.ts';
 import { ShutdownRequest } from '../lifecycle/shutdown-request.ts';
 import { Node, type NodeOptions } from '../node/node.ts';
@@ -78,7 +79,14 @@ export function composeNode({
       });
       return topics;
     },
-    inspections: () => opened!.inspections,
+    inspections: () =>
+      new Map([
+        ...opened!.inspections,
+        drainProgress.handledBy(async () => ({
+          unconfirmed: await readUnconfirmed(edges),
+          graceMs: config.shutdown.graceMs,
+        })),
+      ]),
     readings(core) {
       const queues = queueReadings(core, systemClock, log);
       return { read: async () => ({ ...(await queues.read()), ...opened!.readings() }), close: () => queues.close() };
@@ -90,7 +98,10 @@ export function composeNode({
     node,
     shutdown,
     // Other nodes take over leadership first, so that the open sessions can finish.
-    beforeStop: () => opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' }),
+    async beforeStop() {
+      opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
+      await edges.finishWork();
+    },
     afterStop: () => unfollowSettings(),
   };
 }

@@ -11,8 +11,8 @@ import { signalled } from './signals.ts';
 export interface ManagedNode {
   readonly node: { start(): Promise<void>; stop(): Promise<void> };
   readonly shutdown: ShutdownRequest;
-  /** Called when a stop is requested, before the node stops. */
-  readonly beforeStop: () => void;
+  /** Called when a stop is requested, and awaited before the node stops. Never rejects. */
+  readonly beforeStop: () => Promise<void>;
   /** Called after the node has stopped or has failed to start. */
   readonly afterStop: () => void;
 }
@@ -45,10 +45,10 @@ export async function runUntilStopped({
   ready,
 }: NodeRun): Promise<void> {
   let isStopRequested = false;
-  const stopped = Promise.race([signalled(log, systemClock), shutdown.requested]).then(() => {
+  const stopped = Promise.race([signalled(log, systemClock), shutdown.requested]).then(async () => {
     isStopRequested = true;
-    beforeStop();
-    return node.stop();
+    await beforeStop();
+    await node.stop();
   });
   try {
     await node.start();

@@ -10,6 +10,8 @@ export interface EdgeSpec {
   readonly entry: URL;
   /** Asked at each start of the worker. */
   readonly config: () => unknown;
+  /** Set for a worker that `finishWork` stops ahead of the others, with this grace period. */
+  readonly finishMsMax?: number;
 }
 
 export type EdgeShared = Omit<SupervisorOptions, 'name' | 'entry' | 'config'>;
@@ -17,8 +19,12 @@ export type EdgeShared = Omit<SupervisorOptions, 'name' | 'entry' | 'config'>;
 export class Edges {
   readonly #supervisors: readonly Supervisor[];
   readonly #counts: ReadonlyMap<Supervisor, WorkerTotals>;
+  readonly #specs: readonly EdgeSpec[];
+  /** Workers that `finishWork` has stopped on purpose. */
+  readonly #finishing = new Set<Supervisor>();
 
   constructor(specs: readonly EdgeSpec[], shared: EdgeShared, metrics: MetricTable) {
+    this.#specs = specs;
     this.#supervisors = specs.map((spec) => new Supervisor({ ...shared, ...spec }));
     this.#counts = new Map(this.#supervisors.map((each) => [each, new WorkerTotals(metrics)]));
   }
@@ -37,6 +43,17 @@ export class Edges {
     throw failed.reason;
   }
 
+  /** Stops the workers whose work may take long to finish. The others keep serving, so the node still answers its operator. */
+  async finishWork(): Promise<void> {
+    const stops = this.#supervisors.map(async (supervisor, at) => {
+      const { finishMsMax } = this.#specs[at]!;
+      if (finishMsMax === undefined || supervisor.status !== 'serving') return;
+      this.#finishing.add(supervisor);
+      await supervisor.stop(finishMsMax);
+    });
+    await Promise.all(stops);
+  }
+
   async stop(graceMs: number): Promise<void> {
     await Promise.all(this.#supervisors.map((each) => each.stop(graceMs)));
   }
@@ -51,7 +68,9 @@ export class Edges {
 
   /** Names of workers that are down at the moment. */
   get down(): readonly string[] {
-    return this.#supervisors.filter(({ status }) => status !== 'serving').map(({ name }) => name);
+    return this.#supervisors
+      .filter((each) => each.status !== 'serving' && !this.#finishing.has(each))
+      .map(({ name }) => name);
   }
 
   get crashCount(): number {

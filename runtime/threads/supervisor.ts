@@ -93,7 +93,9 @@ export class Supervisor implements EdgeControl {
   }
 
   async stats(): Promise<EdgeStats> {
-    return await this.#serving().control.stats();
+    // A worker that is finishing its work still has numbers to show.
+    const worker = this.#status === 'stopping' ? this.#worker : undefined;
+    return await (worker ?? this.#serving()).control.stats();
   }
 
   async reloadCertificate(pem: CertificatePem): Promise<void> {

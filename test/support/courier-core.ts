@@ -24,7 +24,9 @@ export interface TestMail extends Partial<Omit<Job, 'body' | 'recipients'>> {
   readonly text?: string | Uint8Array;
 }
 
-type Command = DeliveryDomainCommand & { readonly kind: 'begin' | 'finish' | 'reported' | 'lend' | 'renew' | 'settle' };
+type Command = DeliveryDomainCommand & {
+  readonly kind: 'begin' | 'finish' | 'reported' | 'lend' | 'renew' | 'settle' | 'recordDot' | 'keepAlive';
+};
 
 export class CourierCore implements CoreApi {
   readonly shardCount = 256;
@@ -37,7 +39,7 @@ export class CourierCore implements CoreApi {
     'queue.allowLocalMx': { value: 'true', isDefault: false },
   };
   #count = 0;
-  /** All commands to delivery domains, in order. */
+  /** All commands to delivery domains except `keepAlive`, in order. */
   readonly commands: { readonly domain: string; readonly command: Command }[] = [];
   readonly results: AttemptResult[] = [];
   readonly reported: string[] = [];
@@ -47,7 +49,9 @@ export class CourierCore implements CoreApi {
   readonly failures = new Map<string, Error[]>();
   /** Thrown as long as it is one; null: the command is taken. */
   refuses: (command: Command) => Error | null = () => null;
-  /** What `confirm` says; true unless told otherwise. */
+  /** The answer to `keepAlive`. */
+  isOpen: () => boolean = () => true;
+  /** The answer to `recordDot` and `confirm`. */
   go: (itemId: string) => boolean | Promise<boolean> = () => true;
   /** That the cluster takes mail for. */
   readonly domains = new Set<string>();
@@ -98,6 +102,7 @@ export class CourierCore implements CoreApi {
         typeof each === 'string' ? { address: each, notify: null, orcpt: null, fingerprint: null } : each,
       ),
       attempts: 0,
+      needsDotRecord: mail.needsDotRecord ?? true,
       enqueuedMs: mail.enqueuedMs ?? systemClock.nowMs(),
       route: mail.route ?? null,
       source: mail.source ?? null,
@@ -146,8 +151,11 @@ export class CourierCore implements CoreApi {
     if (failure !== undefined) throw failure;
     const refusal = this.refuses(command as Command);
     if (refusal !== null) throw refusal;
-    this.commands.push({ domain: ref.key, command: command as Command });
-    return this.#answer(ref.key, command as Command) as never;
+    const asked = command as Command;
+    if (asked.kind === 'keepAlive') return { isOpen: this.isOpen() } as never;
+    this.commands.push({ domain: ref.key, command: asked });
+    if (asked.kind === 'recordDot') return (await this.#allowDot(asked.itemId)) as never;
+    return this.#answer(ref.key, asked) as never;
   }
 
   async query(ref: ActorRef, query: { readonly kind: string; readonly itemId?: string }): Promise<never> {
@@ -158,9 +166,16 @@ export class CourierCore implements CoreApi {
     if (query.kind === 'signingKeys') return { keys: this.signingKeys } as never;
     if (ref.kind === 'settings') return this.#settings as never;
     if (ref.kind === 'local-domain') return { exists: this.domains.has(ref.key) } as never;
-    const itemId = query.itemId ?? '';
+    return (await this.#allowDot(query.itemId ?? '')) as never;
+  }
+
+  async #allowDot(itemId: string): Promise<{ readonly go: boolean }> {
     this.confirms.push(itemId);
-    return { go: await this.go(itemId) } as never;
+    return { go: await this.go(itemId) };
+  }
+
+  setDrained(isDrained: boolean): void {
+    this.#publish('closed', isDrained);
   }
 
   async readBody(key: string, range?: { readonly offset: number; readonly length: number }): Promise<Uint8Array> {
@@ -186,7 +201,7 @@ export class CourierCore implements CoreApi {
     setImmediate(() => this.#topics.get(topic)?.(value));
   }
 
-  #answer(domain: string, command: Command): unknown {
+  #answer(domain: string, command: Exclude<Command, { kind: 'recordDot' | 'keepAlive' }>): unknown {
     if (command.kind === 'reported') {
       this.reported.push(...command.reportIds);
       const left = this.#reports.get(domain) ?? [];

@@ -10,6 +10,7 @@ import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
 import type { ClusterReport } from '../status/report.ts';
+import { waitForOutbound } from './drain-wait.ts';
 import { awayCodes } from './watch.ts';
 import { lookMs, pause, watchOrder, whoLeft } from './member-watch.ts';
 import { formatSpan } from '../status/format.ts';
@@ -52,8 +53,10 @@ async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }:
   notePlan(cli, begun, plan);
   const isWaiting = !isPlan && !input.flag('detach');
   const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
-  await cli.print({ ...answer, isDone: left === 0 }, () => {
+  const unconfirmed = isWaiting && order.kind === 'drain' ? await waitForOutbound(cli) : 0;
+  await cli.print({ ...answer, isDone: left === 0 && unconfirmed === 0 }, () => {
     if (isPlan) return 'Nothing was changed.';
+    if (unconfirmed > 0) return unconfirmedWords(node, unconfirmed);
     return left === null ? 'The operation has started. Follow it with "ringpost cluster status".' : done(node, left);
   });
 }
@@ -125,7 +128,8 @@ export const memberRows: readonly CliRow[] = [
     permission,
     summary: 'Move leadership away and refuse new connections',
     details:
-      'New SMTP sessions get 421 and /readyz returns 503. Open sessions continue, and replicas stay in place. The drain lasts until ' +
+      'New SMTP sessions get 421 and /readyz returns 503. Open sessions continue, and replicas stay in place. The node starts no ' +
+      'outbound attempts, and the command waits up to shutdown.graceMs for replies to messages already sent. The drain lasts until ' +
       '"ringpost undrain" or a restart. Until then the node does not become a leader, even if all other nodes fail. SIGTERM drains a ' +
       'node automatically.',
     options: [dryRun, detach],
@@ -233,6 +237,9 @@ export const memberRows: readonly CliRow[] = [
 
 const stoppedWords = (node: string, left: number): string =>
   `${node} was removed, but ${formatPlural(left, 'shard')} cannot be served or replicated. Start the nodes that are down, or run "ringpost promote".`;
+
+const unconfirmedWords = (node: string, unconfirmed: number): string =>
+  `${node} is drained, but remote servers have not confirmed ${formatPlural(unconfirmed, 'sent message')}. Stopping it now may cause duplicates. To keep waiting, run "ringpost drain" again.`;
 
 const drainedWords = (node: string, left: number): string =>
   left === 0

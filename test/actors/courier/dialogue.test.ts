@@ -251,20 +251,20 @@ void test('what the queue took back is not sent: no dot goes out', async (t) => 
   core.go = (itemId) => itemId !== 'item-1';
   const [held, other] = [1, 2].map(() => core.mail('there.example', { to: 'bob@there.example' }));
   await until(() => core.attemptOf(other!) !== undefined);
-  assert.equal(core.resultOf(held!)?.outcome, 'deferred');
+  assert.deepEqual(core.attemptOf(held!)?.recipients, []);
   assert.equal(core.resultOf(other!)?.outcome, 'delivered');
   assert.equal(server.mails.length, 1);
 });
 
-void test('a core that cannot confirm is asked again, and then nothing is sent', async (t) => {
+void test('a queue that cannot record the dot is asked again, and then nothing is sent', async (t) => {
   const { core, remote } = await courierWorld(t);
   const server = await remote('there.example');
-  core.fail('confirm', tryLater('busy', 'x'), tryLater('busy', 'x'));
+  core.fail('recordDot', tryLater('busy', 'x'), tryLater('busy', 'x'));
   const job = core.mail('there.example', { to: 'bob@there.example' });
   await until(() => core.resultOf(job)?.outcome === 'delivered');
-  core.fail('confirm', ...Array.from({ length: 1_000 }, () => tryLater('busy', 'x')));
+  core.fail('recordDot', ...Array.from({ length: 1_000 }, () => tryLater('busy', 'x')));
   const second = core.mail('there.example', { to: 'bob@there.example' });
-  await until(() => core.resultOf(second)?.outcome === 'deferred');
+  await until(() => core.attemptOf(second)?.recipients.length === 0);
   assert.equal(server.mails.length, 1);
 });
 

@@ -78,7 +78,7 @@ void test('a lost reply to the final dot ends the attempt, at the first MX or a 
 void test('an attempt that the queue took back goes to no other MX', async (t) => {
   const { send, servers, core } = await hosts(t, {}, {});
   core.go = () => false;
-  assert.deepEqual(said(await send('a')), ['a deferred 0']);
+  assert.deepEqual(said(await send('a')), []);
   assert.equal(servers[1]!.connections, 0);
 });
 

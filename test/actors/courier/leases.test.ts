@@ -5,13 +5,13 @@ import { test, type TestContext } from 'node:test';
 import { courierLimits, stepLimits } from '../../../actors/courier/limits.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { courierWorld } from '../../support/courier-world.ts';
-import { FakeClock } from '../../support/fake-clock.ts';
+import { LoopClock } from '../../support/fake-clock.ts';
 import { loopTurns, until } from '../../support/smtp-until.ts';
 
 const minuteMs = 60_000;
 
 async function slowWorld(t: TestContext) {
-  const clock = new FakeClock();
+  const clock = new LoopClock();
   const world = await courierWorld(t, { clock, limits: courierLimits });
   /** Lets the courier talk to the core between the minutes. */
   const pass = async (minutes: number): Promise<void> => {

@@ -111,6 +111,7 @@ void test('all of it crosses the thread', async (t) => {
       ['waiting', 0],
     ],
     ringpost_courier_reports: 0,
+    ringpost_courier_unconfirmed: 0,
   });
   assert.equal(counts.counter('ringpost_attempts_total', 'delivered').value, 1);
   assert.equal(counts.counter('ringpost_deferrals_total', '451 4.7.1').value, 1);

@@ -101,7 +101,7 @@ void test('a result that comes late still counts: nothing is sent twice that is 
   assert.equal(ledger(queue).length, 1, 'the ledger keeps what was in doubt');
 });
 
-void test('a result of an attempt that was followed by another one changes nothing', () => {
+void test('a failure in an attempt that was followed by another one changes nothing', () => {
   const queue = new QueueBench();
   queue.send();
   const old = queue.begin();
