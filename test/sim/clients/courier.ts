@@ -1,6 +1,6 @@
 /**
- * A courier without sockets: asks the delivery domains for work, has each dot confirmed, tells results, writes DSNs. It lives
- * and dies with a machine.
+ * A courier without sockets: asks the delivery domains for work, reports results and writes DSNs. It lives and dies with a machine.
+ * Some couriers behave as those of the release before dot records. `courier-dialogue.ts` runs the attempts.
  */
 import { hash } from 'node:crypto';
 import { type AskSite, Loan } from '../../../actors/courier/loan.ts';
@@ -10,30 +10,26 @@ import {
   type CourierId,
   deliveryDomains,
   type DeliveryPolicy,
-  type Job,
-  type RecipientResult,
   type Report,
   type Work,
 } from '../../../actors/delivery-domain/protocol.ts';
-import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { shareName } from '../oracle/outbound-ledger.ts';
 import type { Life, Machine } from '../world/machine.ts';
 import type { Dice } from '../world/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
+import { asCourier as options, type CourierParts, Died, leaseMs, orNull, SimDialogue } from './courier-dialogue.ts';
 import type { Edge } from './edge.ts';
-import type { Rcpt, Remote } from './remote.ts';
+import type { Remote } from './remote.ts';
 import { indexOfAddress, lanesOf, mailboxIdOf, remoteQueues } from './setup.ts';
 import { handIn } from './smtp-client.ts';
-
-const options: AskOptions = { principal: { kind: 'node', id: 'courier' }, timeoutMs: 3_000 };
 
 export class Courier {
   readonly #world: SimWorld;
   readonly #machine: Machine;
   readonly #life: Life;
   readonly #edge: Edge;
-  readonly #remote: Remote;
+  readonly #parts: CourierParts;
   readonly #dice: Dice;
   readonly #policy: DeliveryPolicy;
 
@@ -42,15 +38,16 @@ export class Courier {
     this.#machine = machine;
     this.#life = life;
     this.#edge = edge;
-    this.#remote = remote;
     this.#dice = world.dice.split(`courier ${machine.id} ${life.number}`);
+    const pause = (delayMs: number): Promise<void> => this.#pause(delayMs);
+    this.#parts = { world, core: edge.core, remote, dice: this.#dice, recordsDots: this.#dice.chance(0.8), pause };
     this.#policy = {
       concurrency: 2,
       perMinute: 0,
       retryMs: [1_000, 3_000],
       expireMs: 5 * 86_400_000,
       delayWarnMs: 0,
-      attemptTimeoutMs: 8_000,
+      attemptTimeoutMs: leaseMs,
       inDoubt: world.plan.mix.inDoubt,
       source: null,
       lanes: 1,
@@ -69,23 +66,40 @@ export class Courier {
         const loan = isLane ? new Loan((ask) => this.#askSite(domain, ask)) : null;
         const permits = async (mailsMax: number): Promise<number> =>
           loan === null ? mailsMax : await loan.take(mailsMax);
-        let work = await this.#ask(domain, { kind: 'begin', mailsMax: await permits(this.#dice.whole(1, 4)) });
-        while (!this.#life.isOver) {
-          await this.#report(domain, work.reports);
-          const { dialogue, jobs } = work;
-          loan?.used(jobs.length);
-          if (dialogue === null) break;
-          const results: AttemptResult[] = [];
-          for (const job of jobs) results.push(await this.#try(domain, job));
-          // Without a mail in hand nothing keeps it open.
-          const mailsMax = jobs.length === 0 ? 0 : this.#dice.whole(0, 3);
-          work = await this.#ask(domain, { kind: 'finish', dialogue, results, mailsMax: await permits(mailsMax) });
-          if (jobs.length === 0) break;
-        }
+        await this.#work(domain, loan, permits);
         await loan?.end();
       } catch (error) {
         if (!(error instanceof OperationError || error instanceof Died)) throw error;
       }
+    }
+  }
+
+  async #work(domain: string, loan: Loan | null, permits: (mailsMax: number) => Promise<number>): Promise<void> {
+    let work = await this.#ask(domain, { kind: 'begin', mailsMax: await permits(this.#dice.whole(1, 4)) });
+    const name = work.dialogue;
+    const dialogue = name === null ? null : new SimDialogue(this.#parts, domain, name);
+    try {
+      for (;;) {
+        await orNull(this.#report(domain, work.reports));
+        loan?.used(work.jobs.length);
+        if (name === null || dialogue === null || work.jobs.length === 0) return;
+        const results = await dialogue.send(work.jobs);
+        work = await this.#finish(domain, name, results, (await orNull(permits(this.#dice.whole(0, 3)))) ?? 0);
+      }
+    } finally {
+      dialogue?.end();
+    }
+  }
+
+  /** Repeats the results until the queue accepts them, as the real courier does. */
+  async #finish(domain: string, dialogue: string, results: AttemptResult[], mailsMax: number): Promise<Work> {
+    for (;;) {
+      const work = await orNull(this.#ask(domain, { kind: 'finish', dialogue, results, mailsMax }));
+      if (work !== null) {
+        for (const result of results) this.#world.oracle.outbound.committed(result);
+        return work;
+      }
+      await this.#pause(200);
     }
   }
 
@@ -114,55 +128,16 @@ export class Courier {
   }
 
   get #id(): CourierId {
-    return { node: this.#machine.id, start: `s${this.#life.number}` };
+    return {
+      node: this.#machine.id,
+      start: `s${this.#life.number}`,
+      ...(this.#parts.recordsDots ? { recordsDots: true } : {}),
+    };
   }
 
   #policyOf(queue: string): DeliveryPolicy {
     const isSite = siteOf(queue) === queue;
     return isSite ? { ...this.#policy, lanes: lanesOf(queue) } : { ...this.#policy, concurrency: 1_000 };
-  }
-
-  async #try(domain: string, job: Job): Promise<AttemptResult> {
-    const { oracle } = this.#world;
-    const bytes = await this.#edge.core.readBody(job.body.hash).catch((error: unknown) => {
-      if (!(error instanceof OperationError)) throw error;
-      return null;
-    });
-    if (bytes === null) {
-      // It would be handed the same job at once.
-      await this.#pause(500);
-      return this.#result(job, []);
-    }
-    if (hash('sha256', bytes, 'base64url') !== job.body.hash)
-      oracle.fail(`the body of ${job.itemId} is not what was sent`);
-    this.#requireLife();
-    const rcpts = await this.#remote.open(job);
-    this.#requireLife();
-    const taken = rcpts.filter(({ verdict }) => verdict === 'taken');
-    const refused = rcpts.filter(({ verdict }) => verdict !== 'taken').map(outcomeOf);
-    if (taken.length === 0) return this.#result(job, refused);
-    const query = { kind: 'confirm', itemId: job.itemId, attemptId: job.attemptId } as const;
-    const { go } = await this.#edge.core.query(deliveryDomains.ref(domain), query, options);
-    this.#requireLife();
-    if (!go) return this.#result(job, []);
-    await this.#awake();
-    const outcome = (await this.#remote.dot(job, taken)) ?? 'inDoubt';
-    this.#requireLife();
-    return this.#result(job, [...refused, ...taken.map(({ address }) => resultOf(address, outcome))]);
-  }
-
-  #result(job: Job, recipients: readonly RecipientResult[]): AttemptResult {
-    return {
-      itemId: job.itemId,
-      attemptId: job.attemptId,
-      recipients,
-      source: null,
-      mx: 'mx.example',
-      ip: null,
-      tls: { policy: 'none', outcome: 'none' },
-      dsnPassedOn: false,
-      tookMs: 1,
-    };
   }
 
   /** A DSN has the report in its Message-ID, so that a second one is the same mail. */
@@ -197,7 +172,7 @@ export class Courier {
   }
 
   async #pause(delayMs: number): Promise<void> {
-    await this.#world.timeline.sleep(delayMs);
+    if (delayMs > 0) await this.#world.timeline.sleep(delayMs);
     await this.#awake();
   }
 
@@ -213,21 +188,3 @@ export class Courier {
     if (this.#life.isOver) throw new Died();
   }
 }
-
-/** The process is gone, and this with it. */
-class Died extends Error {}
-
-const resultOf = (address: string, outcome: RecipientResult['outcome']): RecipientResult => ({
-  address,
-  outcome,
-  ...(outcome === 'delivered'
-    ? { code: 250, enhanced: '2.0.0', text: 'ok' }
-    : outcome === 'failed'
-      ? { code: 550, enhanced: '5.1.1', text: 'no' }
-      : outcome === 'inDoubt'
-        ? { code: 0, enhanced: '', text: 'no reply' }
-        : { code: 451, enhanced: '4.7.1', text: 'later' }),
-});
-
-const outcomeOf = ({ address, verdict }: Rcpt): RecipientResult =>
-  resultOf(address, verdict === 'never' ? 'failed' : 'deferred');

@@ -36,9 +36,10 @@ export class Remote {
     const luck = this.isKind ? 1 : this.#dice.fraction();
     if (luck < 0.04) return null;
     if (luck < 0.08) return 'deferred';
-    for (const { address } of taken) oracle.outbound.took(job.body.hash, address, job.attemptId, timeline.nowMs);
+    for (const { address } of taken) oracle.outbound.took(job.body.hash, address, job.attemptId);
     this.#world.note(`remote took ${job.attemptId} for ${taken.map(({ address }) => address).join(' ')}`);
-    await timeline.sleep(this.#dice.spread(1, 60));
+    // A slow reply outlasts the lease unless the courier renews it.
+    await timeline.sleep(luck > 0.96 && !this.isKind ? this.#dice.between(2_000, 10_000) : this.#dice.spread(1, 60));
     return luck < 0.16 ? null : 'delivered';
   }
 

@@ -4,6 +4,7 @@
  */
 import type { Given } from '../plan.ts';
 import { membershipMutants } from './membership-mutants.ts';
+import { outboundMutants } from './outbound-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
 
 export interface Edit {
@@ -386,4 +387,5 @@ export const mutants: readonly Mutant[] = [
   },
   ...membershipMutants,
   ...promotionMutants,
+  ...outboundMutants,
 ];
