@@ -24,15 +24,24 @@ import {
   type MembershipResult,
 } from './membership/membership-report.ts';
 import { type DrillOptions, parseOptions, usage } from './options.ts';
+import { runFailoverDrill } from './outbound/failover/failover-drill.ts';
+import { type FailoverOptions, failoverUsage, parseFailoverOptions } from './outbound/failover/options.ts';
+import {
+  type FailoverResult,
+  formatFailoverJson,
+  formatFailoverTable,
+  isFailoverPassed,
+} from './outbound/failover/report.ts';
 import { isOutboundPassed, runOutboundDrill } from './outbound/outbound-drill.ts';
 import { outboundRows } from './outbound/outbound-report.ts';
 import { type DrillOutcome, formatJson, formatTable, inboundRows, type ReportRow } from './report.ts';
 
 async function main(words: readonly string[]): Promise<number> {
   if (words.includes('--help')) {
-    process.stdout.write(`${usage}\n`);
+    process.stdout.write(`${usage}\n\n${failoverUsage}\n`);
     return 0;
   }
+  if (words.includes('--outbound-failover')) return outboundFailover(words);
   let options: DrillOptions;
   try {
     options = parseOptions(words, randomInt(1_000_000));
@@ -51,6 +60,17 @@ async function main(words: readonly string[]): Promise<number> {
   return passed ? 0 : 1;
 }
 
+async function outboundFailover(words: readonly string[]): Promise<number> {
+  let options: FailoverOptions;
+  try {
+    options = parseFailoverOptions(words, randomInt(1_000_000));
+  } catch (error) {
+    process.stderr.write(`drill: ${(error as Error).message}\n\n${failoverUsage}\n`);
+    return 2;
+  }
+  return await cluster(options, failoverDrill);
+}
+
 interface Ran {
   readonly result: DrillOutcome;
   readonly rows: readonly ReportRow[];
@@ -67,14 +87,17 @@ async function outbound(options: DrillOptions): Promise<Ran> {
   return { result, rows: outboundRows(result), passed: isOutboundPassed(result) };
 }
 
-interface Told<Result> {
-  readonly run: (options: DrillOptions, progress: (line: string) => void) => Promise<Result>;
+interface Told<Result, Options = DrillOptions> {
+  readonly run: (options: Options, progress: (line: string) => void) => Promise<Result>;
   readonly json: (result: Result) => string;
   readonly table: (result: Result) => string;
   readonly isPassed: (result: Result) => boolean;
 }
 
-async function cluster<Result>(options: DrillOptions, { run, json, table, isPassed: isSound }: Told<Result>) {
+async function cluster<Result, Options extends Pick<DrillOptions, 'json' | 'seed'>>(
+  options: Options,
+  { run, json, table, isPassed: isSound }: Told<Result, Options>,
+) {
   let result: Result;
   try {
     result = await run(options, progress);
@@ -110,6 +133,12 @@ function conditionsDrill(conditions: Conditions): Told<ConditionsResult> {
     isPassed: isConditionsPassed,
   };
 }
+const failoverDrill: Told<FailoverResult, FailoverOptions> = {
+  run: runFailoverDrill,
+  json: formatFailoverJson,
+  table: formatFailoverTable,
+  isPassed: isFailoverPassed,
+};
 
 function progress(line: string): void {
   process.stderr.write(`drill: ${line}\n`);

@@ -14,7 +14,7 @@ export interface Sandbox {
 
 /** A directory that is gone afterwards, also when the drill is interrupted; with `--keep` it stays, and is named. */
 export async function inSandbox<Result>(
-  { keep }: DrillOptions,
+  { keep }: Pick<DrillOptions, 'keep'>,
   progress: (line: string) => void,
   run: (directory: string) => Promise<Result>,
 ): Promise<Result> {

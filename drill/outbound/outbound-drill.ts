@@ -73,7 +73,8 @@ function ledgerFault(): LedgerFault {
 }
 
 export function isOutboundPassed(result: OutboundDrillResult): boolean {
-  return isOutboundClean(result);
+  // A message that is still queued may yet be delivered twice.
+  return result.isSettled && isOutboundClean(result);
 }
 
 class OutboundDrill {

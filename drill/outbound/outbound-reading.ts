@@ -15,14 +15,14 @@ interface DomainPage {
   readonly domains: readonly { readonly items: number; readonly reports: number }[];
 }
 
-/** Waits until no queue has a mail or a report left; false when the time is over before. */
-export async function untilQueuesAreEmpty(node: RingpostNode): Promise<boolean> {
+/** Waits until no queue holds a message or a report, so that no retry is still to come. Returns false on timeout. */
+export async function untilQueuesAreEmpty(node: RingpostNode, timeoutMs = settleMsMax): Promise<boolean> {
   const isEmpty = async (): Promise<boolean> => {
     const page = await node.admin<DomainPage>('queue-domains', { after: null });
     const isAnyLeft = page?.domains.some(({ items, reports }) => items + reports > 0) ?? true;
     return !isAnyLeft && isSettled(await nodeStatus(node));
   };
-  return until('every queue is empty', isEmpty, settleMsMax).then(
+  return until('every queue is empty', isEmpty, timeoutMs, 250).then(
     () => true,
     () => false,
   );
