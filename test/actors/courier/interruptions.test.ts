@@ -75,11 +75,10 @@ void test('after a pause, a reply that is waiting in the socket wins over the ti
   const { core, clock, send, dotSent, answer } = await heldWorld(t);
   const sent = send('there.example');
   await dotSent();
-  // From a timer, as in production: the loop polls its sockets before it runs what `soon` has queued.
-  setTimeout(() => {
-    answer();
-    clock.advance(3_600_000);
-  });
+  // Leaves the poll phase, so that the loop reads its sockets before it runs what `soon` queues, as it does after real timers.
+  await loopTurns(1);
+  answer();
+  clock.advance(3_600_000);
   await until(() => core.attemptOf(sent) !== undefined);
   assert.equal(core.resultOf(sent)?.outcome, 'delivered');
 });
