@@ -47,6 +47,8 @@ export function lockDirectory(directory: string): DirectoryLock {
 }
 
 function writeHolder(path: string): void {
+  // An interrupted command that ran as root leaves a file that the node's user may remove, but not overwrite.
+  rmSync(path, { force: true });
   try {
     writeFileSync(path, `process ${process.pid} on ${hostname()}\n`, { mode: 0o600 });
   } catch (error) {
