@@ -24,6 +24,7 @@ import type { CoreTarget } from '../runtime/threads/core-target.ts';
 import { clusterApi } from './admin/api.ts';
 import { withRebuild } from './admin/rebuild/rebuild-target.ts';
 import { withMergedReports } from './admin/status/merged-report.ts';
+import { withNodeHealth } from './admin/status/node-health.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
 import type { HostOptions } from './replication/host-options.ts';
@@ -216,14 +217,14 @@ export class Cluster implements CoreCluster {
   /** Extends this node's target so that edges reach every actor and body in the cluster. Call it once. */
   wholeTarget(local: CoreTarget): CoreTarget {
     const { host, liveness, router } = this;
-    const { target, gathering } = wholeTarget(local, {
+    const { target, gathering } = wholeTarget(withNodeHealth(local), {
       host,
       liveness,
       router,
       parts: this.#o.parts,
       calls: this.calls,
       leaders: this.#leaders,
-      peerTopics: [clusterApi.ledGroups.name],
+      peerTopics: [clusterApi.ledGroups.name, clusterApi.nodeHealth.name],
     });
     const { self, shardCount, clock, fatal, shrinkStore = () => Promise.resolve(null) } = this.#o.parts;
     return withRebuild(withMergedReports(target, gathering, clock, this.#slackMs), gathering, {

@@ -6,13 +6,22 @@ import { coreMethod } from '../../runtime/threads/core-method.ts';
 import type { AskedOrder } from './operations/member-operations.ts';
 import type { MemberAnswer } from './operations/orders.ts';
 import type { PromotionPlan, PromotionUnderWay } from './quorum-recovery/plan.ts';
-import type { ClusterReport, GroupReport, JoinTokenOrder, MadeToken, PromotionWish } from './status/report.ts';
+import type {
+  ClusterReport,
+  GroupReport,
+  JoinTokenOrder,
+  MadeToken,
+  NodeHealth,
+  PromotionWish,
+} from './status/report.ts';
 
 export const clusterApi = {
   /** Returns this node's view of the cluster, completed by the leaders of all shards. */
   report: coreMethod<void, ClusterReport>('cluster'),
   /** Returns the groups that a node leads. With `lacking`, only those with a replica that is behind; older nodes return all. */
   ledGroups: coreMethod<'lacking' | null, readonly GroupReport[]>('clusterLed'),
+  /** Returns what a node knows about itself. Nodes of the first release reject it with `unknownTopic`. */
+  nodeHealth: coreMethod<null, NodeHealth>('nodeHealth'),
   createJoinToken: coreMethod<JoinTokenOrder, MadeToken>('createJoinToken'),
   /** Plans or starts a membership operation. The node adds the `report` that its safety checks need. */
   orderMembers: coreMethod<Omit<AskedOrder, 'report'>, MemberAnswer>('memberOrder'),

@@ -5,6 +5,7 @@
 import { explained } from '../base/errors.ts';
 import { describeConfig, describeConfigJson } from '../config/describe.ts';
 import { type ConfigSources, formatConfigValues } from '../config/load.ts';
+import type { RuntimeConfig } from '../node/config.ts';
 import type { CliRow, OptionSpec } from './cli-row.ts';
 import type { Input } from './input.ts';
 
@@ -53,6 +54,13 @@ export const nodeNouns: ReadonlyMap<string, string> = new Map([
   ['config', 'Check and describe the configuration of a node'],
 ]);
 
+/** These are no errors, because the user who runs the check may be unable to read the key. */
+async function certificateWarnings(config: RuntimeConfig, nowMs: number): Promise<string[]> {
+  const { certificateFileProblems, certificateUseOf } = await import('../lifecycle/certificate-problems.ts');
+  const problems = await certificateFileProblems(certificateUseOf(config), nowMs);
+  return problems.map(({ code, what, cure }) => `${what}. Fix: ${cure}. [${code}]`);
+}
+
 export function nodeRows(commands: NodeCommands): readonly CliRow[] {
   return [
     {
@@ -93,6 +101,7 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       permission: 'config.read',
       summary: 'Validate the configuration and show the values that are set',
       options: [dataOption, ...configOptions, { flags: '--json', summary: 'print JSON for scripts' }],
+      details: 'Also warns about a TLS certificate that is unusable, expired, expiring or for another host name.',
       examples: ['ringpost config check --config /etc/ringpost.toml'],
       needs: 'nothing',
       async run(cli, input) {
@@ -103,6 +112,7 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
         const { inMemoryWarning } = await import('../store/file-system.ts');
         const inMemory = inMemoryWarning(config.data);
         const warnings = [...loaded.warnings, ...split.warnings, ...(inMemory ? [explained(inMemory).text] : [])];
+        warnings.push(...(await certificateWarnings(config, cli.clock.nowMs())));
         for (const warning of warnings) cli.note(`warning: ${warning}`);
         const values = formatConfigValues(cli.configSchema.keys(), config);
         const from = [...sources].map(([key, source]) => `  ${key} from ${source}: ${values.get(key)}`).join('\n');

@@ -12,10 +12,16 @@ export interface CertificatePaths {
 }
 
 export interface CertificateFacts {
+  readonly startsMs: number;
   /** Last moment of its validity, in ms since 1970. */
   readonly expiresMs: number;
   /** For logs: `CN=mail.example.org`. */
   readonly subject: string;
+  /** Its DNS names, or its common name if it has none. */
+  readonly names: readonly string[];
+  readonly isSelfSigned: boolean;
+  /** Matches a host name as a client does, including wildcards. */
+  covers(hostname: string): boolean;
 }
 
 /** Undefined when neither or only one of the files is there. */
@@ -49,7 +55,22 @@ export function checkCertificate(pem: CertificatePem): CertificateFacts {
     throw badCertificate('The key is not a PEM private key without a passphrase', cause);
   }
   if (!fits) throw badCertificate('The private key does not match the certificate');
-  return { expiresMs: certificate.validToDate.getTime(), subject: certificate.subject };
+  return {
+    startsMs: certificate.validFromDate.getTime(),
+    expiresMs: certificate.validToDate.getTime(),
+    subject: certificate.subject,
+    names: namesOf(certificate),
+    isSelfSigned: certificate.subject === certificate.issuer,
+    covers: (hostname) => certificate.checkHost(hostname, { partialWildcards: false }) !== undefined,
+  };
+}
+
+function namesOf({ subjectAltName, subject }: X509Certificate): string[] {
+  // The subject is undefined if it is empty, which RFC 5280 §4.1.2.6 allows.
+  const valuesOf = (text: string | undefined, pattern: RegExp): string[] =>
+    Array.from(text?.matchAll(pattern) ?? [], ([, name = '']) => name);
+  const dnsNames = valuesOf(subjectAltName, /(?:^|, )DNS:([^,]+)/g);
+  return dnsNames.length > 0 ? dnsNames : valuesOf(subject, /^CN=(.+)$/gm);
 }
 
 /** Both are on disk when this settles. The key first, so that a certificate is never there without its key. */

@@ -8,6 +8,10 @@
 import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
+import { formatTime } from '../cli/units.ts';
+import type { NodeProblem } from '../node/cluster-port.ts';
+import type { RuntimeMetrics } from '../node/metrics.ts';
+import type { ReadingsOf } from '../observe/metric-table.ts';
 import type { Logger } from '../observe/logger.ts';
 import type { CertificatePem } from '../threads/control-channel.ts';
 import {
@@ -15,19 +19,26 @@ import {
   type CertificatePaths,
   checkCertificate,
   ownCertificatePaths,
-  readCertificate,
-  readCertificateIfThere,
   watchCertificate,
   writeCertificate,
 } from './certificate-files.ts';
+import {
+  type CertificateUse,
+  certificateProblems,
+  isGenerated,
+  readPair,
+  unusableCertificate,
+} from './certificate-problems.ts';
 import { certificateUnreadable } from './codes.ts';
 
-export interface CertificateOptions {
-  /** The node's data directory, which exists; used when nothing is configured. */
-  readonly dataPath: string;
-  /** Both or none. */
-  readonly configured?: CertificatePaths | undefined;
-  readonly hostname: string;
+/** The certificate in `ringpost status`. */
+export interface CertificateSummary {
+  readonly names: readonly string[];
+  readonly expiresAt: string;
+  readonly isGenerated: boolean;
+}
+
+export interface CertificateOptions extends CertificateUse {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
@@ -38,14 +49,13 @@ export interface CertificateOptions {
 const pollMs = 30_000;
 /** Two files are never replaced at once: the second gets this long to follow the first. */
 const settleMs = 1_000;
-const expiryWarnMs = 14 * 24 * 3_600_000;
 
 /** @throws {OperationError} `badCertificate` when the configured pair cannot be used */
 export async function openCertificate(options: CertificateOptions): Promise<NodeCertificate> {
   const paths = options.configured ?? ownCertificatePaths(options.dataPath);
   let pem: CertificatePem | undefined;
   try {
-    pem = options.configured === undefined ? await readCertificateIfThere(paths) : await readCertificate(paths);
+    pem = await readPair(options, paths);
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw certificateUnreadable(`${paths.certificate} and ${paths.key}`, why);
@@ -64,9 +74,10 @@ export class NodeCertificate {
   readonly #o: CertificateOptions;
   readonly #paths: CertificatePaths;
   readonly #endWatch: () => void;
+  readonly #loggedCodes = new Set<string>();
   #current: CertificatePem;
   #facts: CertificateFacts;
-  /** What was found bad and is logged already. */
+  /** Why the files on disk are unusable, as logged. Empty if they are in use. */
   #badText = '';
   #lookAtMs = Number.POSITIVE_INFINITY;
   #cancelLook: (() => void) | undefined;
@@ -77,7 +88,7 @@ export class NodeCertificate {
     this.#paths = paths;
     this.#current = pem;
     this.#facts = facts;
-    this.#warnOfExpiry();
+    this.#logProblems();
     this.#endWatch = watchCertificate(paths, () => this.#lookIn(settleMs));
     this.#lookIn(pollMs);
   }
@@ -90,6 +101,24 @@ export class NodeCertificate {
     return this.#facts;
   }
 
+  get summary(): CertificateSummary {
+    const { names, expiresMs } = this.#facts;
+    return { names, expiresAt: formatTime(expiresMs), isGenerated: isGenerated(this.#facts, this.#o) };
+  }
+
+  problems(): NodeProblem[] {
+    const inUse = certificateProblems(this.#facts, this.#o, this.#o.clock.nowMs());
+    return this.#badText === '' ? inUse : [...inUse, unusableCertificate(this.#paths, this.#badText)];
+  }
+
+  readings(): ReadingsOf<RuntimeMetrics> {
+    const hasWrongName = this.problems().some(({ code }) => code === 'certificateWrongName');
+    return {
+      ringpost_certificate_expiry_timestamp_seconds: this.#facts.expiresMs / 1_000,
+      ringpost_certificate_wrong_name: hasWrongName ? 1 : 0,
+    };
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#endWatch();
@@ -99,11 +128,15 @@ export class NodeCertificate {
   /** Reads the files now. Never fails. */
   async look(): Promise<void> {
     try {
-      this.#take(await readCertificate(this.#paths));
+      const pem = await readPair(this.#o, this.#paths);
+      // Generated files that were deleted are generated again at the next start.
+      this.#take(pem ?? this.#current);
     } catch (error) {
       this.#reportBad(error instanceof Error ? error.message : errorData(error).text);
     }
-    if (!this.#isClosed) this.#lookIn(pollMs);
+    if (this.#isClosed) return;
+    this.#logProblems();
+    this.#lookIn(pollMs);
   }
 
   #take(pem: CertificatePem): void {
@@ -118,7 +151,7 @@ export class NodeCertificate {
     this.#badText = '';
     const { subject, expiresMs } = this.#facts;
     this.#o.log.info({ subject, expires: new Date(expiresMs).toISOString() }, 'loaded a new certificate');
-    this.#warnOfExpiry();
+    this.#loggedCodes.clear();
     this.#o.changed(pem);
   }
 
@@ -129,11 +162,12 @@ export class NodeCertificate {
     this.#o.log.error({ certificate, key, reason: text }, 'the new certificate is unusable; keeping the previous one');
   }
 
-  #warnOfExpiry(): void {
-    const leftMs = this.#facts.expiresMs - this.#o.clock.nowMs();
-    if (leftMs > expiryWarnMs) return;
-    const expires = new Date(this.#facts.expiresMs).toISOString();
-    this.#o.log.warn({ expires }, leftMs > 0 ? 'the certificate expires soon' : 'the certificate has expired');
+  /** Logs each problem once per certificate, including one that arises while the node runs. */
+  #logProblems(): void {
+    for (const { code, what, cure } of certificateProblems(this.#facts, this.#o, this.#o.clock.nowMs())) {
+      if (!this.#loggedCodes.has(code)) this.#o.log.warn({ code, fix: cure }, what);
+      this.#loggedCodes.add(code);
+    }
   }
 
   /** An earlier look that is planned already stays: a busy directory must not put it off for ever. */

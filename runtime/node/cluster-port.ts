@@ -9,19 +9,23 @@ export interface ClusterSummary {
   readonly health?: ClusterHealth;
 }
 
-export interface ClusterProblem {
-  /** Stable. The codes are listed in `docs/cluster.md`. */
+/** A problem of one node. The text does not name the node. */
+export interface NodeProblem {
+  /** Stable. The codes are listed in `docs/monitoring.md`. */
   readonly code: string;
-  readonly nodes: readonly string[];
-  readonly shards: readonly number[];
   readonly what: string;
   /** The fix. `cure` is its public name in JSON. */
   readonly cure: string;
 }
 
+export interface ClusterProblem extends NodeProblem {
+  readonly nodes: readonly string[];
+  readonly shards: readonly number[];
+}
+
 /** The state of the cluster in numbers, shared by `cluster status --json` and `status --json`. */
 export interface ClusterHealth {
-  /** True if there are no problems. Replicas may still be moving: see `shards.atGoal`. */
+  /** True if there are no problems. */
   readonly isHealthy: boolean;
   /** Further node failures that every shard survives. */
   readonly faultTolerance: number;
@@ -54,5 +58,7 @@ export interface PublicHost {
 
 export const clusterPort = {
   summary: coreMethod<void, ClusterSummary>('clusterSummary'),
+  /** The other direction: the runtime answers, and the cluster passes the problems on to other nodes. */
+  nodeProblems: coreMethod<void, readonly NodeProblem[]>('nodeProblems'),
   publicHosts: coreMethod<void, readonly PublicHost[]>('mailHosts'),
 };

@@ -1,6 +1,6 @@
 /** Configuration keys of the runtime: the identity of a node, its resolvers, certificate, log and store. */
 import { badConfigValue } from '../config/codes.ts';
-import { gibibyte, mebibyte, oneOf, sizeBytes, text, trimmed } from '../config/fields.ts';
+import { count, gibibyte, mebibyte, oneOf, sizeBytes, text, trimmed } from '../config/fields.ts';
 import { type ConfigOf, configPart } from '../config/schema.ts';
 import { logLevels } from '../observe/logger.ts';
 
@@ -79,6 +79,14 @@ export const tlsConfig = configPart({
         default: '',
         form: 'a path, or empty',
         does: `PEM file with the private key of tls.certificate, without a passphrase. ${reloaded}`,
+      }),
+      expiryWarnDays: count({
+        default: 14,
+        min: 0,
+        max: 365,
+        does:
+          'Days before its expiry from which the certificate is reported as a problem. Lower it for short-lived ' +
+          'certificates. With 0, only an expired certificate is reported.',
       }),
     },
   }),

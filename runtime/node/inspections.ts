@@ -1,6 +1,7 @@
 /** What `core.inspect` answers about the node itself: health, metrics, status. */
 import { deadLettersCountedMax, listDeadLetters } from '../actor/dead-letters.ts';
 import { systemClock } from '../base/clock.ts';
+import type { NodeCertificate } from '../lifecycle/certificate.ts';
 import type { LoopDelay } from '../observe/event-loop.ts';
 import type { Health } from '../observe/health.ts';
 import { takeFlat } from '../observe/flat-counts.ts';
@@ -8,6 +9,7 @@ import type { NodeCounts, Readings, ReadingsOf } from '../observe/metric-table.t
 import { readMetrics } from '../observe/metrics.ts';
 import { storeApi } from './store-api.ts';
 import { inMemoryWarning } from '../store/file-system.ts';
+import { clusterPort, type NodeProblem } from './cluster-port.ts';
 import type { Core } from './core.ts';
 import type { Inspection } from './core-target.ts';
 import type { Edges } from './edges.ts';
@@ -22,6 +24,8 @@ export interface NodeFacts {
   readonly counts: NodeCounts;
   readonly loopDelay: LoopDelay;
   readonly edges: Edges;
+  /** Undefined before it is loaded, and on a node without listeners, such as a witness. */
+  readonly certificate: () => NodeCertificate | undefined;
   /** Returns further fields of the status. */
   readonly traffic: (edges: Edges) => Promise<object>;
   /** Gauges beside those of the node itself. */
@@ -35,13 +39,14 @@ export function nodeInspections(facts: NodeFacts): ReadonlyMap<string, Inspectio
     ['health', () => health.report()],
     ['metrics', () => readMetrics({ counts, loopDelay, labels: { node }, read: () => readings(facts) })],
     ['status', () => status(facts, startedAtMs)],
+    clusterPort.nodeProblems.handledBy(() => problems(facts)),
     storeApi.planCompaction.handledBy(async () => (await core.compactor()).plan()),
     storeApi.startCompaction.handledBy(async () => (await core.compactor()).start()),
     storeApi.compactionState.handledBy(async () => (await core.compactor()).state),
   ]);
 }
 
-async function readings({ core, counts, edges, readings: others }: NodeFacts): Promise<Readings> {
+async function readings({ core, counts, edges, certificate, readings: others }: NodeFacts): Promise<Readings> {
   const [workers, subsystems] = await Promise.all([edges.stats(''), others?.() ?? {}]);
   const { sizeBytes, reusableBytes, sizeBytesMax, freeBytes } = core.store.stats();
   const own: ReadingsOf<RuntimeMetrics> = {
@@ -53,7 +58,7 @@ async function readings({ core, counts, edges, readings: others }: NodeFacts): P
     ringpost_store_size_bytes_max: sizeBytesMax,
     ringpost_store_free_bytes: freeBytes,
   };
-  return { ...own, ...takeFlat(counts, workers), ...subsystems };
+  return { ...own, ...certificate()?.readings(), ...takeFlat(counts, workers), ...subsystems };
 }
 
 async function status(facts: NodeFacts, startedAtMs: number) {
@@ -68,6 +73,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     startedAtMs,
     shards: core.directory.header.shardCount,
     store: { sizeBytes, freeBytes },
+    certificate: facts.certificate()?.summary ?? null,
     ...traffic,
     pending: core.engine.stats.backlogCommands + core.engine.stats.noticesUnderWay,
     deadLetters,
@@ -75,26 +81,25 @@ async function status(facts: NodeFacts, startedAtMs: number) {
   };
 }
 
-interface Problem {
-  /** Stable, for scripts that read `status --json`. */
-  readonly code: string;
-  readonly what: string;
-  readonly cure: string;
-}
-
-function problems({ core, edges }: NodeFacts): Problem[] {
-  const found: Problem[] = [];
+function problems({ core, edges, certificate }: NodeFacts): NodeProblem[] {
+  const found: NodeProblem[] = [];
   const { guard } = core;
   const { low, full } = spaceProblems;
   if (guard.isLow()) found.push({ code: 'lowSpace', what: `${low.effect}: ${guard.describe()}`, cure: low.fix });
   if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
   const inMemory = inMemoryWarning(core.directory.path);
   if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
+  found.push(...(certificate()?.problems() ?? []));
+  // Without a crash, workers are down only before their start and after their stop.
+  if (edges.down.length > 0 && edges.crashCount === 0) {
+    const cure = 'check the log if this lasts longer than a minute';
+    return [...found, { code: 'nodeNotReady', what: 'the node is starting or stopping', cure }];
+  }
   for (const name of edges.down) {
     found.push({
       code: 'workerDown',
       what: `worker ${name} is down and is being restarted`,
-      cure: 'see the log of this node',
+      cure: 'see the log',
     });
   }
   return found;

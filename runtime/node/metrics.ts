@@ -31,6 +31,10 @@ export const runtimeMetrics = {
     ringpost_backlog_commands: { help: 'Commands waiting for their actor.' },
     ringpost_pending_bytes: { help: 'Bytes appended to the log that are not yet durable.' },
     ringpost_activations: { help: 'Actors loaded in memory.' },
+    ringpost_certificate_expiry_timestamp_seconds: { help: 'Unix time at which the TLS certificate in use expires.' },
+    ringpost_certificate_wrong_name: {
+      help: '1 if the TLS certificate does not cover the host name. Always 0 for the generated certificate.',
+    },
     ringpost_store_size_bytes: { help: 'Size of the store on disk.' },
     ringpost_store_live_bytes: {
       help: 'Part of the store that holds data. The rest is reused, or returned by "ringpost store compact".',

@@ -14,6 +14,7 @@ import { systemRandom } from '../base/random.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import type { Listener } from '../config/listeners.ts';
 import { type NodeCertificate, openCertificate } from '../lifecycle/certificate.ts';
+import { certificateUseOf } from '../lifecycle/certificate-problems.ts';
 import { Stages } from '../lifecycle/stages.ts';
 import { type LoopDelay, watchLoopDelay } from '../observe/event-loop.ts';
 import { Health } from '../observe/health.ts';
@@ -226,6 +227,7 @@ export class Node {
 
   #inspections(core: Core): ReadonlyMap<string, Inspection> {
     const { config, version, inspections } = this.#o;
+    const hasListeners = [...this.#o.listeners.values()].some((addresses) => addresses.length > 0);
     const own = nodeInspections({
       node: config.node.id,
       version,
@@ -235,6 +237,7 @@ export class Node {
       loopDelay: this.#loopDelay!,
       edges: this.#o.edges,
       traffic: this.#o.traffic,
+      certificate: () => (hasListeners ? this.#certificate : undefined),
       readings: () => this.#readings?.read() ?? Promise.resolve({}),
     });
     return new Map([...own, ...(inspections?.(core) ?? [])]);
@@ -251,11 +254,9 @@ export class Node {
 
   async #startCertificate(): Promise<void> {
     const { config, log } = this.#o;
-    const { certificate, key } = config.tls;
     this.#certificate = await openCertificate({
+      ...certificateUseOf(config),
       dataPath: this.#core!.directory.path,
-      configured: certificate === '' ? undefined : { certificate, key },
-      hostname: config.hostname,
       clock: systemClock,
       random: systemRandom,
       log,

@@ -4,7 +4,8 @@ import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { formatCount, formatDuration, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { formatCount, formatDuration, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import type { CertificateSummary } from '../../../runtime/lifecycle/certificate.ts';
 import { clusterPort, type ClusterSummary } from '../../../runtime/node/cluster-port.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { ifUnknown } from '../directory.ts';
@@ -28,6 +29,8 @@ export interface NodeStatus {
   readonly shards: number;
   /** Facts of the store by name; names in `…Bytes` are shown as sizes. */
   readonly store: Readonly<Record<string, string | number | boolean | null>>;
+  /** The TLS certificate that clients see. Null on a node without listeners, and absent in the first release. */
+  readonly certificate?: CertificateSummary | null;
   readonly sessions: number;
   readonly accepted: number;
   readonly refused: number;
@@ -101,7 +104,13 @@ const nodeStatus = adminRow({
       ifKnown(context.core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
     ]);
     const deadLetters = letters?.length ?? status.deadLetters;
-    const problems = [...status.problems, ...deadLetterProblems(deadLetters), ...cluster.problems];
+    // The cluster reports the problems of every node by name, including those of this one.
+    const isListed = ({ code }: StatusProblem): boolean =>
+      cluster.problems.some(
+        (other) => other.code === code && (code === 'deadLetters' || other.nodes.includes(status.node)),
+      );
+    const own = [...status.problems, ...deadLetterProblems(deadLetters)];
+    const problems = [...own.filter((problem) => !isListed(problem)), ...cluster.problems];
     return {
       ...status,
       deadLetters,
@@ -142,6 +151,7 @@ export function formatStatus(status: StatusScreen): string {
         .map(([name, value]) => storeFact(name, value))
         .join(' · '),
     ],
+    ...certificateFacts(status.certificate ?? null),
     ['data', status.dataDirectory],
     ['since', `${formatTime(status.startedAtMs)} (${formatDuration(status.nowMs - status.startedAtMs)})`],
   ];
@@ -152,6 +162,12 @@ export function formatStatus(status: StatusScreen): string {
     ...facts.map(([name, value]) => `  ${name.padEnd(width)}${value}`),
     ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  fix: ${cure}`]),
   ].join('\n');
+}
+
+function certificateFacts(certificate: CertificateSummary | null): [string, string][] {
+  if (certificate === null) return [];
+  const name = certificate.isGenerated ? 'self-signed, so mail clients warn' : safeText(certificate.names.join(' '));
+  return [['certificate', `${name} · valid until ${certificate.expiresAt}`]];
 }
 
 function queueText(queue: QueueNumbers): string {

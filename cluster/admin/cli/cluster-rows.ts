@@ -3,6 +3,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { clusterReport } from '../endpoints.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { caRows } from './ca-rows.ts';
+import { clusterUnhealthy } from './codes.ts';
 import { type ClusterFacts, factsOf } from '../status/facts.ts';
 import {
   leadersJson,
@@ -28,19 +29,34 @@ async function show(cli: Cli, json: (facts: ClusterFacts) => unknown, screen: (f
   await cli.print(cli.isJson ? json(facts) : null, () => screen(facts));
 }
 
+/** @throws {OperationError} `clusterUnhealthy` */
+function requireHealthy(report: ClusterReport): void {
+  const { problems, shards } = statusJson(report);
+  if (problems.length > 0) throw clusterUnhealthy([...new Set(problems.map(({ code }) => code))].join(', '));
+  if (shards.fullyReplicated < shards.total) {
+    throw clusterUnhealthy(`only ${shards.fullyReplicated} of ${shards.total} shards are fully replicated`);
+  }
+}
+
 export const clusterRows: readonly CliRow[] = [
   {
     name: 'cluster status',
     permission,
     summary: 'Show the health of the cluster, its problems and their fixes',
     details:
-      'Shows the view of the node you run it on. --json adds fields for scripts: isHealthy, faultTolerance, shard counts by state ' +
+      'Asks every node, so you can run it on any of them. --json adds fields for scripts: isHealthy, faultTolerance, shard counts by state ' +
       'and by number of replicas, and a code with the affected nodes and shards for each problem.',
-    examples: ['ringpost cluster status', 'ringpost cluster status --json --data /var/lib/ringpost'],
+    options: [{ flags: '--check', summary: 'exit with status 1 unless the cluster is healthy and fully replicated' }],
+    examples: [
+      'ringpost cluster status',
+      'ringpost cluster status --check',
+      'ringpost cluster status --json --data /var/lib/ringpost',
+    ],
     needs: 'node',
-    async run(cli) {
+    async run(cli, input) {
       const report = await reportOf(cli);
       await cli.print(cli.isJson ? statusJson(report) : null, () => statusScreen(report));
+      if (input.flag('check')) requireHealthy(report);
     },
   },
   {
@@ -48,7 +64,8 @@ export const clusterRows: readonly CliRow[] = [
     permission,
     summary: 'List the nodes of the cluster',
     details:
-      'LEADS and REPLICAS count shards. STARTS is how often the node has started. CLOCK is its offset from the clock of this node.',
+      'LEADS and REPLICAS count shards. STARTS is how often the node has started. CLOCK is its offset from the clock of this node, ' +
+      'and RTT the round trip time from this node.',
     examples: ['ringpost cluster members', 'ringpost cluster members --json'],
     needs: 'node',
     run: (cli) => show(cli, membersJson, membersScreen),

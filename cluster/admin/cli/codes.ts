@@ -7,6 +7,12 @@ export const nodeExists = (directory: string, node: string): OperationError =>
     fix: `run "ringpost start --data ${directory}", or choose another directory.`,
   });
 
+export const clusterUnhealthy = (findings: string): OperationError =>
+  tryLater('clusterUnhealthy', {
+    problem: `The cluster is not healthy: ${findings}.`,
+    fix: 'apply the fixes that "ringpost cluster status" lists, or wait until the replicas are built.',
+  });
+
 export const settingAtJoin = (set: string): OperationError =>
   refused('settingAtJoin', {
     problem: `Cannot use --set ${set} with join: it is a cluster-wide setting.`,

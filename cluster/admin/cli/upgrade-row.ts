@@ -51,7 +51,7 @@ async function check(cli: Cli, own: ProgramFacts): Promise<void> {
         ? '  other nodes: not checked, because this node is stopped; repeat the check on a running node'
         : `  other nodes: ${others.map(({ id, version }) => `${id} ${version}`).join(' · ') || 'none'}`,
       ...changes.map((change) => `  ${change}`),
-      'Upgrade one node at a time: stop it, start the new version, and wait until "ringpost cluster status" reports healthy.',
+      'Upgrade one node at a time: stop it, start the new version, and wait until "ringpost cluster status --check" succeeds.',
     ].join('\n'),
   );
 }

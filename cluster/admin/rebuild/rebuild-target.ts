@@ -3,10 +3,13 @@ import { coreMethod } from '../../../runtime/threads/core-method.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
 import { clusterApi } from '../api.ts';
-import { mergedReport } from '../status/merged-report.ts';
+import { groupsLedElsewhere } from '../status/merged-report.ts';
 import type { RebuildAction, RebuildState, ReplicaRebuild, ReplicaRebuildOptions } from './replica-rebuild.ts';
 
 export const rebuildMethod = coreMethod<RebuildAction, RebuildState>('rebuildReplicas');
+
+/** Long enough for a slow link. */
+const leaderWaitMs = 5_000;
 
 export function withRebuild(
   target: CoreTarget,
@@ -16,9 +19,11 @@ export function withRebuild(
   const ledElsewhere: ReplicaRebuildOptions['ledElsewhere'] = async () => {
     // Every leader must list all its shards, so that a missing answer cannot pass for a healthy shard.
     const own = await clusterApi.report.call(target);
-    const ask = (node: typeof options.self) => gathering.inspectAt(node, clusterApi.ledGroups.name, null);
-    const { groups } = await mergedReport(own, ask, options.clock);
-    return groups.filter(({ node }) => node !== options.self);
+    return await groupsLedElsewhere(own, {
+      clock: options.clock,
+      ask: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
+      waitMs: () => leaderWaitMs,
+    });
   };
   let loaded: Promise<ReplicaRebuild> | undefined;
   const [method, handle] = rebuildMethod.handledBy(async (action) => {

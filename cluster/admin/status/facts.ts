@@ -6,12 +6,12 @@
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { keepsMail } from '../../membership/metadata/duties.ts';
-import { isWitness } from '../../membership/metadata/protocol.ts';
+import { isDiskFull, isWitness } from '../../membership/metadata/protocol.ts';
 import type { ClusterReport, GroupReport, PeerReport } from './report.ts';
 
 /**
  * `ok`: has a leader, and all desired replicas are up. `moving`: replicas are being added, removed or caught up. `degraded`: a replica
- * is on a node that is down. `leaderless`: an election is pending. `stopped`: no quorum. `damaged`: the local replica is corrupt.
+ * is on a node that is down or full. `leaderless`: an election is pending. `stopped`: no quorum. `damaged`: the local replica is corrupt.
  */
 export type ShardState = 'ok' | 'moving' | 'degraded' | 'leaderless' | 'stopped' | 'damaged';
 
@@ -61,6 +61,8 @@ export interface MemberFact {
   readonly load: number | null;
   /** Its clock less this node's. */
   readonly clockAheadMs: number | null;
+  /** From this node. Null for this node itself, and for one that is down or not measured. */
+  readonly roundTripMs: number | null;
   readonly lastRefusal: PeerReport['refusal'];
 }
 
@@ -141,7 +143,7 @@ function bestClaims({ claims }: ClusterReport, living: ReadonlySet<NodeId>): Rea
 }
 
 function shardFact(
-  { placement }: ClusterReport,
+  report: ClusterReport,
   shard: number,
   view: GroupReport | undefined,
   claim: Claimed | undefined,
@@ -153,9 +155,11 @@ function shardFact(
   const isLed = leader !== null && living.has(leader);
   const isServed = isLed && (isClaimNewer || view?.role !== 'leader' || view.isServed);
   const voters = view?.voters ?? null;
-  const desired = placement?.voters[shard] ?? null;
+  const desired = report.placement?.voters[shard] ?? null;
   const catchingUp = lackingOf(view).filter((node) => living.has(node) && voters?.includes(node) === true);
-  const holding = voters?.filter((node) => living.has(node) && node !== view?.witness);
+  const paused = shard === report.shardCount ? [] : pausedVoters(report, voters ?? [], leader, living);
+  const current = paused.length === 0 ? living : new Set([...living].filter((node) => !paused.includes(node)));
+  const holding = voters?.filter((node) => current.has(node) && node !== view?.witness);
   const copies = holding?.filter((node) => !catchingUp.includes(node)).length ?? null;
   const witness = view?.witness ?? null;
   const isOnOneDisk = isServed && view?.isOnOneDisk === true;
@@ -166,8 +170,22 @@ function shardFact(
     leader: isLed ? leader : null,
     term: isClaimNewer ? claim.term : (view?.term ?? null),
     committed: view?.committed ?? null,
-    state: view !== undefined && view.damagedFrom !== null ? 'damaged' : stateOf(fact, isLed, living),
+    state: view !== undefined && view.damagedFrom !== null ? 'damaged' : stateOf(fact, isLed, isLed ? current : living),
   };
+}
+
+/** Followers with a full disk receive no mail while the other voters have a majority (`placement/full-replicas.ts`). */
+function pausedVoters(
+  { map }: ClusterReport,
+  voters: readonly NodeId[],
+  leader: NodeId | null,
+  living: ReadonlySet<NodeId>,
+): NodeId[] {
+  const full = voters.filter(
+    (node) => node !== leader && map?.nodes.some((each) => each.id === node && isDiskFull(each)),
+  );
+  const others = voters.filter((node) => living.has(node) && !full.includes(node));
+  return 2 * others.length > voters.length ? full : [];
 }
 
 /** Only a leader knows it of others. */
@@ -242,6 +260,7 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       catchingUp: shards.filter((shard) => shard.catchingUp.includes(id)).length,
       load: living.has(id) ? (report.loads?.find(({ node }) => node === id)?.load ?? null) : null,
       clockAheadMs: isSelf ? 0 : (peer?.wallAheadMs ?? null),
+      roundTripMs: living.has(id) ? (peer?.roundTripMs ?? null) : null,
       lastRefusal: peer?.refusal ?? null,
     };
   });

@@ -1,6 +1,7 @@
 /** How many node failures the cluster survives, as a number for scripts and as sentences for the status screen. */
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
+import { isDiskFull } from '../../membership/metadata/protocol.ts';
 import {
   type ClusterFacts,
   holdsMail,
@@ -55,6 +56,9 @@ export function toleranceLines({ report, members, goal, shards }: ClusterFacts):
   // Stopped shards are already listed as a problem.
   if (spare < 0) return [];
   if (spare === 0) {
+    if (report.map?.nodes.some((node) => node.state !== 'removed' && isDiskFull(node)) === true) {
+      return ['Until the full disks have free space again, a node failure will defer new mail for some shards.'];
+    }
     return members.some(({ catchingUp }) => catchingUp > 0)
       ? ['Until all replicas have caught up, another node failure will stop some shards.']
       : ['Until the failed nodes return or their replicas are rebuilt, another node failure will stop some shards.'];

@@ -1,26 +1,25 @@
 /**
- * Completes a node's report with the views of all shard leaders.
+ * Completes a node's report with the views of all shard leaders, and with what each node reports about itself.
  *
  * Only a leader knows which replicas are behind. Above three nodes, every node also lacks some shards, and a removed replica has a stale
- * view. A leader that does not answer within a second, or longer on a slow link, is left out.
+ * view. A leader that does not answer in time is left out, and is marked as unanswered.
  */
-import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { clusterSummary } from './screens.ts';
+import { type LinkSlack, noSlack } from '../../mesh/link-slack.ts';
 import { isWitness } from '../../membership/metadata/protocol.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { clusterApi } from '../api.ts';
-import { type LinkSlack, noSlack } from '../../mesh/link-slack.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
+import { type Asking, answerOf, surveyNodes } from './node-survey.ts';
 import type { ClusterReport, GroupReport } from './report.ts';
 
 const lackingOnly = 'lacking';
 
-/** How long a status screen waits for a node that may be failing. */
-const askMsMax = 1_000;
-const slackMsMax = 5_000;
+/** How long a status waits for a node that may be failing: on a LAN, and at most on slow links. */
+const waitMs = { lan: 2_000, max: 10_000 } as const;
 
 export function withMergedReports(
   target: CoreTarget,
@@ -28,13 +27,12 @@ export function withMergedReports(
   clock: Clock,
   slackMs: LinkSlack = noSlack,
 ): CoreTarget {
-  const merged = async (): Promise<ClusterReport> =>
-    await mergedReport(
-      await clusterApi.report.call(target),
-      (node, which) => gathering.inspectAt(node, clusterApi.ledGroups.name, which),
-      clock,
-      askMsMax + Math.min(2 * slackMs(), slackMsMax),
-    );
+  const asking: Asking = {
+    clock,
+    ask: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
+    waitMs: () => Math.min(waitMs.max, waitMs.lan + 2 * slackMs()),
+  };
+  const merged = async (): Promise<ClusterReport> => await mergedReport(await clusterApi.report.call(target), asking);
   const handlers = new Map([
     clusterApi.report.handledBy(merged),
     clusterPort.summary.handledBy(async () => clusterSummary(await merged())),
@@ -53,24 +51,24 @@ export function withMergedReports(
   };
 }
 
-export async function mergedReport(
-  own: ClusterReport,
-  ask: (node: NodeId, which: typeof lackingOnly | null) => Promise<unknown>,
-  clock: Clock,
-  timeoutMs = askMsMax,
-): Promise<ClusterReport> {
-  const asked = nodesToAsk(own);
-  if (asked.length === 0) return own;
-  const told = await Promise.all(
-    asked.map((node) =>
-      soon(
-        toldBy(node, () => ask(node, whichOf(own, node))),
-        clock,
-        timeoutMs,
-      ),
-    ),
-  );
-  return { ...own, groups: [...own.groups, ...told.flat()] };
+export async function mergedReport(own: ClusterReport, asking: Asking): Promise<ClusterReport> {
+  const leaders = nodesToAsk(own);
+  const [surveys, views] = await Promise.all([
+    surveyNodes(own, asking),
+    Promise.all(leaders.map((node) => groupsLedBy(node, whichOf(own, node), asking))),
+  ]);
+  const silent = new Set(leaders.filter((_, i) => views[i] === null));
+  return {
+    ...own,
+    groups: [...own.groups, ...views.flatMap((groups) => groups ?? [])],
+    surveys: surveys.map((survey) => (silent.has(survey.node) ? { ...survey, hasAnswered: false } : survey)),
+  };
+}
+
+/** Returns all groups that other nodes lead, except those of a leader that does not answer. */
+export async function groupsLedElsewhere(own: ClusterReport, asking: Asking): Promise<GroupReport[]> {
+  const views = await Promise.all(nodesToAsk(own).map((node) => groupsLedBy(node, null, asking)));
+  return views.flatMap((groups) => groups ?? []);
 }
 
 /** Living nodes that lead something. */
@@ -88,15 +86,15 @@ function whichOf({ self, map, claims, placement }: ClusterReport, asked: NodeId)
   return hasNone || isMissing ? null : lackingOnly;
 }
 
-async function toldBy(node: NodeId, ask: () => Promise<unknown>): Promise<readonly GroupReport[]> {
-  try {
-    const value = await ask();
-    return Array.isArray(value) ? (value as unknown[]).filter(isGroup).map((group) => ({ ...group, node })) : [];
-  } catch (error) {
-    // Too old to know the topic, or on its way out: the report goes without it.
-    if (error instanceof OperationError) return [];
-    throw error;
-  }
+/** Returns null without a valid answer. */
+async function groupsLedBy(
+  node: NodeId,
+  which: typeof lackingOnly | null,
+  asking: Asking,
+): Promise<GroupReport[] | null> {
+  const answer = await answerOf(asking, node, clusterApi.ledGroups.name, which);
+  if (answer.kind !== 'answered' || !Array.isArray(answer.value) || !answer.value.every(isGroup)) return null;
+  return answer.value.map((group) => ({ ...group, node }));
 }
 
 /** A broken peer must not break a screen. */
@@ -118,10 +116,3 @@ function isGroup(value: unknown): value is GroupReport {
 }
 
 const areNames = (value: unknown): boolean => Array.isArray(value) && value.every((name) => typeof name === 'string');
-
-function soon(told: Promise<readonly GroupReport[]>, clock: Clock, timeoutMs: number): Promise<readonly GroupReport[]> {
-  return new Promise((resolve, reject) => {
-    const cancel = clock.after(timeoutMs, () => resolve([]));
-    told.finally(cancel).then(resolve, reject);
-  });
-}

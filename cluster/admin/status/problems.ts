@@ -3,44 +3,13 @@
  *
  * The facts come from `facts.ts`; `screens.ts` renders the result.
  */
-import { problemOf } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { livenessSettings } from '../../membership/liveness/settings.ts';
 import { type ClusterFacts, holdsMail, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
-
-/** Public: scripts and alert rules match on these. They are described in `docs/cluster.md`. */
-export type ProblemCode =
-  | 'meshUnavailable'
-  | 'nodeUnfit'
-  | 'mapUnknown'
-  | 'nodeIsolated'
-  | 'nodeNotStarted'
-  | 'nodeDown'
-  | 'nodeRejected'
-  | 'nodeCatchingUp'
-  | 'shardsStopped'
-  | 'shardsLeaderless'
-  | 'shardsDamaged'
-  | 'singleReplica'
-  | 'metadataLeaderless'
-  | 'zoneAtRisk'
-  | 'clockSkew'
-  | 'peerRejected';
-
-export interface Problem {
-  readonly code: ProblemCode;
-  /** The nodes that need attention. */
-  readonly nodes: readonly NodeId[];
-  /** The affected shards. Empty if the problem concerns a node as a whole. */
-  readonly shards: readonly number[];
-  readonly text: string;
-  /** The fix. `cure` is its public name in JSON. */
-  readonly cure: string;
-  /** For `nodeRejected` and `peerRejected`: the error code of the rejection. */
-  readonly refusalCode?: string;
-}
+import { clauseOf, nodeProblem, type Problem, type ProblemCode } from './problem.ts';
+import { surveyedProblems } from './surveyed-problems.ts';
 
 /** Smaller clock offsets are not reported. */
 const clockOffMsWarn = 1_000;
@@ -54,19 +23,13 @@ export function problemsOf(facts: ClusterFacts): Problem[] {
     ...facts.members.flatMap((member) => peerProblems(member, facts)),
     ...facts.members.flatMap((member) => catchUpProblems(member, facts)),
     ...shardProblems(facts),
+    ...surveyedProblems(facts),
+    ...facts.members.flatMap((member) => buildingProblems(member, facts)),
     ...zoneProblems(facts),
     ...clockProblems(facts),
     ...rejectionProblems(facts),
   ];
 }
-
-function nodeProblem(code: ProblemCode, node: NodeId, text: string, fix: string): Problem {
-  return { code, nodes: [node], shards: [], text, cure: fix };
-}
-
-/** A message without its fix and final period. Nodes of the first release send no `fix`, so their text is shown in full. */
-const clauseOf = (text: string, fix: string | undefined): string =>
-  problemOf(fix === undefined ? { text } : { text, fix }).replace(/\.$/, '');
 
 function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
   const { self, map } = report;
@@ -106,6 +69,11 @@ function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
     return [nodeProblem('nodeNotStarted', id, `${id} has joined but has not been started`, start)];
   }
   if (member.alive) {
+    const unfit = facts.report.surveys?.find(({ node }) => node === id)?.health?.unfit ?? null;
+    if (unfit !== null) {
+      const text = `${id} does not lead shards: ${clauseOf(unfit.text, unfit.fix)}`;
+      return [nodeProblem('nodeUnfit', id, text, `on ${id}, ${unfit.fix ?? 'check the log'}`)];
+    }
     if (facts.report.peers.find((peer) => peer.id === id)?.isFit !== false) return [];
     const text = `${id} does not lead shards: it is drained, or has a slow disk, a stalled event loop or a wrong clock`;
     return [nodeProblem('nodeUnfit', id, text, `run "ringpost cluster status" on ${id} to see the reason`)];
@@ -132,6 +100,21 @@ function catchUpProblems({ id, catchingUp }: MemberFact, { shards }: ClusterFact
       cure: 'wait until it has caught up before you stop another node',
     },
   ];
+}
+
+/** Replicas that a node should have and does not vote with yet, as after a join or while those of a lost node are rebuilt. */
+function buildingProblems({ id, alive, isWitness }: MemberFact, { shards, metadata }: ClusterFacts): Problem[] {
+  const missing = [...shards, metadata].filter(
+    ({ voters, desired }) => desired?.includes(id) === true && voters?.includes(id) === false,
+  );
+  if (!alive || missing.length === 0) return [];
+  const mailShards = missing.filter((shard) => shard !== metadata).length;
+  const count = mailShards === 0 ? 'the metadata shard' : formatPlural(mailShards, 'shard');
+  const text = isWitness
+    ? `${id} does not vote in ${count} yet`
+    : `replicas of ${count} are still being built on ${id}`;
+  const fix = `wait before you stop a node; if "ringpost cluster watch" shows no progress, check the log and the free space of ${id}`;
+  return [{ ...nodeProblem('replicasBuilding', id, text, fix), shards: numbersOf(missing) }];
 }
 
 /** Suggests removal only if the cluster can continue without the node. */
@@ -212,7 +195,7 @@ function shardProblems(facts: ClusterFacts): Problem[] {
       code: 'shardsDamaged',
       nodes: [report.self.id],
       shards: numbersOf(damaged),
-      text: `this node has corrupt replicas of ${formatPlural(damaged.length, 'shard')}`,
+      text: `${report.self.id} has corrupt replicas of ${formatPlural(damaged.length, 'shard')}`,
       cure: 'check the disk of this node; the replicas are rebuilt from the other nodes automatically',
     });
   }

@@ -5,6 +5,7 @@
  * are this node's wall clock in milliseconds.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
 import type { Role } from '../../raft/protocol.ts';
@@ -36,6 +37,32 @@ export interface ClusterReport {
   readonly takeovers: readonly TakeoverReport[];
   /** Rejected frames, then rejected mesh connections; newest first, at most some dozens; repeats are counted. */
   readonly refusals: readonly RefusalReport[];
+  /** One entry per node that is up, including this one (`node-survey.ts`). Nodes of the first release omit it. */
+  readonly surveys?: readonly NodeSurvey[];
+}
+
+export interface NodeSurvey {
+  readonly node: NodeId;
+  /** False if any of its answers was late or malformed. */
+  readonly hasAnswered: boolean;
+  /** Null if it did not answer, or if its release does not report its health. */
+  readonly health: NodeHealth | null;
+  /** In the shards that it leads. */
+  readonly deadLetters: number;
+  readonly deadLetterShards: readonly number[];
+}
+
+/** What a node reports about itself. It is sent between nodes, so a new field must be optional. */
+export interface NodeHealth {
+  /** Those of its disk, workers and certificate. */
+  readonly problems: readonly NodeProblem[];
+  /** Why it must not lead shards. */
+  readonly unfit: Pick<RefusalReport, 'text' | 'fix'> | null;
+  /** Why its mesh listener is not open. */
+  readonly mesh: Pick<RefusalReport, 'text' | 'fix'> | null;
+  readonly damagedShards: readonly number[];
+  /** Peers that it does not hear from. */
+  readonly unreachable: readonly NodeId[];
 }
 
 export interface SelfReport {
@@ -68,6 +95,8 @@ export interface PeerReport {
   readonly isFit: boolean;
   /** Its wall clock less this node's; null: not measured. */
   readonly wallAheadMs: number | null;
+  /** The median of recent pings. Null before the first answer. Nodes of the first release omit it. */
+  readonly roundTripMs?: number | null;
   readonly isLinked: boolean;
   /** Where it is dialled, or dials from. */
   readonly address: string | null;

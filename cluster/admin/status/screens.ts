@@ -10,7 +10,9 @@ import { type ClusterFacts, factsOf, isInCluster, type MemberFact, type ShardFac
 import { ordinalOf } from '../../mesh/generation.ts';
 import { faultToleranceOf, replicationProgress, toleranceLines } from './fault-tolerance.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
-import { type Problem, problemsOf } from './problems.ts';
+import type { Problem } from './problem.ts';
+import { problemsOf } from './problems.ts';
+import { olderNodeLines } from './surveyed-problems.ts';
 
 /** Rows of shards that are not as they should be; all of them with --all. */
 const oddShardsShownMax = 20;
@@ -54,7 +56,7 @@ export function statusJson(report: ClusterReport) {
     metadata: shardJson(facts.metadata),
     takeovers: report.takeovers.map(({ atMs, ...rest }) => ({ ...rest, at: formatTime(atMs) })),
     problems,
-    says: toleranceLines(facts),
+    says: [...toleranceLines(facts), ...olderNodeLines(facts)],
   };
 }
 
@@ -96,7 +98,7 @@ export function statusScreen(report: ClusterReport): string {
     `  shards    ${shardsLine(facts)}`,
     ...(growth === null ? [] : [`  progress  ${growth}`]),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
-    ...toleranceLines(facts).map((line) => `  ${line}`),
+    ...[...toleranceLines(facts), ...olderNodeLines(facts)].map((line) => `  ${line}`),
     ...problemLines(problems),
   ]
     .map((line) => safeText(line))
@@ -111,6 +113,7 @@ export function clusterSummary(report: ClusterReport) {
     `${aliveOf(facts)} · ${shardsLine(facts)}`,
     ...(growth === null ? [] : [growth]),
     ...(facts.members.filter(isInCluster).length > 2 ? [] : toleranceLines(facts).slice(0, 1)),
+    ...olderNodeLines(facts),
   ];
   const problems = problemsOf(facts);
   return {
@@ -187,8 +190,9 @@ export function membersScreen(facts: ClusterFacts): string {
     formatCount(member.replicas),
     member.load === null ? '-' : `${member.load} %`,
     clockOf(member),
+    roundTripOf(member),
   ]);
-  const right = new Set(['STARTS', 'LEADS', 'REPLICAS', 'LOAD', 'CLOCK']);
+  const right = new Set(['STARTS', 'LEADS', 'REPLICAS', 'LOAD', 'CLOCK', 'RTT']);
   const titles = ['NODE', 'STATE', 'STATUS', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', ...right];
   const aligns = titles.map((title) => (right.has(title) ? ('right' as const) : ('left' as const)));
   const refusals = facts.members.flatMap(({ id, lastRefusal }) =>
@@ -251,6 +255,10 @@ function clockOf({ clockAheadMs, isSelf }: MemberFact): string {
   if (isSelf) return '0.0 s';
   if (clockAheadMs === null) return '-';
   return `${clockAheadMs < 0 ? '-' : '+'}${formatSpan(Math.abs(clockAheadMs))}`;
+}
+
+function roundTripOf({ roundTripMs }: MemberFact): string {
+  return roundTripMs === null ? '-' : `${roundTripMs.toFixed(roundTripMs < 10 ? 1 : 0)} ms`;
 }
 
 const problemLines = (problems: readonly Problem[]): string[] =>

@@ -11,6 +11,7 @@ import { RefusalLog } from '../../mesh/refusal-log.ts';
 import { meshSettings } from '../../mesh/settings.ts';
 import type { WebSocketTransport } from '../../mesh/websocket-transport.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
+import { Departures } from './departures.ts';
 import { SingleCopyTracker } from './single-copy-tracker.ts';
 import { keepsUp } from '../../placement/next-move.ts';
 import { moverSettings } from '../../placement/settings.ts';
@@ -52,6 +53,7 @@ export class StatusReporter {
   readonly #oneDisk = new SingleCopyTracker();
   /** Separate from the transport's log, which forgets a peer once it is linked. */
   readonly #frames = new RefusalLog(meshSettings.refusalLogMs);
+  readonly #departures = new Departures();
   #takeovers: Takeover[] = [];
   #placement: PlacementReport | null = null;
   #parts:
@@ -78,6 +80,7 @@ export class StatusReporter {
   }
 
   mapChanged(map: ClusterMap): void {
+    this.#departures.mapChanged(map, this.#o.clock.nowMs());
     const desired = this.#parts?.cluster.desired ?? null;
     if (desired === null) return;
     const shards = Array.from({ length: map.shardCount + 1 }, (_, shard) => desired.goal(shard as ShardId));
@@ -125,8 +128,9 @@ export class StatusReporter {
     // The last pings of a node that has left are refused too, and are no trouble.
     const removed = new Set<string>(map?.nodes.filter(({ state }) => state === 'removed').map(({ id }) => id));
     const frames = this.#frames.list().filter(({ of }) => !removed.has(of));
+    const links = transport.refusals().filter((refusal) => !this.#departures.explains(refusal));
     // Members first, so that rejected outside connections cannot push them off the screen.
-    const refusals = [...transport.refusals(), ...frames].reverse().slice(0, refusalsShown);
+    const refusals = [...links, ...frames].reverse().slice(0, refusalsShown);
     return {
       nowMs: clock.nowMs(),
       clusterId,
@@ -165,6 +169,7 @@ export class StatusReporter {
     const links = new Map(transport.links().map((link) => [link.node, link]));
     return cluster.liveness.peers().map((peer) => {
       const link = links.get(peer.node);
+      const roundTripMs = cluster.liveness.roundTripMs(peer.node);
       const refusal = link?.lastRefusal ?? null;
       return {
         id: peer.node,
@@ -174,6 +179,7 @@ export class StatusReporter {
         version: link?.version ?? null,
         isFit: peer.isFit,
         wallAheadMs: peer.wallAheadMs,
+        roundTripMs: roundTripMs === null ? null : Math.round(roundTripMs * 10) / 10,
         repairInMs: cluster.absence.dueInMs(peer.node),
         isLinked: link?.isLinked ?? false,
         address: link?.address ?? null,

@@ -7,9 +7,14 @@ import { type TestContext, test } from 'node:test';
 import { connect, createServer } from 'node:tls';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { type CertificateOptions, openCertificate } from '../../../runtime/lifecycle/certificate.ts';
+import { certificateFileProblems } from '../../../runtime/lifecycle/certificate-problems.ts';
 import { makeSelfSigned } from '../../../runtime/lifecycle/self-signed.ts';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+
+const dayMs = 86_400_000;
+const tenYearsMs = 10 * 365.25 * dayMs;
+const codesOf = (problems: readonly { code: string }[]): string[] => problems.map(({ code }) => code);
 
 interface World {
   readonly options: CertificateOptions;
@@ -29,7 +34,7 @@ async function world(t: TestContext): Promise<World> {
   const log = { info: line, warn: line, error: line };
   const changed = (pem: CertificatePem): void => void changes.push(pem);
   const options = { dataPath: directory, hostname: 'mail.example.org', clock, random: systemRandom, log, changed };
-  return { options, clock, lines, changes, directory };
+  return { options: { ...options, expiryWarnMs: 14 * dayMs }, clock, lines, changes, directory };
 }
 
 const make = (name: string, atMs = Date.now()): Promise<CertificatePem> => makeSelfSigned(name, atMs, systemRandom);
@@ -102,7 +107,7 @@ void test('a configured pair is used; one that cannot be is a refusal to start',
 
 void test('a new pair on disk comes into use; a bad one leaves the old in use and is logged once', async (t) => {
   const { options, directory, changes, lines } = await world(t);
-  const old = await make('old.example.org');
+  const old = await make('mail.example.org');
   const configured = await put(directory, old);
   const certificate = await openCertificate({ ...options, configured });
   const next = await make('new.example.org');
@@ -111,10 +116,12 @@ void test('a new pair on disk comes into use; a bad one leaves the old in use an
   await certificate.look();
   assert.deepEqual(certificate.current, old);
   assert.deepEqual(lines, ['the new certificate is unusable; keeping the previous one']);
+  assert.deepEqual(codesOf(certificate.problems()), ['certificateUnusable']);
   await writeFile(configured.key, next.key);
   await certificate.look();
   await certificate.look();
   assert.deepEqual(changes, [next]);
+  assert.deepEqual(codesOf(certificate.problems()), ['certificateWrongName']);
   assert.deepEqual(certificate.current, next);
   await rm(configured.key);
   await certificate.look();
@@ -134,10 +141,43 @@ void test('the files are looked at from time to time even if no watch says so', 
   certificate.close();
 });
 
-void test('a certificate that ends soon is warned of', async (t) => {
-  const { options, directory, lines } = await world(t);
-  const tenYearsMs = 10 * 365.25 * 86_400_000;
-  const configured = await put(directory, await make('a.example.org', Date.now() - tenYearsMs + 86_400_000));
-  (await openCertificate({ ...options, configured })).close();
-  assert.deepEqual(lines, ['the certificate expires soon']);
+void test('a certificate that nears its end while the node runs is reported, and logged once', async (t) => {
+  const { options, directory, lines, clock } = await world(t);
+  const configured = await put(directory, await make('MAIL.example.org', clock.nowMs() - tenYearsMs + 15 * dayMs));
+  const certificate = await openCertificate({ ...options, configured });
+  t.after(() => certificate.close());
+  for (const [days, codes] of [
+    [0, []],
+    [2, ['certificateExpiring']],
+    [1, ['certificateExpiring']],
+    [13, ['certificateExpired']],
+  ] as const) {
+    clock.advance(days * dayMs);
+    await certificate.look();
+    assert.deepEqual(codesOf(certificate.problems()), codes);
+  }
+  assert.equal(lines.length, 2);
+});
+
+void test('a generated certificate is no problem under another host name, but its expiry is', async (t) => {
+  const { options, clock } = await world(t);
+  assert.deepEqual(await certificateFileProblems(options, clock.nowMs()), []);
+  (await openCertificate(options)).close();
+  const renamed = { ...options, hostname: 'mx.example.net' };
+  assert.deepEqual(await certificateFileProblems(renamed, clock.nowMs()), []);
+  const [expired, ...others] = await certificateFileProblems(renamed, clock.nowMs() + tenYearsMs + dayMs);
+  assert.deepEqual([expired?.code, others], ['certificateExpired', []]);
+  assert.match(expired?.cure ?? '', /delete .*tls and restart/);
+});
+
+void test('configured files are checked for their name, start and readability', async (t) => {
+  const { options, directory, clock } = await world(t);
+  const configured = await put(directory, await make('*.example.org'));
+  const check = async (hostname: string, nowMs = clock.nowMs()): Promise<string[]> =>
+    codesOf(await certificateFileProblems({ ...options, configured, hostname }, nowMs));
+  assert.deepEqual(await check('mx.example.org'), []);
+  assert.deepEqual(await check('a.mx.example.org'), ['certificateWrongName']);
+  assert.deepEqual(await check('mx.example.org', clock.nowMs() - 2 * dayMs), ['certificateNotYetValid']);
+  await rm(configured.key);
+  assert.deepEqual(await check('mx.example.org'), ['certificateUnusable']);
 });

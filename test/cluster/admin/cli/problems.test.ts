@@ -75,7 +75,7 @@ void test('a node that died on another day says which', () => {
   assert.match(texts(never)[0] ?? '', /^n3 has not been seen since this node started at 13:00:00Z/);
 });
 
-void test('growing: how many shards have their copies, and no problem', () => {
+void test('growing: the progress, and a problem for each node whose replicas are being built', () => {
   const facts = factsOf(
     sample({
       nodes: 'n1 n2 n3',
@@ -84,7 +84,8 @@ void test('growing: how many shards have their copies, and no problem', () => {
       leader: () => 'n1',
     }),
   );
-  assert.deepEqual(problemsOf(facts), []);
+  assert.deepEqual(codes(facts.report), ['replicasBuilding n2', 'replicasBuilding n3']);
+  assert.equal(texts(facts.report)[0], 'replicas of 4 shards are still being built on n2');
   assert.equal(replicationProgress(facts), 'shards with 3 replicas: 2 of 6');
   assert.equal(facts.sum.atGoal, 2);
   assert.deepEqual(facts.sum.copies, { 1: 4, 3: 2 });
@@ -339,4 +340,16 @@ void test('two nodes alone: it is said that nothing takes over, and how to get t
   const said = toleranceLines(factsOf(sample({ nodes: 'n1 n2' }))).join(' ');
   assert.match(said, /^Two nodes: no automatic failover\. /);
   assert.match(said, /"ringpost join" on a third machine.*--witness/);
+});
+
+void test('the replicas of a full node do not count while the others have a majority', () => {
+  const withFullNode = (nodes: string) => {
+    const report = sample({ nodes, leader: () => 'n1' });
+    const records = report.map!.nodes.map((node) => ({ ...node, isRoomLow: node.id === 'n2', isDiskFull: true }));
+    return factsOf({ ...report, map: { ...report.map!, nodes: records } });
+  };
+  const three = withFullNode('n1 n2 n3');
+  assert.deepEqual([three.sum.copies, three.shards[0]?.state, three.metadata.copies], [{ 2: 6 }, 'degraded', 3]);
+  assert.match(toleranceLines(three)[0] ?? '', /full disks/);
+  assert.deepEqual(withFullNode('n1 n2').sum.copies, { 2: 6 });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { allNouns, allRows, emptyDirectory, say, serveInspections } from './cli-world.ts';
-import { sample } from './sample-report.ts';
+import { id, sample } from './sample-report.ts';
 
 void test('every subcommand has a permission, a summary, examples and a noun that help explains', async () => {
   const names = allRows.map((row) => row.name);
@@ -80,4 +80,40 @@ void test('watch clears a terminal, and nothing else', async (t) => {
   assert.ok((await say(words, { isTerminal: true })).out.startsWith('\x1b[H\x1b[2Jcluster cl1'));
   assert.ok((await say(words)).out.startsWith('cluster cl1'));
   assert.equal((await say(['cluster', 'watch', '--times', '0', '--data', data])).status, 2);
+});
+
+void test('status --check fails unless the cluster is healthy and fully replicated; the output stays', async (t) => {
+  const data = emptyDirectory(t);
+  const nodes = 'n1 n2 n3';
+  let report = sample({ nodes });
+  await serveInspections(t, data, () => report);
+  const silent = { node: id('n2'), hasAnswered: false, health: null, deadLetters: 0, deadLetterShards: [] };
+  for (const [state, finding] of [
+    [report, null],
+    [sample({ nodes, dead: 'n3' }), /nodeDown/],
+    [sample({ nodes, voters: (shard) => (shard === 2 ? 'n1 n2' : nodes), leader: () => 'n1' }), /replicasBuilding/],
+    [sample({ nodes, rest: { surveys: [silent] } }), /nodeUnanswered/],
+    [sample({ nodes, rest: { placement: null } }), /only 0 of 6 shards/],
+  ] as const) {
+    report = state;
+    for (const format of [[], ['--json']]) {
+      const plain = await say(['cluster', 'status', ...format, '--data', data]);
+      const checked = await say(['cluster', 'status', '--check', ...format, '--data', data]);
+      assert.deepEqual([plain.status, checked.status, checked.out], [0, finding === null ? 0 : 1, plain.out]);
+      assert.match(checked.err, finding ?? /^$/);
+    }
+  }
+});
+
+void test('members shows the round trip to each node that is up', async (t) => {
+  const data = emptyDirectory(t);
+  await serveInspections(t, data, () =>
+    sample({ nodes: 'n1 n2 n3', dead: 'n3', peer: () => ({ roundTripMs: 401.2 }) }),
+  );
+  assert.match((await say(['cluster', 'members', '--data', data])).out, / RTT\n.* -\n.* 401 ms\n.* -\n$/);
+  const { out } = await say(['cluster', 'members', '--json', '--data', data]);
+  assert.deepEqual(
+    (JSON.parse(out) as { roundTripMs: unknown }[]).map(({ roundTripMs }) => roundTripMs),
+    [null, 401.2, null],
+  );
 });

@@ -82,8 +82,8 @@ void test('members: one row a node; text from a peer moves no cursor', () => {
   const refusal = { atMs: nowMs, code: 'x', text: 'bad\x1b[2J' };
   const report = sample({ nodes: 'n1 n2 n3', peer: (node) => (node === 'n2' ? { wallAheadMs: -1_500, refusal } : {}) });
   const text = membersScreen(factsOf({ ...report, loads: [{ node: id('n2'), load: 40 }] }));
-  assert.match(text, /^NODE {2}STATE .* STARTS {2}LEADS {2}REPLICAS {2}LOAD {3}CLOCK$/m);
-  assert.match(text, /^n2 {4}member {2}up since 13:00:01Z .* 40 % {2}-1\.5 s$/m);
+  assert.match(text, /^NODE {2}STATE .* STARTS {2}LEADS {2}REPLICAS {2}LOAD {3}CLOCK {2}RTT$/m);
+  assert.match(text, /^n2 {4}member {2}up since 13:00:01Z .* 40 % {2}-1\.5 s +-$/m);
   assert.match(text, /^! n2 was rejected at 14:03:20Z: bad\\u001b\[2J$/m);
   const [, second] = JSON.parse(JSON.stringify(membersJson(factsOf(report))));
   assert.deepEqual(second.lastRefusal, { at: '2026-11-28T14:03:20.000Z', code: 'x', text: 'bad\x1b[2J' });

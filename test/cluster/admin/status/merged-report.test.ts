@@ -46,11 +46,22 @@ const led = (shard: number, voters: string): GroupReport => ({
   behind: [],
 });
 
+/** @param askLed answers the question for a leader's groups; `node-survey.test.ts` covers the other questions */
+function merged(
+  own: ClusterReport,
+  askLed: (node: NodeId, which: string | null) => Promise<unknown>,
+  clock: FakeClock,
+): Promise<ClusterReport> {
+  const ask = (node: NodeId, topic: string, which: unknown): Promise<unknown> =>
+    topic === 'clusterLed' ? askLed(node, which as string | null) : Promise.resolve([]);
+  return mergedReport(own, { ask, clock, waitMs: () => 1_000 });
+}
+
 void test('leaders of shards that should have no copy here complete the report', async () => {
   const asked: NodeId[] = [];
   const before = factsOf(ofFour());
   assert.equal(before.sum.atGoal, 2, 'by itself it sees what was');
-  const report = await mergedReport(
+  const report = await merged(
     ofFour(),
     (node, which) => {
       assert.equal(which, null);
@@ -79,7 +90,7 @@ void test('whose copy lacks mail is known to those who lead: they are asked also
     assert.equal(which, 'lacking', 'the rest is known here');
     return Promise.resolve([lacking]);
   };
-  const facts = factsOf(await mergedReport(report, ask, new FakeClock()));
+  const facts = factsOf(await merged(report, ask, new FakeClock()));
   assert.deepEqual(
     facts.shards.map(({ copies, catchingUp }) => [copies, catchingUp]),
     [
@@ -92,12 +103,12 @@ void test('whose copy lacks mail is known to those who lead: they are asked also
 void test('who leads nothing is not asked, nor who is dead', async () => {
   const claims = [{ node: id('n3'), shard: 1 as ShardId, term: 9 }];
   const report = sample({ nodes: 'n1 n2 n3', dead: 'n3', rest: { claims } });
-  assert.equal(await mergedReport(report, () => assert.fail('asked'), new FakeClock()), report);
+  assert.deepEqual((await merged(report, () => assert.fail('asked'), new FakeClock())).groups, report.groups);
 });
 
 void test('who refuses, answers nonsense, or does not answer in a second is left out', async () => {
   const clock = new FakeClock();
-  const told = mergedReport(
+  const told = merged(
     ofFour(),
     (node) => {
       if (node === 'n3') return new Promise(() => undefined);
@@ -109,7 +120,7 @@ void test('who refuses, answers nonsense, or does not answer in a second is left
   await loopTurns(2);
   clock.advance(1_000);
   assert.deepEqual((await told).groups, ofFour().groups);
-  const refused = mergedReport(ofFour(), () => Promise.reject(tryLater('topicUnknown', 'too old')), clock);
+  const refused = merged(ofFour(), () => Promise.reject(tryLater('topicUnknown', 'too old')), clock);
   assert.deepEqual((await refused).groups, ofFour().groups);
 });
 
@@ -124,7 +135,7 @@ void test('a witness votes in all shards and asks those who lead them: it knows 
     asked.push(node);
     return Promise.resolve([{ ...led(0, 'n1 n2 w1'), witness: id('w1'), isOnOneDisk: true }]);
   };
-  const facts = factsOf(await mergedReport(report, ask, new FakeClock()));
+  const facts = factsOf(await merged(report, ask, new FakeClock()));
   assert.deepEqual(asked.sort(), ['n1', 'n2']);
   assert.equal(facts.shards[0]?.isOnOneDisk, true);
 });

@@ -1,0 +1,55 @@
+/** What only a node knows about itself: how it answers a peer's status, and how that answer is validated. */
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import { clusterPort, type NodeProblem } from '../../../runtime/node/cluster-port.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { clusterApi } from '../api.ts';
+import type { NodeHealth } from './report.ts';
+
+/** Adds `clusterApi.nodeHealth` to the target of this node alone. */
+export function withNodeHealth(local: CoreTarget): CoreTarget {
+  return {
+    ...local,
+    inspect: (name, argument) =>
+      name === clusterApi.nodeHealth.name ? ownHealth(local) : local.inspect(name, argument),
+  };
+}
+
+async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
+  const [problems, { self, groups, peers }] = await Promise.all([
+    clusterPort.nodeProblems.call(local),
+    clusterApi.report.call(local),
+  ]);
+  return {
+    problems,
+    unfit: messageOf(self.unfitReason, self.unfitFix),
+    mesh: messageOf(self.meshProblem, self.meshFix),
+    damagedShards: groups.filter(({ damagedFrom }) => damagedFrom !== null).map(({ shard }) => shard),
+    unreachable: peers.filter(({ status }) => status !== 'alive').map(({ id }) => id),
+  };
+}
+
+function messageOf(text: unknown, fix: unknown): NodeHealth['unfit'] {
+  if (typeof text !== 'string') return null;
+  return typeof fix === 'string' ? { text, fix } : { text };
+}
+
+export const fieldsOf = (value: unknown): Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
+
+const isProblem = (value: unknown): value is NodeProblem =>
+  ['code', 'what', 'cure'].every((name) => typeof fieldsOf(value)[name] === 'string');
+
+/** Returns null for a malformed answer. Unknown fields and problem codes of a newer release are accepted. */
+export function parseNodeHealth(value: unknown): NodeHealth | null {
+  const { problems, unfit, mesh, damagedShards, unreachable } = fieldsOf(value);
+  if (!Array.isArray(problems) || !problems.every(isProblem)) return null;
+  if (!Array.isArray(damagedShards) || !damagedShards.every((shard) => Number.isSafeInteger(shard))) return null;
+  if (!Array.isArray(unreachable) || !unreachable.every((node) => typeof node === 'string')) return null;
+  return {
+    problems: problems.map(({ code, what, cure }) => ({ code, what, cure })),
+    unfit: messageOf(fieldsOf(unfit)['text'], fieldsOf(unfit)['fix']),
+    mesh: messageOf(fieldsOf(mesh)['text'], fieldsOf(mesh)['fix']),
+    damagedShards: damagedShards as number[],
+    unreachable: unreachable as NodeId[],
+  };
+}

@@ -1,0 +1,49 @@
+/** The shape and the codes of a problem in the cluster status. */
+import { problemOf } from '../../../runtime/base/errors.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
+
+/** Public: scripts and alert rules match on these. They are described in `docs/monitoring.md`. */
+export type ProblemCode =
+  | 'meshUnavailable'
+  | 'nodeUnfit'
+  | 'mapUnknown'
+  | 'nodeIsolated'
+  | 'nodeNotStarted'
+  | 'nodeDown'
+  | 'nodeRejected'
+  | 'nodeUnanswered'
+  | 'linkDown'
+  | 'nodeCatchingUp'
+  | 'replicasBuilding'
+  | 'lowSpace'
+  | 'deadLetters'
+  | 'shardsStopped'
+  | 'shardsLeaderless'
+  | 'shardsDamaged'
+  | 'singleReplica'
+  | 'metadataLeaderless'
+  | 'zoneAtRisk'
+  | 'clockSkew'
+  | 'peerRejected';
+
+export interface Problem {
+  /** A `ProblemCode`, or the code of a problem that a node reports about itself. A newer node may have further codes. */
+  readonly code: string;
+  /** The nodes that need attention. */
+  readonly nodes: readonly NodeId[];
+  /** The affected shards. Empty if the problem concerns a node as a whole. */
+  readonly shards: readonly number[];
+  readonly text: string;
+  /** The fix. `cure` is its public name in JSON. */
+  readonly cure: string;
+  /** For `nodeRejected` and `peerRejected`: the error code of the rejection. */
+  readonly refusalCode?: string;
+}
+
+export function nodeProblem(code: ProblemCode, node: NodeId, text: string, fix: string): Problem {
+  return { code, nodes: [node], shards: [], text, cure: fix };
+}
+
+/** A message without its fix and final period. Nodes of the first release send no `fix`, so their text is shown in full. */
+export const clauseOf = (text: string, fix: string | undefined): string =>
+  problemOf(fix === undefined ? { text } : { text, fix }).replace(/\.$/, '');

@@ -1,0 +1,88 @@
+/** The problems that nodes report about themselves (`node-survey.ts`). Each names its node in the text and in the fix. */
+import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { type ClusterFacts, isInCluster, type MemberFact } from './facts.ts';
+import { clauseOf, nodeProblem, type Problem } from './problem.ts';
+import type { NodeHealth } from './report.ts';
+
+export function surveyedProblems(facts: ClusterFacts): Problem[] {
+  const up = facts.members.filter((member) => member.alive && (member.isSelf || isInCluster(member)));
+  return [...up.flatMap((member) => memberProblems(member, up, facts)), ...deadLetterProblems(facts)];
+}
+
+function memberProblems(member: MemberFact, up: readonly MemberFact[], { report }: ClusterFacts): Problem[] {
+  const { id, address, isSelf } = member;
+  const survey = report.surveys?.find(({ node }) => node === id);
+  const health = survey?.health ?? null;
+  const found: Problem[] = [];
+  if (survey?.hasAnswered === false) {
+    const fix = `try again; if this persists, run "ringpost status" on ${id}, and check its log, its load and network connectivity to ${address ?? id}`;
+    found.push(nodeProblem('nodeUnanswered', id, `${id} is up but did not report its state in time`, fix));
+  }
+  if (health === null) {
+    // The cluster map has this fact too, but a few seconds later and without figures.
+    if (report.map?.nodes.find((node) => node.id === id)?.isRoomLow === true) {
+      const fix = `on ${id}, free up space on the disk of the data directory, or lower store.freeBytesMin`;
+      found.push(nodeProblem('lowSpace', id, `${id}: disk space is low, so the node rejects new mail`, fix));
+    }
+    return found;
+  }
+  for (const { code, what, cure } of health.problems) {
+    found.push({ code, nodes: [id], shards: [], text: `${id}: ${what}`, cure: `on ${id}, ${cure}` });
+  }
+  // The report has these facts about this node, and `problems.ts` shows them.
+  return isSelf ? found : [...found, ...peerClusterProblems(id, health, up)];
+}
+
+function peerClusterProblems(id: NodeId, health: NodeHealth, up: readonly MemberFact[]): Problem[] {
+  const { mesh, damagedShards, unreachable } = health;
+  const found: Problem[] = [];
+  if (mesh !== null) {
+    const text = `other nodes cannot connect to ${id}: ${clauseOf(mesh.text, mesh.fix)}`;
+    found.push(nodeProblem('meshUnavailable', id, text, `on ${id}, ${mesh.fix ?? 'check the log'}`));
+  }
+  if (damagedShards.length > 0) {
+    const text = `${id} has corrupt replicas of ${formatPlural(damagedShards.length, 'shard')}`;
+    const fix = `check the disk of ${id}; the replicas are rebuilt from the other nodes automatically`;
+    found.push({ ...nodeProblem('shardsDamaged', id, text, fix), shards: damagedShards });
+  }
+  const lost = up.filter((other) => unreachable.includes(other.id));
+  if (lost.length > 0) {
+    const addresses = lost.map((other) => `${other.id} (${other.address ?? 'address unknown'})`).join(', ');
+    found.push({
+      code: 'linkDown',
+      nodes: [id, ...lost.map((other) => other.id)],
+      shards: [],
+      text: `${id} cannot reach ${lost.map((other) => other.id).join(', ')}`,
+      cure: `check network connectivity from ${id} to ${addresses}`,
+    });
+  }
+  return found;
+}
+
+function deadLetterProblems({ report }: ClusterFacts): Problem[] {
+  const holders = report.surveys?.filter(({ deadLetters }) => deadLetters > 0) ?? [];
+  if (holders.length === 0) return [];
+  const count = holders.reduce((sum, { deadLetters }) => sum + deadLetters, 0);
+  const atLeast = holders.some(({ deadLetters }) => deadLetters >= deadLettersCountedMax) ? 'at least ' : '';
+  const nodes = holders.map(({ node }) => node).sort();
+  return [
+    {
+      code: 'deadLetters',
+      nodes,
+      shards: holders.flatMap(({ deadLetterShards }) => deadLetterShards).sort((a, b) => a - b),
+      text: `${atLeast}${formatPlural(count, 'dead letter')} to retry or drop, in shards led by ${nodes.join(', ')}`,
+      cure: 'run "ringpost dead-letters list" on any node',
+    },
+  ];
+}
+
+/** Names the nodes whose release reports fewer facts. This is no problem, so that a rolling upgrade can wait for "healthy". */
+export function olderNodeLines({ report }: ClusterFacts): string[] {
+  const older = report.surveys?.filter(({ hasAnswered, health }) => hasAnswered && health === null) ?? [];
+  const names = older.map(({ node }) => node).sort();
+  return names.length === 0
+    ? []
+    : [`Not checked on ${names.join(', ')} (older release): the TLS certificate, worker threads and the type of disk.`];
+}

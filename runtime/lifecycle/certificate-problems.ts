@@ -1,0 +1,94 @@
+/**
+ * Finds what is wrong with a TLS certificate, for `status` and `config check`.
+ *
+ * A generated self-signed certificate is the default, and no client can verify it. Neither its issuer nor its name is therefore a
+ * problem, but its expiry is: a client that was told to trust it rejects it then.
+ */
+import { dirname } from 'node:path';
+import { formatTime } from '../cli/units.ts';
+import type { NodeProblem } from '../node/cluster-port.ts';
+import type { CertificatePem } from '../threads/control-channel.ts';
+import {
+  type CertificateFacts,
+  type CertificatePaths,
+  checkCertificate,
+  ownCertificatePaths,
+  readCertificate,
+  readCertificateIfThere,
+} from './certificate-files.ts';
+
+export interface CertificateUse {
+  /** The node's data directory. It holds the certificate if none is configured. */
+  readonly dataPath: string;
+  readonly configured?: CertificatePaths | undefined;
+  readonly hostname: string;
+  /** An expiry within this time is reported. */
+  readonly expiryWarnMs: number;
+}
+
+const dayMs = 24 * 3_600_000;
+const namesShownMax = 5;
+
+interface TlsKeys {
+  readonly data: string;
+  readonly hostname: string;
+  readonly tls: CertificatePaths & { readonly expiryWarnDays: number };
+}
+
+export function certificateUseOf({ data, hostname, tls }: TlsKeys): CertificateUse {
+  const { certificate, key, expiryWarnDays } = tls;
+  const configured = certificate === '' ? undefined : { certificate, key };
+  return { dataPath: data, configured, hostname, expiryWarnMs: expiryWarnDays * dayMs };
+}
+
+/** An operator may also put an issued certificate in the place of the generated one. */
+export const isGenerated = (facts: CertificateFacts, use: CertificateUse): boolean =>
+  use.configured === undefined && facts.isSelfSigned;
+
+export function certificateProblems(facts: CertificateFacts, use: CertificateUse, nowMs: number): NodeProblem[] {
+  const { certificate: path } = use.configured ?? ownCertificatePaths(use.dataPath);
+  const renew = isGenerated(facts, use)
+    ? `set tls.certificate and tls.key, or delete ${dirname(path)} and restart to generate a new self-signed certificate`
+    : `renew ${path} and its key; a running node reloads them`;
+  const found: NodeProblem[] = [];
+  const add = (code: string, state: string, cure: string): void =>
+    void found.push({ code, what: `the TLS certificate ${state}`, cure });
+  if (nowMs > facts.expiresMs) {
+    add('certificateExpired', `expired at ${formatTime(facts.expiresMs)}`, renew);
+  } else if (nowMs < facts.startsMs) {
+    const fix = `check the clock, or replace ${path} with a certificate that is valid now`;
+    add('certificateNotYetValid', `is not valid before ${formatTime(facts.startsMs)}`, fix);
+  } else if (facts.expiresMs - nowMs < use.expiryWarnMs) {
+    add('certificateExpiring', `expires soon, at ${formatTime(facts.expiresMs)}`, renew);
+  }
+  if (!isGenerated(facts, use) && !facts.covers(use.hostname)) {
+    const names = [...facts.names.slice(0, namesShownMax), ...(facts.names.length > namesShownMax ? ['…'] : [])];
+    const fix = `replace ${path} with a certificate for ${use.hostname}, or set hostname to a name that it covers and restart`;
+    add('certificateWrongName', `is for ${names.join(', ') || 'no host name'}, not for ${use.hostname}`, fix);
+  }
+  return found;
+}
+
+export const unusableCertificate = ({ certificate, key }: CertificatePaths, reason: string): NodeProblem => ({
+  code: 'certificateUnusable',
+  what: `the TLS certificate files are unusable, so the next start would fail: ${reason.replace(/\.$/, '')}`,
+  cure: `put a matching PEM certificate and key into ${certificate} and ${key}, readable by the user of the node`,
+});
+
+/** Returns undefined if the node has yet to generate its certificate. @throws the error of the file system */
+export const readPair = (use: CertificateUse, paths: CertificatePaths): Promise<CertificatePem | undefined> =>
+  use.configured === undefined ? readCertificateIfThere(paths) : readCertificate(paths);
+
+/** Checks the files that a node would load at its next start. */
+export async function certificateFileProblems(use: CertificateUse, nowMs: number): Promise<NodeProblem[]> {
+  const paths = use.configured ?? ownCertificatePaths(use.dataPath);
+  let facts: CertificateFacts;
+  try {
+    const pem = await readPair(use, paths);
+    if (pem === undefined) return [];
+    facts = checkCertificate(pem);
+  } catch (error) {
+    return [unusableCertificate(paths, error instanceof Error ? error.message : String(error))];
+  }
+  return certificateProblems(facts, use, nowMs);
+}
