@@ -4,6 +4,7 @@ import { nodeId, shardId } from '../../runtime/base/ids.ts';
 import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { clusterApi } from './api.ts';
+import { replicaRebuild } from './rebuild/api.ts';
 
 const expiresMsMax = 30 * 24 * 3_600_000;
 
@@ -75,6 +76,7 @@ export const endpoints: readonly AdminRow[] = [
   joinTokenCreate,
   memberOrder,
   drainStatus,
+  replicaRebuild,
   clusterPromote,
   authorityChange,
 ];

@@ -24,7 +24,8 @@ import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { type Delivery, deliver } from '../../drill/harness/smtp-delivery.ts';
 
 const mebibyte = 1024 * 1024;
-const diskBytes = 128 * mebibyte;
+/** A node reserves 34 MiB of it. */
+const diskBytes = 162 * mebibyte;
 const mailsMax = 2000;
 
 const numbered = (n: number): Buffer =>

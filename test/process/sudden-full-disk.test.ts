@@ -151,14 +151,15 @@ for (const freeBytes of [nearlyFullBytes, 0]) {
     fill(n3, 0);
     await untilFull(n3);
     await until('n3 leads nothing', async () => (await shardsLedBy(n3, n1)) === 0, waitMsMax, 250);
-    for (const user of users) await imap(n1, user, expunge('4:*'));
     await n2.kill();
     match((await n3.cli(['rebuild'])).stderr.toString(), /rebuildUnsafe/);
     await n2.start();
+    await cluster.waitServed();
+    // Only now: while n2 was down, n3 was needed for a majority and would have received the deletions.
+    for (const user of users) await imap(n1, user, expunge('4:*'));
     fill(n3, freeBytes);
     const sizeOfStore = (): number => statSync(join(n3.dir, 'store.lmdb')).size;
     const before = sizeOfStore();
-    await cluster.waitServed();
     t.diagnostic(expectDone(await n3.cli(['rebuild'], '', 4 * waitMsMax), 'rebuild').toString());
     t.diagnostic(`store file: ${before} bytes before, ${sizeOfStore()} after`);
     await n1.kill();
