@@ -5,6 +5,8 @@ import { coreMethod } from '../threads/core-method.ts';
 export interface ClusterSummary {
   readonly lines: readonly string[];
   readonly problems: readonly ClusterProblem[];
+  /** Findings that do not make the cluster unhealthy. */
+  readonly warnings?: readonly ClusterProblem[];
   /** Absent where no cluster answers. */
   readonly health?: ClusterHealth;
 }

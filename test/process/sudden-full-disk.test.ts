@@ -65,7 +65,8 @@ const expunge = (range: string): string[] => ['SELECT INBOX', `STORE ${range} +F
 
 async function problemsOf(node: ClusterNode): Promise<string[]> {
   const { stdout } = await node.cli(['status', '--json']);
-  return (JSON.parse(stdout.toString()) as { problems: { code: string }[] }).problems.map(({ code }) => code);
+  const { problems } = JSON.parse(stdout.toString()) as { problems: { code: string; nodes?: string[] }[] };
+  return problems.filter(({ nodes }) => nodes?.includes(node.id) ?? true).map(({ code }) => code);
 }
 
 const untilFull = (node: ClusterNode): Promise<number> =>
@@ -102,7 +103,7 @@ void test(
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
-    deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull', 'dataInMemory']);
+    deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull']);
     match((await n1.cli(['rebuild'])).stderr.toString(), /rebuildNeedsReplicas/);
     restore();
     await until('mail is accepted again', async () => /^250/.test(await send(n1, ann)), waitMsMax, 100);

@@ -104,9 +104,10 @@ const nodeStatus = adminRow({
       ifKnown(context.core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
     ]);
     const deadLetters = letters?.length ?? status.deadLetters;
+    const warnings = cluster.warnings ?? [];
     // The cluster reports the problems of every node by name, including those of this one.
     const isListed = ({ code }: StatusProblem): boolean =>
-      cluster.problems.some(
+      [...cluster.problems, ...warnings].some(
         (other) => other.code === code && (code === 'deadLetters' || other.nodes.includes(status.node)),
       );
     const own = [...status.problems, ...deadLetterProblems(deadLetters)];
@@ -115,6 +116,7 @@ const nodeStatus = adminRow({
       ...status,
       deadLetters,
       problems,
+      warnings,
       cluster: cluster.lines,
       clusterHealth: cluster.health ?? null,
       queue,
@@ -128,12 +130,14 @@ export const statusAdmin = [nodeStatus];
 export interface StatusScreen extends NodeStatus {
   readonly nowMs: number;
   readonly cluster: readonly string[];
+  /** Absent in the first release. */
+  readonly warnings?: readonly StatusProblem[];
   /** Null: not known now. */
   readonly queue: QueueNumbers | null;
 }
 
 export function formatStatus(status: StatusScreen): string {
-  const { problems } = status;
+  const { problems, warnings = [] } = status;
   const facts: [string, string][] = [
     [
       'mail',
@@ -161,6 +165,7 @@ export function formatStatus(status: StatusScreen): string {
     `${status.node} · Ringpost ${status.version} · ${verdict}`,
     ...facts.map(([name, value]) => `  ${name.padEnd(width)}${value}`),
     ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  fix: ${cure}`]),
+    ...warnings.flatMap(({ what, cure }) => ['', `warning: ${what}`, `  fix: ${cure}`]),
   ].join('\n');
 }
 

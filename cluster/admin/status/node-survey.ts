@@ -31,7 +31,7 @@ export function answerOf(asking: Asking, node: NodeId, topic: string, argument: 
       .then(
         (value) => resolve({ kind: 'answered', value }),
         (error: unknown) => {
-          if (!(error instanceof OperationError)) return reject(error as Error);
+          if (!(error instanceof OperationError)) return reject(error);
           resolve({ kind: error.code === 'unknownTopic' ? 'unsupported' : 'unanswered' });
         },
       );

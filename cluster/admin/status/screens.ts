@@ -12,7 +12,7 @@ import { faultToleranceOf, replicationProgress, toleranceLines } from './fault-t
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
 import type { Problem } from './problem.ts';
 import { problemsOf } from './problems.ts';
-import { olderNodeLines } from './surveyed-problems.ts';
+import { olderNodeLines, warningsOf } from './surveyed-problems.ts';
 
 /** Rows of shards that are not as they should be; all of them with --all. */
 const oddShardsShownMax = 20;
@@ -56,6 +56,7 @@ export function statusJson(report: ClusterReport) {
     metadata: shardJson(facts.metadata),
     takeovers: report.takeovers.map(({ atMs, ...rest }) => ({ ...rest, at: formatTime(atMs) })),
     problems,
+    warnings: warningsOf(facts),
     says: [...toleranceLines(facts), ...olderNodeLines(facts)],
   };
 }
@@ -99,7 +100,8 @@ export function statusScreen(report: ClusterReport): string {
     ...(growth === null ? [] : [`  progress  ${growth}`]),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
     ...[...toleranceLines(facts), ...olderNodeLines(facts)].map((line) => `  ${line}`),
-    ...problemLines(problems),
+    ...problemLines(problems, '!'),
+    ...problemLines(warningsOf(facts), 'warning:'),
   ]
     .map((line) => safeText(line))
     .join('\n');
@@ -118,9 +120,14 @@ export function clusterSummary(report: ClusterReport) {
   const problems = problemsOf(facts);
   return {
     lines: lines.map((line) => safeText(line)),
-    problems: problems.map(({ text, cure, ...rest }) => ({ ...rest, what: safeText(text), cure: safeText(cure) })),
+    problems: problems.map(summaryProblem),
+    warnings: warningsOf(facts).map(summaryProblem),
     health: healthOf(facts, problems),
   };
+}
+
+function summaryProblem({ text, cure, ...rest }: Problem) {
+  return { ...rest, what: safeText(text), cure: safeText(cure) };
 }
 
 export function leadersScreen(facts: ClusterFacts): string {
@@ -261,8 +268,8 @@ function roundTripOf({ roundTripMs }: MemberFact): string {
   return roundTripMs === null ? '-' : `${roundTripMs.toFixed(roundTripMs < 10 ? 1 : 0)} ms`;
 }
 
-const problemLines = (problems: readonly Problem[]): string[] =>
-  problems.flatMap(({ text, cure }) => ['', `! ${text}`, `  fix: ${cure}`]);
+const problemLines = (problems: readonly Problem[], label: string): string[] =>
+  problems.flatMap(({ text, cure }) => ['', `${label} ${text}`, `  fix: ${cure}`]);
 
 const listOf = (nodes: readonly string[] | null): string => (nodes === null ? '?' : nodes.join(' ') || '-');
 

@@ -6,7 +6,14 @@ import { type ClusterFacts, isInCluster, type MemberFact } from './facts.ts';
 import { clauseOf, nodeProblem, type Problem } from './problem.ts';
 import type { NodeHealth } from './report.ts';
 
-export function surveyedProblems(facts: ClusterFacts): Problem[] {
+/** A trial on tmpfs works as it should, so this is shown without making the cluster unhealthy. */
+const isWarning = ({ code }: Problem): boolean => code === 'dataInMemory';
+
+export const surveyedProblems = (facts: ClusterFacts): Problem[] => findings(facts).filter((each) => !isWarning(each));
+
+export const warningsOf = (facts: ClusterFacts): Problem[] => findings(facts).filter(isWarning);
+
+function findings(facts: ClusterFacts): Problem[] {
   const up = facts.members.filter((member) => member.alive && (member.isSelf || isInCluster(member)));
   return [...up.flatMap((member) => memberProblems(member, up, facts)), ...deadLetterProblems(facts)];
 }

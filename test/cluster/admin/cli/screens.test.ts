@@ -190,7 +190,11 @@ void test('of two views of a shard the newer term counts, and in one term the le
 
 void test('ringpost status gets one line of a healthy cluster, what a small one means, and the problems', () => {
   const { health, ...healthy } = clusterSummary(sample({ nodes: 'n1 n2 n3' }));
-  assert.deepEqual(healthy, { lines: ['3 of 3 nodes up · 6 of 6 served · 6 with 3 replicas'], problems: [] });
+  assert.deepEqual(healthy, {
+    lines: ['3 of 3 nodes up · 6 of 6 served · 6 with 3 replicas'],
+    problems: [],
+    warnings: [],
+  });
   assert.deepEqual([health.isHealthy, health.faultTolerance, health.shards.fullyReplicated], [true, 1, 6]);
   const single = clusterSummary(sample({ nodes: 'n1' }));
   assert.equal(single.lines[0], '1 of 1 node up · 6 of 6 served · 6 with 1 replica');

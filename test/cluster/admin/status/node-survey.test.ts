@@ -86,3 +86,11 @@ void test('a node of the first release is healthy unless the map or its dead let
   const report = await surveyed({ ...older, 'n2 deadLetters': [{ shard: 1 }] }, low);
   assert.deepEqual(codesOf(report), ['lowSpace n2', 'deadLetters n2']);
 });
+
+void test('a data directory on tmpfs is a warning, and the cluster stays healthy', async () => {
+  const problems = [{ code: 'dataInMemory', what: 'on tmpfs', cure: 'move it' }];
+  const report = await surveyed({ 'n2 nodeHealth': { ...healthy, problems } });
+  const { isHealthy, warnings } = statusJson(report);
+  assert.deepEqual([isHealthy, warnings.map(({ text }) => text)], [true, ['n2: on tmpfs']]);
+  assert.deepEqual(clusterSummary(report).warnings[0]?.nodes, ['n2']);
+});
