@@ -34,6 +34,7 @@ import { handOver } from './placement/hand-over.ts';
 import { KnownPeers } from './membership/known-peers.ts';
 import { LeaderHints } from './rpc/leader-hints.ts';
 import { Liveness, type WorkAges } from './membership/liveness/liveness.ts';
+import type { LivenessSettings } from './membership/liveness/settings.ts';
 import { Membership } from './membership/membership.ts';
 import type { AboutNode } from './membership/node-description.ts';
 import { feature, isOn } from './membership/metadata/features.ts';
@@ -75,6 +76,7 @@ export interface ClusterOptions {
     'batchesKept' | 'awayBatchesKept' | 'checkpointRows' | 'settings' | 'copyBytesPerSecond'
   >;
   readonly work?: () => WorkAges;
+  readonly livenessSettings?: LivenessSettings;
   /** Actor kinds whose changes are announced to other nodes, so that they can invalidate their caches. */
   readonly hintedKinds?: readonly string[];
   /** How long a node may be dead before its replicas are rebuilt elsewhere. 0 or absent: never. */
@@ -336,6 +338,7 @@ export class Cluster implements CoreCluster {
       // A witness receives only positions, which need almost no space.
       isRoomLow: (isNeeded) => !isWitness && (this.#isDiscarding || parts.isRoomLow?.(isNeeded) === true),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
+      linkTiming: this.liveness,
       watch: {
         roleChanged: (shard, is) => {
           this.liveness.roleChanged(shard, is);
@@ -380,6 +383,7 @@ export class Cluster implements CoreCluster {
       random,
       members: [self, ...known.filter((node) => node !== self)],
       transport: this.#channels.of(channel.liveness),
+      settings: this.#o.livenessSettings,
       work: work ?? (() => ({ commitMs: this.host.writingMs, turnMs: 0 })),
       events: {
         alive: (node, isAlive) => {

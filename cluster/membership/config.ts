@@ -1,9 +1,11 @@
-/** Configuration keys that describe a node to its cluster, and the type of all configuration that the cluster reads. */
-import { flag, text, trimmed } from '../../runtime/config/fields.ts';
+/** Configuration keys that describe a node and bound its failure detection, and the type of all configuration that the cluster reads. */
+import { badConfigValue } from '../../runtime/config/codes.ts';
+import { flag, milliseconds, text, trimmed } from '../../runtime/config/fields.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
 import type { RuntimeConfig } from '../../runtime/node/config.ts';
 import type { MeshConfig } from '../mesh/config.ts';
+import { type LivenessSettings, livenessSettings } from './liveness/settings.ts';
 
 const label = {
   tidy: trimmed,
@@ -38,8 +40,39 @@ export const memberConfig = configPart({
           'imap.listen, imaps.listen and http.listen to off.',
       }),
     },
+    failureDetection: {
+      timeoutMsMin: milliseconds({
+        default: livenessSettings.silenceMs,
+        min: 300,
+        max: 10_000,
+        does:
+          'Shortest silence after which this node considers another node down. The timeout has this value on a ' +
+          'healthy LAN, and grows by itself with round trip, jitter and load. Raise it if nodes freeze now and then, ' +
+          'as virtual machines do during snapshots. Failover after a partition or power loss then takes longer.',
+      }),
+      timeoutMsMax: milliseconds({
+        default: livenessSettings.silenceMsMax,
+        min: 300,
+        max: 60_000,
+        does:
+          'Longest silence that this node tolerates from another node, however slow the link or the machines are. ' +
+          'A lower value speeds up failover on lossy links, at the risk of needless elections. It must be well above ' +
+          'the longest round trip, or the nodes consider each other down and accept no mail.',
+      }),
+    },
   }),
+  check({ failureDetection: { timeoutMsMin, timeoutMsMax } }) {
+    if (timeoutMsMin <= timeoutMsMax) return;
+    throw badConfigValue({
+      problem: `failureDetection.timeoutMsMin (${timeoutMsMin}) is above failureDetection.timeoutMsMax (${timeoutMsMax}).`,
+      fix: 'lower the first or raise the second.',
+    });
+  },
 });
+
+export function livenessSettingsOf({ failureDetection }: Pick<ClusterConfig, 'failureDetection'>): LivenessSettings {
+  return { ...livenessSettings, silenceMs: failureDetection.timeoutMsMin, silenceMsMax: failureDetection.timeoutMsMax };
+}
 
 export type ClusterConfig = RuntimeConfig &
   MeshConfig &

@@ -12,5 +12,14 @@ export const clusterMetrics = {
     ringpost_mesh_in_bytes: { help: 'Bytes received from other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_out_bytes: { help: 'Bytes sent to other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_links: { help: 'Other nodes that this node is connected to.' },
+    ringpost_peer_round_trip_seconds: { help: 'Median of the latest ping round trips to another node.', label: 'peer' },
+    ringpost_peer_timeout_seconds: {
+      help: 'How long another node may currently be silent before this node considers it down.',
+      label: 'peer',
+    },
+    ringpost_peer_false_suspicions: {
+      help: 'Times since the start that another node was considered down but was only slow. Long outages are not counted.',
+      label: 'peer',
+    },
   },
 } as const satisfies MetricTable;

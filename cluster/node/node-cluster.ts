@@ -48,14 +48,14 @@ import { loggedEvents } from './event-logging.ts';
 import { clusterApi } from '../admin/api.ts';
 import { clusterPort } from '../../runtime/node/cluster-port.ts';
 import type { ActorKind } from '../../runtime/actor/actor.ts';
-import type { ClusterConfig } from '../membership/config.ts';
+import { type ClusterConfig, livenessSettingsOf } from '../membership/config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import type { PeerPlaces } from '../mesh/peer.ts';
 import type { GroupHost } from '../replication/host.ts';
 
 export interface NodeClusterOptions {
-  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'dns' | 'smtp' | 'hostname'>;
+  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'failureDetection' | 'dns' | 'smtp' | 'hostname'>;
   /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
   readonly isDefaultListen: boolean;
   readonly version: string;
@@ -237,7 +237,7 @@ export class NodeCluster {
   }
 
   readings(): Readings {
-    return readingsOf(this.#transport, this.cluster.host, this.#spares);
+    return readingsOf(this.#transport, this.cluster, this.#spares);
   }
 
   async #listen(): Promise<void> {
@@ -405,6 +405,7 @@ export class NodeCluster {
       hintedKinds,
       incarnation: this.#marks.incarnation,
       marks: () => this.#marks.marks(),
+      livenessSettings: livenessSettingsOf(this.#o.config),
       known: nodes.map(({ id }) => id),
       repairAfterMs: () => this.#copySettings.repairAfterMs,
       host: { copyBytesPerSecond: () => this.#copySettings.copyBytesPerSecond },

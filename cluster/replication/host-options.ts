@@ -7,6 +7,7 @@ import type { Random } from '../../runtime/base/random.ts';
 import type { BodyTracker } from '../../runtime/store/bodies.ts';
 import type { LayeredStore } from '../../runtime/store/layered-store.ts';
 import type { Store } from '../../runtime/store/store.ts';
+import type { LinkTiming } from '../membership/liveness/link-timing.ts';
 import type { Transport } from '../mesh/transport.ts';
 import type { Configuration, Settings } from '../raft/protocol.ts';
 import type { CheckpointRows } from './log/checkpoints.ts';
@@ -52,6 +53,8 @@ export interface HostOptions {
   /** Whether followers may hear a little later what is committed, which spares frames (`wire/message-sender.ts`). Left out: no. */
   readonly mayTrail?: (shard: ShardId) => boolean;
   readonly settings?: Partial<Settings>;
+  /** Lengthens the retry and transfer timeouts for slow peers. Default: they are fixed. */
+  readonly linkTiming?: Pick<LinkTiming, 'responseMs' | 'timeoutMs'>;
   /** Group commits kept behind the newest: what a follower that was away reads on from. */
   readonly batchesKept?: number;
   /** And while a member is away. Left out where `batchesKept` is said: no more than that. */
@@ -72,7 +75,7 @@ export interface HostOptions {
   readonly fatal: (error: unknown) => void;
 }
 
-/** Two windows of appends cover a round trip at some 100 MB/s; what is not answered in half a second was lost. */
+/** The values for a LAN. Two windows of appends cover a round trip at some 100 MB/s. */
 const defaultSettings: Settings = {
   windowBytesMax: 4 * 1024 * 1024,
   appendBytesMax: 1024 * 1024,
@@ -80,4 +83,19 @@ const defaultSettings: Settings = {
   transferMsMax: 3_000,
 };
 
-export const settingsOf = ({ settings }: HostOptions): Settings => ({ ...defaultSettings, ...settings });
+/** The timeouts are getters, because Raft reads them each time it sets a deadline. */
+export function settingsOf({ settings, linkTiming }: Pick<HostOptions, 'settings' | 'linkTiming'>): Settings {
+  const fixed = { ...defaultSettings, ...settings };
+  if (linkTiming === undefined) return fixed;
+  // Four exchanges allow for the follower's disk and a retransmission. Beyond its timeout the peer is suspect anyway.
+  const answerMs = (): number => Math.min(4 * linkTiming.responseMs(), linkTiming.timeoutMs());
+  return {
+    ...fixed,
+    get retryMs() {
+      return Math.max(fixed.retryMs, answerMs());
+    },
+    get transferMsMax() {
+      return Math.max(fixed.transferMsMax, 2 * answerMs());
+    },
+  };
+}

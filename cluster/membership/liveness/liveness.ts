@@ -47,7 +47,7 @@ export interface LivenessOptions {
   readonly transport: Pick<Transport, 'send' | 'isLinked'>;
   readonly events: LivenessEvents;
   readonly work: () => WorkAges;
-  readonly settings?: LivenessSettings;
+  readonly settings?: LivenessSettings | undefined;
 }
 
 export interface PeerView {

@@ -18,7 +18,7 @@ export interface LivenessParts {
   /** As they are known at the start: without them nobody could be waited for. */
   readonly members: readonly NodeId[];
   readonly random: Random;
-  readonly settings?: LivenessSettings;
+  readonly settings?: LivenessSettings | undefined;
 }
 
 export interface LivenessState {
