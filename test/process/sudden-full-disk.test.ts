@@ -98,15 +98,15 @@ void test(
     await n1.kill();
     const restore = fill(n1, 0);
     await n1.spawn();
-    const answers = async (): Promise<boolean> => /^452/.test(await send(n1, ann).catch(() => ''));
+    const answers = async (): Promise<boolean> => (await send(n1, ann).catch(() => '')).startsWith('452');
     await until('the node has started and refuses mail', answers, waitMsMax, 100);
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
     deepEqual(await problemsOf(n1), ['lowSpace', 'diskFull']);
-    match((await n1.cli(['rebuild'])).stderr.toString(), /rebuildNeedsReplicas/);
+    match((await n1.cli(['rebuild'])).stderr, /rebuildNeedsReplicas/);
     restore();
-    await until('mail is accepted again', async () => /^250/.test(await send(n1, ann)), waitMsMax, 100);
+    await until('mail is accepted again', async () => (await send(n1, ann)).startsWith('250'), waitMsMax, 100);
   },
 );
 
@@ -148,12 +148,12 @@ for (const freeBytes of [nearlyFullBytes, 0]) {
     const { cluster, fill } = await clusterOnSmallDisks(t, 3);
     const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
     for (let count = 0; count < 204; count++) match(await send(n1, users[count % 6]!, 750_000), /^250/);
-    match((await n3.cli(['rebuild'])).stderr.toString(), /rebuildNotNeeded/);
+    match((await n3.cli(['rebuild'])).stderr, /rebuildNotNeeded/);
     fill(n3, 0);
     await untilFull(n3);
     await until('n3 leads nothing', async () => (await shardsLedBy(n3, n1)) === 0, waitMsMax, 250);
     await n2.kill();
-    match((await n3.cli(['rebuild'])).stderr.toString(), /rebuildUnsafe/);
+    match((await n3.cli(['rebuild'])).stderr, /rebuildUnsafe/);
     await n2.start();
     await cluster.waitServed();
     // Only now: while n2 was down, n3 was needed for a majority and would have received the deletions.
@@ -175,7 +175,7 @@ void test('when all nodes are full, mail is refused and deletions work', long, a
   for (const user of users) match(await send(n1, user), /^250/);
   for (const node of cluster.nodes.slice(1)) fill(node, 0);
   for (const node of cluster.nodes.slice(1)) await untilFull(node);
-  await until('the healthy node refuses mail', async () => /^452/.test(await send(n1, ann)), waitMsMax, 250);
+  await until('the healthy node refuses mail', async () => (await send(n1, ann)).startsWith('452'), waitMsMax, 250);
   await imap(n1, ann, expunge('1:*'));
   fill(n1, 0);
   await untilFull(n1);
