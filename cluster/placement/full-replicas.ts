@@ -11,6 +11,7 @@
  */
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
+import { feature, isOn } from '../membership/metadata/features.ts';
 import { type ClusterMap, isDiskFull } from '../membership/metadata/protocol.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { Intake } from '../replication/host-options.ts';
@@ -29,6 +30,8 @@ const noShards: ReadonlySet<ShardId> = new Set();
 export class FullReplicas {
   readonly #o: FullReplicasOptions;
   #full: ReadonlySet<NodeId> = new Set();
+  /** An older leader commits with the witness only while the other node is down, so a pause would stop its shards. */
+  #countsWitness = false;
   readonly #down = new Set<NodeId>();
   /** For each live peer, the shards in which Raft was told that it is down. */
   readonly #paused = new Map<NodeId, ReadonlySet<ShardId>>();
@@ -37,7 +40,9 @@ export class FullReplicas {
     this.#o = options;
   }
 
-  mapChanged({ nodes }: Pick<ClusterMap, 'nodes'>): void {
+  mapChanged(map: Pick<ClusterMap, 'nodes' | 'features'>): void {
+    const { nodes } = map;
+    this.#countsWitness = isOn(map, feature.fullDiskPause);
     this.#full = new Set(nodes.filter((node) => node.state !== 'removed' && isDiskFull(node)).map(({ id }) => id));
     this.update();
   }
@@ -95,8 +100,9 @@ export class FullReplicas {
 
   /** True if the voters that are up and not full are a majority, not counting `node`. */
   #hasMajorityWithout(node: NodeId | null, shard: ShardId): boolean {
-    const { voters } = this.#o.host().statusOf(shard).configuration;
-    const able = voters.filter((voter) => voter !== node && !this.#down.has(voter) && !this.#full.has(voter));
+    const { voters, witness } = this.#o.host().statusOf(shard).configuration;
+    const counted = this.#countsWitness ? voters : voters.filter((voter) => voter !== witness);
+    const able = counted.filter((voter) => voter !== node && !this.#down.has(voter) && !this.#full.has(voter));
     return 2 * able.length > voters.length;
   }
 }

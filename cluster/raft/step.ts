@@ -188,7 +188,10 @@ function onPollAnswer(
 function onClaimed(group: RaftGroup, out: Draft, leader: NodeId, term: Term): void {
   if (leader === group.self || term < group.term) return;
   if (term > group.term) adoptTerm(group, out, term);
+  const isNew = group.leader !== leader;
   followLeader(group, out, leader);
+  // The leader of an idle group sends nothing, and would go on counting a discarded replica as complete.
+  if (isNew && group.isInstalling) tellLeader(group, out);
 }
 
 function onCompacted(group: RaftGroup, upTo: LogIndex): void {

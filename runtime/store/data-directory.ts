@@ -76,6 +76,8 @@ export function openDataDirectory(options: DataDirectoryOptions): DataDirectory 
   try {
     const header = readOrCreate(path, options);
     removeUnfinishedCopy(join(path, storeName));
+    // A compaction may have been killed right after its rename. A power loss would then restore the old file, without new writes.
+    syncDirectory(path);
     return new DataDirectory(path, lock, header);
   } catch (error) {
     lock.release();

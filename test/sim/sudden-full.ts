@@ -4,6 +4,7 @@
  * While the other nodes are healthy, the node must stop storing entries and hand over every shard that they can serve alone.
  * The usual oracles check that it loses nothing and catches up afterwards.
  */
+import { feature, isOn } from '../../cluster/membership/metadata/features.ts';
 import type { GroupStatus } from '../../cluster/replication/status.ts';
 import { metadataShard } from '../../runtime/actor/shard.ts';
 import type { Fault } from './plan.ts';
@@ -62,6 +63,7 @@ class FullNodeWatch {
     for (const { shard, role, term, last, configuration } of this.#before) {
       const { voters, witness } = configuration;
       if (voters.length < 3 || witness === id || plan.witness === id) continue;
+      if (witness !== null && !isOn(node?.cluster.membership.map ?? null, feature.fullDiskPause)) continue;
       const isLeaderElsewhere = this.#others.some((other) => other.node?.log.serves(shard) === true);
       if (calmMs >= handedOverWithinMs && role === 'leader' && !isLeaderElsewhere) {
         oracle.fail(`${id} still leads shard ${shard} after ${handedOverWithinMs / 1_000} s on a full disk`);

@@ -9,7 +9,7 @@ import { rebuildNeedsReplicas, rebuildNotNeeded, rebuildUnsafe } from './codes.t
 export type OwnReplica = Pick<GroupStatus, 'shard' | 'role' | 'term' | 'configuration'>;
 export type LeaderView = Pick<
   GroupReport,
-  'shard' | 'node' | 'term' | 'isServed' | 'voters' | 'witness' | 'catchingUp'
+  'shard' | 'node' | 'term' | 'isServed' | 'voters' | 'witness' | 'behind' | 'catchingUp'
 >;
 
 export interface RebuildFacts {
@@ -40,9 +40,10 @@ function isCompleteElsewhere({ shard, role, term }: OwnReplica, { self, led, isA
   // A serving leader of this term or a later one has every entry that was committed with this replica's help.
   const leader = led.find((view) => view.shard === shard && view.isServed && view.term >= term);
   if (role === 'leader' || leader?.catchingUp === undefined) return false;
-  const { catchingUp, voters } = leader;
+  const { behind, catchingUp, voters } = leader;
+  // `catchingUp` omits nodes that the leader sees as down. Under load a majority is still not behind, because it has committed.
   const complete = otherReplicas(leader, self).filter(
-    (node) => isAlive(node) && !isFull(node) && !catchingUp.includes(node),
+    (node) => isAlive(node) && !isFull(node) && !catchingUp.includes(node) && !behind.includes(node),
   );
   return complete.length >= replicasMin && 2 * complete.length > voters.length;
 }

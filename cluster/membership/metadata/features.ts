@@ -19,6 +19,8 @@ export const feature = {
   purging: 'purging',
   /** A node may be let in as a witness; others would give it mail and count on it. */
   witness: 'witness',
+  /** Leaders treat a full node as down (`cluster/placement/full-replicas.ts`). Beside a witness, older leaders would wait for it. */
+  fullDiskPause: 'fullDiskPause',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

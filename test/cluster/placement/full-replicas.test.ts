@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { FullReplicas } from '../../../cluster/placement/full-replicas.ts';
 import type { GroupStatus } from '../../../cluster/replication/status.ts';
-import { shardId } from '../../../runtime/base/ids.ts';
+import { type NodeId, shardId } from '../../../runtime/base/ids.ts';
 import { mapOf } from './maps.ts';
 import { n } from './shard-words.ts';
 
 const [mail, metadata] = [shardId(0), shardId(1)];
 
 /** The view of n1, in a cluster with one mail shard. */
-function viewOf(voters: readonly number[]) {
+function viewOf(voters: readonly number[], witness: NodeId | null = null, features = ownFeatures) {
   const told: string[] = [];
   const disk = { isFull: false, isExhausted: false };
   const replicas = new FullReplicas({
@@ -20,13 +21,16 @@ function viewOf(voters: readonly number[]) {
     host: () => ({
       alive: (node, isAlive, shards) =>
         void told.push(`${node} ${isAlive ? 'up' : 'down'} in ${shards?.join() ?? 'all'}`),
-      statusOf: () => ({ configuration: { voters: voters.map(n) } }) as unknown as GroupStatus,
+      statusOf: () => ({ configuration: { voters: voters.map(n), witness } }) as unknown as GroupStatus,
     }),
   });
   const setFull = (...full: readonly number[]): void => {
     const { nodes } = mapOf({ nodes: voters.map(n) });
     const flags = { isRoomLow: true, isDiskFull: true };
-    replicas.mapChanged({ nodes: nodes.map((node) => (full.map(n).includes(node.id) ? { ...node, ...flags } : node)) });
+    replicas.mapChanged({
+      features,
+      nodes: nodes.map((node) => (full.map(n).includes(node.id) ? { ...node, ...flags } : node)),
+    });
   };
   return { replicas, told, disk, setFull };
 }
@@ -71,4 +75,14 @@ void test('neither of two nodes is ever paused', () => {
   const { replicas, told, setFull } = viewOf([1, 2]);
   setFull(2);
   assert.deepEqual([told, replicas.needsFullNode(mail)], [[], true]);
+});
+
+void test('a full node relies on the witness only when no older version can lead', () => {
+  const intakes = [[], ownFeatures].map((features) => {
+    const { replicas, disk, setFull } = viewOf([1, 2, 3], n(3), features);
+    disk.isFull = true;
+    setFull(1);
+    return replicas.intake(mail);
+  });
+  assert.deepEqual(intakes, ['entries', 'nothing']);
 });

@@ -379,3 +379,27 @@ void test('copies: the bodies of a part are looked at a few times each, however 
   sameAs(world, 'n2', 'n1');
   assert.ok(looks >= count && looks < 10 * count, `${looks} looks`);
 });
+
+void test('copies: the leader of an idle shard learns that a follower has discarded its replica', async () => {
+  const world = new GroupsWorld({ nodes: names, shardCount: 1 });
+  await world.elect('n1');
+  world.append('n1', 0, { rows: [row('s', 0, 'kept')] });
+  await world.settle();
+  await world.pass(1_000);
+  world.host('n3').discard([zero]);
+  // Liveness repeats the leader's claim to a replica that has forgotten it.
+  world.host('n3').claimed(nodeId('n1'), [[zero, world.host('n1').status()[0]!.term]]);
+  let wasKnown = false;
+  for (let i = 0; i < 20; i++) {
+    await world.turn();
+    for (const name of names) await world.commit(name);
+    wasKnown ||= world
+      .host('n1')
+      .status()[0]!
+      .followers.some(({ isInstalling }) => isInstalling);
+  }
+  assert.ok(wasKnown, 'the leader does not count the replica as complete');
+  await world.pass(5_000);
+  assert.ok(!world.host('n3').status()[0]!.isInstalling);
+  sameAs(world, 'n3', 'n1');
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { fstatSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
@@ -179,4 +180,18 @@ void test('data directory: a path that cannot be one is refused', (context) => {
   const file = join(directoryOf(context), 'file');
   writeFileSync(file, '');
   assert.equal(refusal(join(file, 'data')), 'dataDirectoryUnusable');
+});
+
+void test('data directory: opening flushes it, because a killed compaction may have left its rename unflushed', async (t) => {
+  const path = await usedDirectory(directoryOf(t));
+  const flushed: number[] = [];
+  const fsync = t.mock.method(fs, 'fsyncSync', (file: number) => void flushed.push(fstatSync(file).ino));
+  syncBuiltinESMExports();
+  try {
+    open(path).close();
+  } finally {
+    fsync.mock.restore();
+    syncBuiltinESMExports();
+  }
+  assert.deepEqual(flushed, [statSync(path).ino]);
 });

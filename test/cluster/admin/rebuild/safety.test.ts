@@ -14,6 +14,7 @@ const led: LeaderView = {
   isServed: true,
   voters,
   witness: null,
+  behind: [n(3)],
   catchingUp: [],
 };
 const safe: RebuildFacts = { self: n(3), own: [own], led: [led], isAlive: () => true, isFull: (node) => node === 'n3' };
@@ -38,6 +39,11 @@ const refusals: readonly (readonly [string, Partial<RebuildFacts>, string])[] = 
   ['another node is down', { isAlive: (node) => node !== 'n2' }, 'rebuildUnsafe'],
   ['another node is full', { isFull: (node) => node !== 'n1' }, 'rebuildUnsafe'],
   ['another node is catching up', { led: [{ ...led, catchingUp: [n(2)] }] }, 'rebuildUnsafe'],
+  [
+    'another node lacks entries, and only the leader sees it as down',
+    { led: [{ ...led, behind: [n(2), n(3)] }] },
+    'rebuildUnsafe',
+  ],
   ['the leader did not answer', { led: [] }, 'rebuildUnsafe'],
   ['the leader is of an earlier term', { led: [{ ...led, term: 4 }] }, 'rebuildUnsafe'],
   ['the leader does not serve yet', { led: [{ ...led, isServed: false }] }, 'rebuildUnsafe'],
