@@ -7,7 +7,6 @@ import type { Random } from '../../runtime/base/random.ts';
 import type { BodyTracker } from '../../runtime/store/bodies.ts';
 import type { LayeredStore } from '../../runtime/store/layered-store.ts';
 import type { Store } from '../../runtime/store/store.ts';
-import type { LinkTiming } from '../membership/liveness/link-timing.ts';
 import type { Transport } from '../mesh/transport.ts';
 import type { Configuration, Settings } from '../raft/protocol.ts';
 import type { CheckpointRows } from './log/checkpoints.ts';
@@ -54,7 +53,7 @@ export interface HostOptions {
   readonly mayTrail?: (shard: ShardId) => boolean;
   readonly settings?: Partial<Settings>;
   /** Lengthens the retry and transfer timeouts for slow peers. Default: they are fixed. */
-  readonly linkTiming?: Pick<LinkTiming, 'responseMs' | 'timeoutMs'>;
+  readonly linkTiming?: { responseMs(): number; timeoutMs(): number };
   /** Group commits kept behind the newest: what a follower that was away reads on from. */
   readonly batchesKept?: number;
   /** And while a member is away. Left out where `batchesKept` is said: no more than that. */
