@@ -17,6 +17,7 @@ import type { Rcpt, Remote } from './remote.ts';
 export const asCourier: AskOptions = { principal: { kind: 'node', id: 'courier' }, timeoutMs: 3_000 };
 export const leaseMs = 8_000;
 const keepAliveMs = 1_000;
+const stallStepMs = 250;
 
 /** The courier's process has ended. */
 export class Died extends Error {}
@@ -76,11 +77,18 @@ export class SimDialogue {
     }
   }
 
-  /** Sometimes the thread stands still for about as long as a lease, while its node goes on. */
-  async #mayStall(): Promise<void> {
+  /**
+   * Sometimes the thread stands still while its node goes on. It wakes when another courier starts a retry, or else at a random
+   * time, often just after its lease has ended: both are the moments at which a late request races with the queue.
+   */
+  async #mayStall(job: Job, chance: number): Promise<void> {
     const { dice, remote, pause } = this.#o;
-    this.#isStalled = !remote.isKind && dice.chance(0.04);
-    await pause(this.#isStalled ? dice.between(3_000, 12_000) : 0);
+    await pause(0);
+    if (remote.isKind || !dice.chance(chance)) return;
+    const opened = remote.timesOpened(job);
+    this.#isStalled = true;
+    let leftMs = dice.pick([dice.between(1_000, leaseMs), leaseMs + 500, 2 * leaseMs]);
+    for (; leftMs > 0 && remote.timesOpened(job) === opened; leftMs -= stallStepMs) await pause(stallStepMs);
     this.#isStalled = false;
   }
 
@@ -120,7 +128,7 @@ export class SimDialogue {
     const { world, core, remote, pause } = this.#o;
     await pause(0);
     const rcpts = await remote.open(job);
-    await this.#mayStall();
+    await this.#mayStall(job, 0.04);
     const taken = rcpts.filter(({ verdict }) => verdict === 'taken');
     const refused = rcpts.filter(({ verdict }) => verdict !== 'taken').map(outcomeOf);
     if (taken.length === 0) return refused;
@@ -130,7 +138,7 @@ export class SimDialogue {
     if (go === false) world.count('dots refused', 1);
     if (go !== true) return [];
     const outcome = (await remote.dot(job, taken)) ?? 'inDoubt';
-    await this.#mayStall();
+    await this.#mayStall(job, 0.1);
     return [...refused, ...taken.map(({ address }) => resultOf(address, outcome))];
   }
 }

@@ -15,6 +15,8 @@ export class Remote {
   readonly #dice: Dice;
   /** Addresses that refuse all mail, once they have said so. */
   readonly #closed = new Set<string>();
+  /** By item id, the number of transactions that were opened for it. */
+  readonly #opened = new Map<string, number>();
   /** Healed: takes everything that it has not refused for good. */
   isKind = false;
 
@@ -23,10 +25,22 @@ export class Remote {
     this.#dice = world.dice.split('remote');
   }
 
+  timesOpened({ itemId }: Job): number {
+    return this.#opened.get(itemId) ?? 0;
+  }
+
   /** MAIL and RCPT. */
   async open(job: Job): Promise<readonly Rcpt[]> {
-    await this.#world.timeline.sleep(this.#dice.spread(2, 120));
-    return job.recipients.map(({ address }) => ({ address, verdict: this.#verdict(address) }));
+    const isRetry = this.timesOpened(job) > 0;
+    this.#opened.set(job.itemId, this.timesOpened(job) + 1);
+    // A slow retry leaves time for the late result of the attempt before it.
+    await this.#world.timeline.sleep(isRetry && this.#dice.chance(0.5) ? 1_000 : this.#dice.spread(2, 120));
+    // Takes only the first recipient, so that the courier settles it before it tries another server.
+    const isPartial = !this.isKind && this.#dice.chance(0.5);
+    return job.recipients.map(({ address }, at) => ({
+      address,
+      verdict: isPartial && at > 0 ? 'later' : this.#verdict(address),
+    }));
   }
 
   /** DATA to the dot: null when the line broke behind it, so that nobody knows. */
@@ -39,7 +53,7 @@ export class Remote {
     for (const { address } of taken) oracle.outbound.took(job.body.hash, address, job.attemptId);
     this.#world.note(`remote took ${job.attemptId} for ${taken.map(({ address }) => address).join(' ')}`);
     // A slow reply outlasts the lease unless the courier renews it.
-    await timeline.sleep(luck > 0.96 && !this.isKind ? this.#dice.between(2_000, 10_000) : this.#dice.spread(1, 60));
+    await timeline.sleep(luck > 0.92 && !this.isKind ? this.#dice.between(2_000, 10_000) : this.#dice.spread(1, 60));
     return luck < 0.16 ? null : 'delivered';
   }
 
