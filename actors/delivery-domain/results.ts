@@ -19,7 +19,7 @@ export function takeResult(queue: Queue, result: AttemptResult, policy: Delivery
   const item = queue.item(result.itemId);
   if (item === null) return false;
   if (item.state.attempt?.id !== result.attemptId) {
-    if (item.state.doubted?.includes(result.attemptId) === true) takeOvertakenResult(queue, item, result);
+    if (item.state.doubted?.includes(result.attemptId) === true) takeOvertakenResult(queue, item, result, policy);
     return false;
   }
   const wasInHand = item.state.state === 'attempting';
@@ -29,19 +29,23 @@ export function takeResult(queue: Queue, result: AttemptResult, policy: Delivery
 }
 
 /**
- * Applies the deliveries of an attempt in doubt whose retry has already begun, and cancels that retry if it has sent no dot.
+ * Applies the deliveries of an attempt in doubt whose retry has already begun, and ends that retry.
  * Failures are left to the retry, which may deliver what a bounce would call undeliverable.
  */
-function takeOvertakenResult(queue: Queue, item: Item, result: AttemptResult): void {
+function takeOvertakenResult(queue: Queue, item: Item, result: AttemptResult, policy: DeliveryPolicy): void {
   const recipients = result.recipients.filter(({ outcome }) => outcome === 'delivered');
   const left = positionsOf(settleFinal(queue, item, { ...result, recipients })('deferred'));
   if (left.length === queue.left(item).length) return;
   const { state, attempt } = item.state;
-  const isCancelled = state === 'attempting' && (left.length === 0 || isFenceable(item));
-  if (isCancelled) takeFromDialogue(queue, attempt!.dialogue);
+  if (state === 'attempting') takeFromDialogue(queue, attempt!.dialogue);
   if (left.length === 0) queue.remove(item);
-  else if (isCancelled) queue.change(item, { state: 'queued', attempt: null, dueMs: queue.turn.nowMs, left });
-  else queue.change(item, { left });
+  else if (state !== 'attempting') queue.change(item, { left });
+  else if (isFenceable(item)) queue.change(item, { state: 'queued', attempt: null, dueMs: queue.turn.nowMs, left });
+  else {
+    // The retry must send no further dot, but may have sent one. Its courier is not lost, so the rest is never dropped.
+    const inDoubt = policy.inDoubt === 'hold' ? 'hold' : 'retry';
+    enterDoubt(queue, item, { cause: 'timeout', mx: null, positions: left, policy: { ...policy, inDoubt } });
+  }
 }
 
 function endAttempt(queue: Queue, item: Item, result: AttemptResult, policy: DeliveryPolicy): void {

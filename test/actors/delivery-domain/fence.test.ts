@@ -126,6 +126,18 @@ void test('a late result cancels a retry that has begun, also for some of the re
   );
 });
 
+void test('a partial late result also stops the retry of an older courier, which stays in doubt', () => {
+  const { queue, as, dot } = bench(0);
+  queue.send(['a@example.net', 'b@example.net']);
+  const work = as(first).begin();
+  dot(work.jobs[0]!);
+  queue.advance(11 * minuteMs);
+  const { itemId, attemptId } = as({ node: 'n2', start: 'old' }).begin().jobs[0]!;
+  as(first).finish(work, [resultOf(work.jobs[0]!, { 'a@example.net': 'delivered' })]);
+  assert.equal(queue.query({ kind: 'confirm', itemId, attemptId }).go, false);
+  assert.deepEqual([queue.states(), queue.items()[0]!.recipients], [['inDoubt'], ['b@example.net']]);
+});
+
 void test('messages do not wait in a batch while deliveries are slow', () => {
   const { as } = bench(8);
   const work = as(first).begin(1);
