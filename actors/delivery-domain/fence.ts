@@ -8,7 +8,6 @@
  * `confirm`, so this still holds when leadership passes through an older node.
  */
 import { expire, isTooOld, retryMs } from './expiry.ts';
-import { running } from './progress.ts';
 import type { AttemptRef, DeliveryDomainAnswers, DeliveryPolicy } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 
@@ -16,7 +15,7 @@ import type { Item, Queue } from './queue.ts';
 const promptFencesMax = 5;
 
 export function recordDot(queue: Queue, ref: AttemptRef): DeliveryDomainAnswers['recordDot'] {
-  const item = running(queue, ref);
+  const item = queue.running(ref);
   if (item === null) return { go: false };
   if (isFenceable(item)) queue.change(item, { attempt: { ...item.state.attempt!, dot: 'recorded' } });
   return { go: true };

@@ -4,8 +4,8 @@
  * Guarantees: an attempt that is already in doubt is never revived; a lease is never shortened; repeating a command
  * changes nothing more. Both commands write rows in the format that nodes without these commands read.
  */
-import type { AttemptRef, DeliveryDomainAnswers, DeliveryDomainCommand } from './protocol.ts';
-import type { Item, Queue } from './queue.ts';
+import type { DeliveryDomainAnswers, DeliveryDomainCommand } from './protocol.ts';
+import type { Queue } from './queue.ts';
 import { settleFinal } from './results.ts';
 import { type DialogueRow, dialogueKey } from './rows.ts';
 
@@ -20,7 +20,7 @@ export function renew(queue: Queue, { dialogue, attempts, leaseMs }: Command<'re
     turn.put(dialogueKey(dialogue), { ...open, untilMs } satisfies DialogueRow);
   const attemptIds: string[] = [];
   for (const ref of attempts) {
-    const item = running(queue, ref);
+    const item = queue.running(ref);
     if (item === null) continue;
     const attempt = item.state.attempt!;
     if (attempt.untilMs < untilMs) queue.change(item, { attempt: { ...attempt, untilMs } });
@@ -30,7 +30,7 @@ export function renew(queue: Queue, { dialogue, attempts, leaseMs }: Command<'re
 }
 
 export function settle(queue: Queue, { result }: Command<'settle'>): DeliveryDomainAnswers['settle'] {
-  const item = running(queue, result);
+  const item = queue.running(result);
   if (item === null) return { go: false };
   const final = new Set(
     result.recipients
@@ -46,10 +46,4 @@ export function settle(queue: Queue, { result }: Command<'settle'>): DeliveryDom
   settleFinal(queue, item, result);
   queue.change(item, { left });
   return { go: true };
-}
-
-/** Returns the item if this attempt of it is still running. */
-export function running(queue: Queue, { itemId, attemptId }: AttemptRef): Item | null {
-  const item = queue.item(itemId);
-  return item?.state.state === 'attempting' && item.state.attempt?.id === attemptId ? item : null;
 }

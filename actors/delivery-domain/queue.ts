@@ -7,7 +7,7 @@
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import { domainOf } from './lanes.ts';
-import type { ItemId } from './protocol.ts';
+import type { AttemptRef, ItemId } from './protocol.ts';
 import {
   attemptKey,
   type BusyIndex,
@@ -83,6 +83,12 @@ export class Queue {
     const row = this.#inHand.get(id) ?? this.turn.get<ItemRow>(itemKey(id));
     invariant(row, 'every queue item with a state has a row');
     return { id, row, state };
+  }
+
+  /** Returns the item if this attempt of it is still running. */
+  running({ itemId, attemptId }: AttemptRef): Item | null {
+    const item = this.item(itemId);
+    return item?.state.state === 'attempting' && item.state.attempt?.id === attemptId ? item : null;
   }
 
   add(id: ItemId, row: ItemRow, state: StateRow): void {
