@@ -1,0 +1,104 @@
+/** The interface to the backups at one target. `docs/internals/backup-format.md` describes how they are stored. */
+import type { RowKey } from '../../store/keys.ts';
+import type { BackupRow, ClusterFacts, Section } from '../source.ts';
+
+/** Counts and digests of what a backup contains, by topic. `verify` compares them with the restored data. */
+export type Inventory = Readonly<Record<string, { readonly count: number; readonly digest: string }>>;
+
+/** What the backup job records about a backup. */
+export interface BackupFacts {
+  readonly cluster: ClusterFacts;
+  readonly programVersion: string;
+  /** Every message accepted before this time is in the backup. */
+  readonly startedMs: number;
+  readonly inventory: Inventory;
+  /** Rows and bodies that the cluster could not supply, described for the operator. */
+  readonly omitted: readonly string[];
+}
+
+export interface BackupSummary extends BackupFacts {
+  /** Sorts by start time. */
+  readonly id: string;
+  readonly finishedMs: number;
+  readonly bodies: number;
+  /** The uncompressed size of all its bodies and rows. */
+  readonly dataBytes: number;
+  /** What this backup added to the target. */
+  readonly addedBytes: number;
+}
+
+/** An object, or a part of one, that is missing or fails its check. */
+export interface ObjectDamage {
+  readonly object: string;
+  readonly problem: string;
+}
+
+/** Rows that cannot be read. */
+export interface RowGap extends ObjectDamage {
+  /** The bounds of the lost keys, both inclusive. */
+  readonly first: RowKey;
+  readonly last: RowKey;
+}
+
+export type ReadBody =
+  | { readonly hash: string; readonly bytes: Uint8Array }
+  | { readonly hash: string; readonly bytes: null; readonly damage: ObjectDamage };
+
+/** Holds the lock of the target until `commit` or `abort`. Calls for different shards may overlap. */
+export interface BackupWriter {
+  readonly id: string;
+  /** The ID of an interrupted backup whose lock this writer took over. */
+  readonly replaces: string | null;
+  /** Bytes written to the target so far. */
+  readonly addedBytes: number;
+  /** @param rows in ascending key order */
+  writeRows(shard: number, section: Section, rows: AsyncIterable<readonly BackupRow[]>): Promise<void>;
+  /** True if the target or this writer has the body. */
+  hasBody(hash: string): boolean;
+  /** Waits while too much is pending. */
+  writeBody(hash: string, bytes: Uint8Array): Promise<void>;
+  /** Writes the manifest, after everything else is durable. */
+  commit(facts: BackupFacts): Promise<BackupSummary>;
+  /** Keeps the finished packs for the next backup. */
+  abort(): Promise<void>;
+}
+
+export interface BackupReader {
+  readonly summary: BackupSummary;
+  /** Yields pages of rows and the gaps between them, in ascending key order. */
+  readRows(shard: number, section: Section): AsyncIterable<readonly BackupRow[] | RowGap>;
+  /** Yields each body once, checked against its hash, in the order that is cheapest to read. */
+  readBodies(hashes: Iterable<string>): AsyncIterable<ReadBody>;
+  close(): Promise<void>;
+}
+
+/** How many of the latest days, weeks and months keep their newest backup. The newest backup is always kept. */
+export interface KeepPolicy {
+  readonly daily: number;
+  readonly weekly: number;
+  readonly monthly: number;
+}
+
+export interface PruneResult {
+  readonly kept: readonly string[];
+  readonly removed: readonly string[];
+  readonly freedBytes: number;
+}
+
+export type ByteProgress = (doneBytes: number, totalBytes: number) => void;
+
+export interface Repository {
+  readonly isEncrypted: boolean;
+  /** Returns the backups, oldest first, and the manifests that cannot be read. */
+  list(): Promise<{ readonly backups: readonly BackupSummary[]; readonly damaged: readonly ObjectDamage[] }>;
+  /** Starts a backup, and initializes an empty target. Refuses another cluster's target, and one that is locked. */
+  write(cluster: ClusterFacts): Promise<BackupWriter>;
+  /** @param id null for the newest backup */
+  read(id: string | null): Promise<BackupReader>;
+  /** Reads every byte of every object at the target, and returns what is missing or damaged. */
+  check(progress?: ByteProgress): Promise<readonly ObjectDamage[]>;
+  prune(
+    keep: KeepPolicy,
+    options: { readonly isDryRun: boolean; readonly progress?: ByteProgress },
+  ): Promise<PruneResult>;
+}
