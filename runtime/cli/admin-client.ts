@@ -14,8 +14,8 @@ import { foreignAnswer, nodeWentAway, notPermitted, notRunning } from './codes.t
 // An `import` reads every export, and reading `WebSocket` loads undici: about a seventh of the CPU time of a short command.
 const { Agent, request } = process.getBuiltinModule('node:http');
 
-/** Calls of one command that run side by side (an export reads ahead). */
-const socketsMax = 8;
+/** Concurrent calls of one command. A backup has one for each shard in flight, and renews its cut beside them. */
+const socketsMax = 24;
 /** A node that says nothing for so long hangs: its own limit for one ask is far below. */
 const silenceMsMax = 300_000;
 

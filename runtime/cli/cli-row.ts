@@ -51,6 +51,8 @@ export interface Cli {
   readonly clock: Clock;
   readonly random: Random;
   readonly configSchema: ConfigSchema<RuntimeConfig>;
+  /** The version of this program. */
+  readonly version: string;
   readonly isJson: boolean;
   readonly dataDirectory: string;
   /** The admin API of the node that runs on `dataDirectory`; connects when it is used first. */

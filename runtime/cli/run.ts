@@ -77,7 +77,7 @@ function dataDirectoryOf(input: Input, { io: { environment }, configSchema }: Cl
 const defaultDataDirectory = './data';
 
 function cliOf(spec: CliSpec, input: Input, opened: AdminClient[]): Cli {
-  const { io, clock, random, configSchema } = spec;
+  const { io, clock, random, configSchema, version } = spec;
   const isJson = input.flag('json');
   const dataDirectory = (): string => dataDirectoryOf(input, spec);
   return {
@@ -85,6 +85,7 @@ function cliOf(spec: CliSpec, input: Input, opened: AdminClient[]): Cli {
     clock,
     random,
     configSchema,
+    version,
     isJson,
     get dataDirectory() {
       return dataDirectory();

@@ -138,6 +138,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
+  { place: 'actors/admin/backup/key-files.ts', effects: ['files'], because: 'it creates the key file of backups' },
   {
     place: 'actors/courier/name-servers.ts',
     effects: ['network'],
