@@ -3,6 +3,7 @@
  * has no side effects.
  */
 import { accountSettings } from './account/settings.ts';
+import { backupSettings } from './backup/settings.ts';
 import { relaySettings } from './courier/settings.ts';
 import { domainSettings, queueSettings } from './delivery-domain/settings.ts';
 import { smtpSettings } from './edge/smtp/settings.ts';
@@ -17,6 +18,7 @@ export const settingsTable: SettingTable = {
   ...relaySettings,
   ...queueSettings,
   ...replicationSettings,
+  ...backupSettings,
 };
 
 export const settingPatterns: readonly SettingPattern[] = [...domainSettings];
