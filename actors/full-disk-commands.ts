@@ -28,7 +28,18 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   // SELECT claims recent messages, and many clients delete a message by moving it to the trash.
   [
     mailboxes.kind,
-    only('claimRecent', 'setFlags', 'move', 'expunge', 'deleteFolder', 'unsubscribe', 'removeAddress', 'purge'),
+    only(
+      'claimRecent',
+      'setFlags',
+      'move',
+      'expunge',
+      'deleteFolder',
+      'unsubscribe',
+      'removeAddress',
+      'purge',
+      'purgeKept',
+      'setRetention',
+    ),
   ],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
 ]);

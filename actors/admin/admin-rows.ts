@@ -10,6 +10,7 @@ import { domainAdmin } from './domain/domain.ts';
 import { mailboxAdmin } from './mailbox/mailbox-cli.ts';
 import { mailboxImportFolders } from './mailbox/mailbox-import-folders.ts';
 import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
+import { mailboxRecoveryAdmin } from './mailbox/recovery/recovery-cli.ts';
 import { queueAdmin } from './queue/queue-admin.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
@@ -33,6 +34,7 @@ export const adminRows: readonly AdminRow[] = [
   mailboxImport,
   mailboxImportFolders,
   mailboxExport,
+  ...mailboxRecoveryAdmin,
   ...sendAdmin,
   ...queueAdmin,
   ...queueControlAdmin,

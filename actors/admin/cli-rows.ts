@@ -11,6 +11,7 @@ import { domainCli } from './domain/domain.ts';
 import { mailboxCli } from './mailbox/mailbox-cli.ts';
 import { mailboxExportCli } from './mailbox/mailbox-export.ts';
 import { mailboxImportCli } from './mailbox/mailbox-import.ts';
+import { mailboxRecoveryCli } from './mailbox/recovery/recovery-cli.ts';
 import { queueCli } from './queue/queue-cli.ts';
 import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
@@ -34,6 +35,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...mailboxCli,
   ...mailboxImportCli,
   ...mailboxExportCli,
+  ...mailboxRecoveryCli,
   ...sendCli,
   ...queueCli,
   ...queueControlCli,
@@ -48,7 +50,7 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ['account', 'Manage accounts: add, list, passwd, set, disable, enable, remove, import'],
   ['token', 'Manage access tokens: create, list, revoke'],
   ['address', 'Manage aliases and forwards: add, list, remove'],
-  ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export'],
+  ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export, undelete, purge-deleted, restore'],
   [
     'queue',
     'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',

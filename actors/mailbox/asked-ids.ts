@@ -3,7 +3,7 @@
  * would break an invariant and stop the node.
  */
 import { isKeyNumber } from '../../runtime/store/keys.ts';
-import type { FolderId, ModSeq, Uid, UidRange } from './protocol.ts';
+import type { FolderId, KeptId, ModSeq, Uid, UidRange } from './protocol.ts';
 import { badId } from './refusals.ts';
 
 interface Asked {
@@ -14,6 +14,8 @@ interface Asked {
   readonly uids?: readonly Uid[] | null;
   readonly ranges?: readonly UidRange[];
   readonly afterUid?: Uid;
+  readonly id?: KeptId;
+  readonly after?: KeptId;
   readonly since?: ModSeq;
   readonly removedSince?: ModSeq | null;
 }
@@ -26,6 +28,7 @@ export function requireIds(asked: Asked): void {
   const { folderId = 0, toFolderId = 0, uid = 0, uids, ranges = [], afterUid = 0, since = 0, removedSince } = asked;
   const areSound =
     [folderId, toFolderId, uid, afterUid, since, removedSince ?? 0].every(isKeyNumber) &&
+    (asked.id ?? asked.after ?? []).every(isKeyNumber) &&
     (uids == null || isValidList(uids)) &&
     ranges.every((range) => range.length === 2 && range.every(isKeyNumber));
   if (!areSound) throw badId();

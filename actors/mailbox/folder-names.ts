@@ -7,7 +7,7 @@
 import type { View } from '../../runtime/actor/actor.ts';
 import type { FolderId } from './protocol.ts';
 import { badFolderName } from './refusals.ts';
-import { type FolderRow, folderNameKey, inboxId, rootId } from './rows.ts';
+import { type FolderRow, folderKey, folderNameKey, inboxId, rootId } from './rows.ts';
 
 const partCharactersMax = 255;
 export const depthMax = 100;
@@ -51,7 +51,13 @@ export function findFolder(view: View, name: string): FolderId | null {
   return id;
 }
 
-/** Whole names of all folders. */
+/** Returns the full name of one folder. */
+export function fullNameOf(view: View, folder: FolderRow): string {
+  const parent = folder.parentId === rootId ? undefined : view.get<FolderRow>(folderKey(folder.parentId));
+  return parent === undefined ? folder.name : `${fullNameOf(view, parent)}/${folder.name}`;
+}
+
+/** Returns the full names of all folders. */
 export function fullNames(rows: ReadonlyMap<FolderId, FolderRow>): ReadonlyMap<FolderId, string> {
   const names = new Map<FolderId, string>();
   const nameOf = (id: FolderId): string => {

@@ -7,7 +7,7 @@
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { messagesPerTurnMax, rowBytes, rowsKept, runBulk } from './bulk.ts';
-import { childOf, depthMax, foldName, parseFolderName } from './folder-names.ts';
+import { childOf, depthMax, foldName, fullNameOf, parseFolderName } from './folder-names.ts';
 import { removeMessage } from './messages.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxCommand } from './protocol.ts';
@@ -19,7 +19,8 @@ import {
   inboxStays,
   tooManyFolders,
 } from './refusals.ts';
-import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey } from './rows.ts';
+import { adoptRetention, keepMessage } from './retention.ts';
+import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
@@ -98,7 +99,7 @@ export function renameFolder(turn: Turn, { folderId, name }: Command<'renameFold
   return {};
 }
 
-export function deleteFolder(turn: Turn, { folderId }: Command<'deleteFolder'>): Record<string, never> {
+export function deleteFolder(turn: Turn, { folderId, keepMs = 0 }: Command<'deleteFolder'>): Record<string, never> {
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
   if (folderId === inboxId) throw inboxStays();
@@ -110,7 +111,9 @@ export function deleteFolder(turn: Turn, { folderId }: Command<'deleteFolder'>):
   } else {
     folder.row.isGone = true;
     box.changed(folder);
-    turn.put(sweepKey(folderId), true);
+    if (keepMs !== 0) adoptRetention(box, keepMs);
+    // The name is stored now, because the parent folders may be deleted before the sweep ends.
+    turn.put(sweepKey(folderId), (keepMs === 0 || fullNameOf(turn, folder.row)) satisfies SweepRow);
     turn.setTimer(sweepTimer, turn.nowMs);
   }
   box.save();
@@ -119,7 +122,7 @@ export function deleteFolder(turn: Turn, { folderId }: Command<'deleteFolder'>):
 
 /** On the timer: removes messages of deleted folders, and last the folder itself. */
 export function sweep(turn: Turn): void {
-  const [next] = turn.range({ prefix: ['z'], limit: 1 });
+  const [next] = turn.range<SweepRow>({ prefix: ['z'], limit: 1 });
   const box = findMailbox(turn);
   if (next === undefined || box === null) return;
   const folderId = Number(next.key[1]);
@@ -128,6 +131,7 @@ export function sweep(turn: Turn): void {
   runBulk(turn, 0, folder === null ? 0 : rows.length, (i) => {
     const { key, value } = rows[i] as (typeof rows)[number];
     removeMessage(box, folder as OpenFolder, Number(key[2]), value);
+    if (next.value !== true) keepMessage(box, folder as OpenFolder, next.value, Number(key[2]), value);
     return rowBytes(value);
   });
   if (folder === null || folder.row.messages === 0) {

@@ -8,6 +8,7 @@ import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
+import { identities, keptMessages, restore, undelete } from './bring-back.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
 import { feed, vanished } from './feed-columns.ts';
@@ -20,6 +21,7 @@ import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } fr
 import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
 import { folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
+import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { transfer } from './transfer.ts';
 
@@ -36,6 +38,10 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   createFolder,
   renameFolder,
   deleteFolder,
+  setRetention,
+  purgeKept,
+  undelete,
+  restore,
   subscribe,
   unsubscribe: subscribe,
   setQuota,
@@ -56,6 +62,8 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   recentBoundary,
   subscriptions,
   recentMail,
+  keptMessages,
+  identities,
 };
 
 const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
@@ -63,6 +71,7 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
   [tombstoneTimer, forgetTombstones],
   [sweepTimer, sweep],
   [purgeTimer, purgeOn],
+  [retentionTimer, expireKept],
 ]);
 
 export const mailbox: ActorKind<MailboxProtocol> = {

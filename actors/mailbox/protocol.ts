@@ -110,6 +110,27 @@ export interface RecentBoundary {
   readonly claimedUid: Uid;
 }
 
+/** The setting that says how long deleted messages are kept. */
+export const keepDeletedKey = 'mailbox.keepDeleted';
+
+/** Identifies a deleted message that is kept. */
+export type KeptId = readonly [deletedMs: number, folderId: FolderId, uid: Uid];
+
+export interface KeptMessage {
+  readonly id: KeptId;
+  readonly folderName: string;
+  /** True if it was removed by the deletion of its folder. */
+  readonly withFolder: boolean;
+  readonly emailId: string;
+  readonly sizeBytes: number;
+}
+
+/** What is needed to recognize a message in any folder. */
+export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'modSeq' | 'emailId'> {
+  /** Equal for messages with the same bytes and the same date. */
+  readonly contentKey: string;
+}
+
 export type MailboxCommand =
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
   | {
@@ -161,11 +182,25 @@ export type MailboxCommand =
       readonly uids: readonly Uid[] | null;
       /** Of `uids`, only those that have \Deleted at that moment: IMAP's UID EXPUNGE (RFC 9051 §6.4.9). */
       readonly onlyDeleted?: boolean;
+      /** Keeps the messages for this long. The sending node adds it (`retention-target.ts`). */
+      readonly keepMs?: number;
       readonly progress?: Progress & { readonly removed: Uid[] };
     }
   | { readonly kind: 'createFolder'; readonly name: string; readonly specialUse: string | null }
   | { readonly kind: 'renameFolder'; readonly folderId: FolderId; readonly name: string }
-  | { readonly kind: 'deleteFolder'; readonly folderId: FolderId }
+  | { readonly kind: 'deleteFolder'; readonly folderId: FolderId; readonly keepMs?: number }
+  /** Applies a changed `mailbox.keepDeleted` to the messages that are already kept. */
+  | { readonly kind: 'setRetention'; readonly keepMs: number }
+  | { readonly kind: 'purgeKept'; readonly progress?: MailboxAnswers['purgeKept'] & { readonly after: KeptId } }
+  /** Brings a kept message back, into its own folder if `into` is null. Refused with `overQuota`. */
+  | { readonly kind: 'undelete'; readonly id: KeptId; readonly into: string | null }
+  /** Adds a message of a backup with its ids, and creates the folder if needed. Refused with `overQuota`. */
+  | {
+      readonly kind: 'restore';
+      readonly folder: string;
+      readonly message: Omit<Message, 'uid' | 'folderId' | 'modSeq' | 'sizeBytes'>;
+      readonly fingerprint: string;
+    }
   /** By name, whether there is such a folder or not (RFC 9051 §6.3.7). */
   | { readonly kind: 'subscribe' | 'unsubscribe'; readonly name: string }
   | { readonly kind: 'setQuota'; readonly quotaBytes: number }
@@ -209,6 +244,10 @@ export type MailboxQuery =
   /** UIDs of a folder that were removed since: VANISHED (EARLIER) of RFC 7162. */
   | { readonly kind: 'vanished'; readonly folderId: FolderId; readonly since: ModSeq }
   | { readonly kind: 'recentBoundary'; readonly folderId: FolderId }
+  /** In the order of deletion. An empty page is the last. */
+  | { readonly kind: 'keptMessages'; readonly after: KeptId; readonly limit: number }
+  /** All messages by MODSEQ, including those of a folder that is being deleted. An empty page is the last. */
+  | { readonly kind: 'identities'; readonly since: ModSeq; readonly limit: number }
   /** Names that are subscribed (RFC 9051 §6.3.9). INBOX and the folders with a special use are, until somebody says no. */
   | { readonly kind: 'subscriptions' }
   /** Newest first, over all folders, by mail id: for traces. */
@@ -248,6 +287,13 @@ export interface MailboxAnswers {
   createFolder: { readonly folderId: FolderId };
   renameFolder: Record<string, never>;
   deleteFolder: Record<string, never>;
+  setRetention: Record<string, never>;
+  purgeKept: { readonly messages: number; readonly sizeBytes: number };
+  undelete: { readonly isAdded: boolean };
+  restore: { readonly isAdded: boolean };
+  /** `isDeletingFolder`: more messages are about to be kept. */
+  keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
+  identities: readonly MessageIdentity[];
   subscribe: Record<string, never>;
   unsubscribe: Record<string, never>;
   setQuota: Record<string, never>;

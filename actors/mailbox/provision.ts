@@ -9,7 +9,19 @@ import { OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { FolderId, MailboxCommand } from './protocol.ts';
 import { addressesMax, checkQuota, tellAddress } from './quota.ts';
 import { mailboxExists, mailboxPurging, tooManyAddresses } from './refusals.ts';
-import { addressKey, bodyTag, type HeadRow, headKey, inboxId, type Key, type MessageRow, rootId } from './rows.ts';
+import { dropKept, retentionTimer } from './retention.ts';
+import {
+  addressKey,
+  bodyTag,
+  type HeadRow,
+  headKey,
+  inboxId,
+  keptIdOf,
+  type KeptRow,
+  type Key,
+  type MessageRow,
+  rootId,
+} from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 
@@ -112,7 +124,7 @@ export function purgeOn(turn: Turn): void {
  * @returns the last row removed, null when that was all; and the number of messages among them
  */
 function removeRows(turn: Turn, after: Key | null): { readonly last: Key | null; readonly messages: number } {
-  const rows = turn.range<MessageRow>({
+  const rows = turn.range({
     prefix: [],
     ...(after === null ? {} : { from: after }),
     limit: rowsRemovedPerTurnMax,
@@ -122,12 +134,14 @@ function removeRows(turn: Turn, after: Key | null): { readonly last: Key | null;
     if (key[0] === headKey[0]) continue;
     if (key[0] === 'm') {
       messages++;
-      turn.releaseBody(value.body.hash, bodyTag(key[1] as FolderId, key[2] as number));
+      turn.releaseBody((value as MessageRow).body.hash, bodyTag(key[1] as FolderId, key[2] as number));
     }
-    turn.delete(key);
+    if (key[0] === 'k') dropKept(turn, keptIdOf(key), value as KeptRow);
+    else turn.delete(key);
   }
   if (rows.length === rowsRemovedPerTurnMax) return { last: rows.at(-1)?.key ?? null, messages };
   turn.delete(headKey);
-  for (const timer of [tombstoneTimer, fingerprintTimer, sweepTimer, purgeTimer]) turn.clearTimer(timer);
+  for (const timer of [tombstoneTimer, fingerprintTimer, sweepTimer, purgeTimer, retentionTimer])
+    turn.clearTimer(timer);
   return { last: null, messages };
 }

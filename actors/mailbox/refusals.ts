@@ -64,6 +64,9 @@ export const overQuota = (): OperationError =>
 export const badQuota = (): OperationError =>
   refused('badQuota', 'A quota must be an integer number of bytes, or 0 for no limit.');
 
+export const badRetention = (): OperationError =>
+  refused('badRetention', 'A retention time must be a non-negative integer number of milliseconds.');
+
 export const badFingerprint = (): OperationError =>
   refused(
     'badFingerprint',

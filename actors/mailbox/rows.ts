@@ -4,11 +4,12 @@
  * A delivery writes five rows (head, folder, message, feed, fingerprint) and up to three thread index rows, regardless of the
  * mailbox's size. Small per-message rows are tuples, because field names would be most of their bytes.
  */
+import { hash } from 'node:crypto';
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import type { HeaderFacts } from '../mail/message.ts';
 import type { PackedStructure } from '../mail/mime/packed.ts';
-import type { FolderId, Message, ModSeq, Uid } from './protocol.ts';
+import type { FolderId, KeptId, Message, ModSeq, Uid } from './protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -41,8 +42,12 @@ export const subscriptionKey = (foldedName: string): Key => ['s', foldedName];
 export const recentKey = (folderId: FolderId): Key => ['recent', folderId];
 /** Deleted folders whose messages are still to be removed. */
 export const sweepKey = (folderId: FolderId): Key => ['z', folderId];
+/** Deleted messages that are kept, by the time of their deletion. */
+export const keptKey = (id: KeptId): Key => ['k', ...id];
+export const keptIdOf = (key: Key): KeptId => [Number(key[1]), Number(key[2]), Number(key[3])];
 
 export const bodyTag = (folderId: FolderId, uid: Uid): string => `${folderId}:${uid}`;
+export const keptTag = ([, folderId, uid]: KeptId): string => `kept ${folderId}:${uid}`;
 
 /** One a mailbox; its being there is the mailbox's. */
 export interface HeadRow {
@@ -71,6 +76,10 @@ export interface HeadRow {
   readonly subscriptions?: number;
   /** The latest messages that an earlier release stored are in the thread index. */
   readonly hasThreadIndex?: boolean;
+  /** The latest value of `mailbox.keepDeleted` that this mailbox received. Absent if it has never kept a message. */
+  readonly keepDeletedMs?: number;
+  /** True while the timer that removes kept messages is set. */
+  readonly hasKept?: boolean;
 }
 
 export interface FolderRow {
@@ -104,6 +113,18 @@ export interface MessageRow {
   readonly structure?: PackedStructure | null;
 }
 
+export interface KeptRow {
+  /** The full name of its folder at the time of the deletion. */
+  readonly folderName: string;
+  readonly specialUse: string | null;
+  /** True if it was removed by the deletion of its folder. */
+  readonly withFolder: boolean;
+  readonly message: MessageRow;
+}
+
+/** The full name of a deleted folder whose messages are to be kept, or `true`. */
+export type SweepRow = string | true;
+
 /** With the flags, so that a mirror needs no row of a message. Rows of before have none: there the message's row is read. */
 export type FeedRow = readonly [folderId: FolderId, uid: Uid, what: 'added' | 'flags', flags?: readonly string[]];
 export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: number];
@@ -114,6 +135,10 @@ export type ThreadRow = readonly [threadId: string, messages: number];
 export type SubscriptionRow = readonly [name: string, isSubscribed: boolean];
 
 export const sizeOf = (row: MessageRow): number => row.prefix.byteLength + row.body.sizeBytes;
+
+/** Equal for messages with the same bytes and the same date. */
+export const contentKeyOf = ({ body, prefix, internalDateMs }: MessageRow): string =>
+  hash('sha256', Buffer.concat([Buffer.from(`${body.hash} ${internalDateMs} `), prefix]), 'base64url').slice(0, 22);
 
 export const isSeen = (row: MessageRow): boolean => row.flags.includes('\\Seen');
 export const isDeleted = (row: MessageRow): boolean => row.flags.includes('\\Deleted');

@@ -29,6 +29,7 @@ import { foundCluster, openIdentity, settleFounding } from '../identity/founding
 import { type Identity, type MemberAddress, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { rememberedOf } from '../identity/remembered-map.ts';
+import { feature, isOn, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
@@ -215,7 +216,15 @@ export class NodeCluster {
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
+      clusterPort.requireRetention.handledBy(() => {
+        if (this.#map !== null) requireFeature(this.#map, feature.keepDeleted);
+      }),
     ]);
+  }
+
+  /** Uses the remembered features until the cluster map is readable. */
+  get keepsDeletedMail(): boolean {
+    return isOn(this.#map ?? this.#identity, feature.keepDeleted);
   }
 
   set copySettings(settings: CopySettings) {

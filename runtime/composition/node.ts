@@ -2,6 +2,7 @@
 import { queueReadings } from '../../actors/delivery-domain/queue-readings.ts';
 import { clientListeners } from '../../actors/edge/config.ts';
 import { readTraffic, readUnconfirmed } from '../../actors/edge/traffic.ts';
+import { withRetention } from '../../actors/mailbox/retention-target.ts';
 import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import { replicationValuesOf } from '../../actors/settings/replication.ts';
 import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
@@ -41,6 +42,7 @@ export function composeNode({
   // `openLog` sets it before the node calls any other option.
   let opened: NodeCluster | undefined;
   let unfollowSettings = (): void => undefined;
+  let latestSettings: SettingsAnswers['all'] | null = null;
   const node: Node = new Node({
     config,
     version,
@@ -75,10 +77,13 @@ export function composeNode({
       const { router, hints } = opened!.cluster;
       const topics = mailTopics({ engine, router, hints, clock: systemClock });
       unfollowSettings = topics.get(settingsTopic)!((settings) => {
-        opened!.copySettings = replicationValuesOf(settings as SettingsAnswers['all']);
+        latestSettings = settings as SettingsAnswers['all'];
+        opened!.copySettings = replicationValuesOf(latestSettings);
       });
       return topics;
     },
+    wrapTarget: (target) =>
+      withRetention(target, { settings: () => latestSettings, isSupported: () => opened!.keepsDeletedMail }),
     inspections: () =>
       new Map([
         ...opened!.inspections,

@@ -63,4 +63,6 @@ export const clusterPort = {
   /** The other direction: the runtime answers, and the cluster passes the problems on to other nodes. */
   nodeProblems: coreMethod<void, readonly NodeProblem[]>('nodeProblems'),
   publicHosts: coreMethod<void, readonly PublicHost[]>('mailHosts'),
+  /** Fails with `featureOff` until all nodes can keep deleted mail. */
+  requireRetention: coreMethod<void, void>('requireRetention'),
 };

@@ -53,6 +53,8 @@ export interface NodeOptions {
   /** Summarises the client traffic for `ringpost status`. */
   readonly traffic: NodeFacts['traffic'];
   readonly log: Logger;
+  /** Wraps the target that the edges call, to amend their requests. */
+  readonly wrapTarget?: (target: CoreTarget) => CoreTarget;
   readonly openLog: CoreOptions['openLog'];
   /** Not started yet; they may load already. */
   readonly edges: Edges;
@@ -213,7 +215,8 @@ export class Node {
       counts: this.#counts,
       unknownMetric: (name) => log.warn({ name }, 'a worker reported an undeclared metric'),
     });
-    this.#target = core.cluster.wholeTarget?.(local) ?? local;
+    const target = core.cluster.wholeTarget?.(local) ?? local;
+    this.#target = this.#o.wrapTarget?.(target) ?? target;
     // Last: its timer keeps the process alive, and a stage that failed is not stopped.
     this.#restingHeap = new RestingHeap(systemClock, { ...this.#o.heap, isCore: true });
     this.#health.met(conditions.core);

@@ -5,9 +5,11 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
+import { keepDeletedKey } from '../../mailbox/protocol.ts';
 import { clusterSettings, formatSetting, settingWarning } from '../../settings/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
+import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';
 
 const historyLinesMax = 100;
 
@@ -16,7 +18,13 @@ const settingsSet = adminRow({
   permission: 'settings.write',
   summary: 'Change a cluster setting',
   args: z.strictObject({ key: z.string(), value: z.string().nullable() }),
-  run: (context, { key, value }) => ask(context, clusterSettings, { kind: 'set', key, value }),
+  async run(context, { key, value }) {
+    if (key.trim() === keepDeletedKey && value !== null) await requireRetentionSupport(context);
+    const answer = await ask(context, clusterSettings, { kind: 'set', key, value });
+    // Also when the value is unchanged, so that repeating an interrupted command finishes it.
+    if (answer.key === keepDeletedKey) await applyRetention(context);
+    return answer;
+  },
 });
 
 const settingsGet = adminRow({

@@ -21,6 +21,8 @@ export const feature = {
   witness: 'witness',
   /** Leaders treat a full node as down (`cluster/placement/full-replicas.ts`). Beside a witness, older leaders would wait for it. */
   fullDiskPause: 'fullDiskPause',
+  /** Mailboxes keep deleted mail (`actors/mailbox/retention.ts`). Older leaders would never release its bodies. */
+  keepDeleted: 'keepDeleted',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

@@ -1,0 +1,56 @@
+/** What `mailbox undelete` and `mailbox restore` share: reading the current mailbox, selecting folders, and retrying. */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import type { Cli } from '../../../../runtime/cli/cli-row.ts';
+import type { Folder, MessageIdentity } from '../../../mailbox/protocol.ts';
+import { mailboxSummary } from '../mailbox-admin.ts';
+import { mailboxIdentities, type RecoveryOutcome } from './retention-admin.ts';
+
+/** The waits of 1, 2, 4 and 8 seconds outlast a failover or a restart. */
+const attemptsMax = 5;
+const firstWaitMs = 1_000;
+
+export interface LiveMailbox {
+  readonly folders: readonly Folder[];
+  readonly messages: readonly MessageIdentity[];
+}
+
+export async function readLiveMailbox(cli: Cli, address: string): Promise<LiveMailbox> {
+  // A message whose flags change during the scan is listed again.
+  const messages = new Map<string, MessageIdentity>();
+  for (let since = 0; ; ) {
+    const page = await cli.node.call(mailboxIdentities, { address, since });
+    if (page.length === 0) break;
+    for (const message of page) messages.set(`${message.folderId}:${message.uid}`, message);
+    since = page.at(-1)!.modSeq;
+  }
+  const { folders } = await cli.node.call(mailboxSummary, { address });
+  const existing = new Set(folders.map(({ folderId }) => folderId));
+  return { folders, messages: [...messages.values()].filter(({ folderId }) => existing.has(folderId)) };
+}
+
+/** A mailbox compares folder names without case. */
+export const foldedName = (name: string): string => name.replace(/\/$/, '').toLowerCase().normalize('NFC');
+
+/** True if `name` is the folder `selected` or one of its subfolders. Null selects all. */
+export const isWithin = (name: string, selected: string | null): boolean =>
+  selected === null || `${foldedName(name)}/`.startsWith(`${foldedName(selected)}/`);
+
+export const pause = (cli: Cli, ms: number): Promise<void> => new Promise((wake) => cli.clock.after(ms, wake));
+
+/** Repeats a batch while a part of it has a transient error. What an earlier attempt added counts as added. */
+export async function sendWithRetries(
+  cli: Cli,
+  send: () => Promise<readonly RecoveryOutcome[]>,
+): Promise<readonly RecoveryOutcome[]> {
+  let merged: readonly RecoveryOutcome[] = [];
+  for (let attempt = 1; ; attempt++) {
+    const isLast = attempt === attemptsMax;
+    try {
+      merged = (await send()).map((outcome, i) => (merged[i] === 'added' ? 'added' : outcome));
+      if (isLast || !merged.some((outcome) => typeof outcome !== 'string' && outcome.transient)) return merged;
+    } catch (error) {
+      if (isLast || !(error instanceof OperationError) || !error.transient) throw error;
+    }
+    await pause(cli, firstWaitMs * 2 ** (attempt - 1));
+  }
+}

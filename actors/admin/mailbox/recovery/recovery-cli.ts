@@ -1,0 +1,80 @@
+/** `ringpost mailbox undelete|purge-deleted|restore`: brings back mail that was deleted by mistake. */
+import { formatSize } from '../../../../runtime/base/sizes.ts';
+import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../../runtime/cli/codes.ts';
+import { startProgress } from '../../../../runtime/cli/progress.ts';
+import { formatPlural } from '../../../../runtime/cli/units.ts';
+import type { ListPage } from '../../directory.ts';
+import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
+
+const address = { name: '<address>', summary: 'an address of the mailbox' };
+const progressOption = { flags: '--progress', summary: 'show progress even when standard error is not a terminal' };
+const recoveryOptions = [
+  { flags: '--folder <name>', summary: 'only the messages that were in this folder or its subfolders' },
+  { flags: '--into <name>', summary: 'put all messages into this folder, creating it if needed' },
+  { flags: '--dry-run', summary: 'show what would be restored, and change nothing' },
+  progressOption,
+];
+
+const undelete: CliRow = {
+  name: 'mailbox undelete',
+  permission: mailboxUndelete.permission,
+  summary: mailboxUndelete.summary,
+  details:
+    'Needs the setting mailbox.keepDeleted. Messages return to their folders with their flags and dates, under new UIDs. A deleted\n' +
+    'folder is created again. A message that is still in any folder is skipped, so the command is safe to repeat.',
+  args: [address],
+  options: [
+    {
+      flags: '--since <time>',
+      summary: 'only mail deleted since then: a duration such as 2h, or a date or time (UTC)',
+    },
+    ...recoveryOptions,
+  ],
+  examples: [
+    'ringpost mailbox undelete ann@example.org --since 2h --dry-run',
+    'ringpost mailbox undelete ann@example.org --folder Projects --into Recovered',
+  ],
+  needs: 'node',
+  run: async (cli, input) => (await import('./undelete.ts')).runUndelete(cli, input),
+};
+
+const purgeDeleted: CliRow = {
+  name: 'mailbox purge-deleted',
+  permission: mailboxPurgeDeleted.permission,
+  summary: mailboxPurgeDeleted.summary,
+  details: 'Frees the mail that mailbox.keepDeleted keeps, without changing the setting. It also works on a full disk.',
+  args: [{ ...address, name: '[address]' }],
+  options: [{ flags: '--all', summary: 'purge all mailboxes' }, progressOption],
+  examples: ['ringpost mailbox purge-deleted ann@example.org', 'ringpost mailbox purge-deleted --all'],
+  needs: 'node',
+  async run(cli, input) {
+    const only = input.argumentOr('address', null);
+    if ((only === null) !== input.flag('all')) throw wrongUsage('Specify either an address or --all.');
+    const progress = startProgress(cli.io, cli.clock, 'mailboxes', input.flag('progress'));
+    const total = { mailboxes: 0, messages: 0, sizeBytes: 0 };
+    let after: ListPage['next'] = null;
+    do {
+      const page: Awaited<ReturnType<typeof mailboxPurgeDeleted.handle>> = await cli.node.call(mailboxPurgeDeleted, {
+        address: only,
+        after,
+      });
+      for (const { messages, sizeBytes } of page.purged) {
+        total.mailboxes++;
+        total.messages += messages;
+        total.sizeBytes += sizeBytes;
+      }
+      progress.report(total.mailboxes, null);
+      after = page.next;
+    } while (after !== null);
+    progress.end();
+    await cli.print(
+      total,
+      ({ mailboxes, messages, sizeBytes }) =>
+        `Purged ${formatPlural(messages, 'deleted message')} (${formatSize(sizeBytes)}) from ${formatPlural(mailboxes, 'mailbox', 'mailboxes')}.`,
+    );
+  },
+};
+
+export const mailboxRecoveryAdmin = [mailboxKept, mailboxIdentities, mailboxUndelete, mailboxPurgeDeleted];
+export const mailboxRecoveryCli: readonly CliRow[] = [undelete, purgeDeleted];
