@@ -1,0 +1,113 @@
+/**
+ * The backup job: locks the target, makes a cut, copies it, and writes the manifest.
+ *
+ * However it ends, it tries to end the cut and to free the lock. The packs that it finished stay at the target, so the next run
+ * continues where this one stopped.
+ */
+import type { Clock } from '../base/clock.ts';
+import { OperationError } from '../base/errors.ts';
+import { type CopyProgress, CutCopier } from './cut-copier.ts';
+import { pause, type RetryPolicy, retrying, Throttle } from './pacing.ts';
+import type { BackupSummary, BackupWriter, Inventory, Repository } from './repository/protocol.ts';
+import { type BackupRow, type BackupSource, type ClusterFacts, renewEveryMs } from './source.ts';
+
+export interface BackupJob {
+  readonly source: BackupSource;
+  readonly repository: Pick<Repository, 'write'>;
+  readonly inventory: { add(rows: readonly BackupRow[]): void; finish(): Inventory };
+  readonly clock: Clock;
+  readonly programVersion: string;
+  /** The limit on what is read from the cluster. 0 for none. */
+  readonly bytesPerSecond: number;
+  /** Stops the job, which then throws the reason. */
+  readonly signal: AbortSignal;
+  onProgress(progress: CopyProgress): void;
+  onEvent(event: BackupEvent): void;
+}
+
+export type BackupEvent =
+  | { readonly kind: 'resuming'; readonly backupId: string }
+  | { readonly kind: 'retrying'; readonly error: OperationError }
+  | { readonly kind: 'cutNotEnded'; readonly error: OperationError };
+
+/** Long enough for a failover, or for a service manager to restart the node. */
+export const retryTimeoutMs = 120_000;
+/** A cut that cannot be ended expires, so the operator need not wait for it. */
+const endTimeoutMs = 3_000;
+const renewAgainMs = 2_000;
+
+/** A backup whose `omitted` is not empty exists, but lacks what the cluster could not supply. */
+export async function createBackup(job: BackupJob): Promise<BackupSummary> {
+  const retry: RetryPolicy = {
+    clock: job.clock,
+    signal: job.signal,
+    timeoutMs: retryTimeoutMs,
+    isRetryable,
+    onRetry: (error) => job.onEvent({ kind: 'retrying', error }),
+  };
+  const cluster = await retrying(retry, () => job.source.facts());
+  const writer = await job.repository.write(cluster);
+  try {
+    if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
+    const startedMs = job.clock.nowMs();
+    const omitted = await copyCut(job, cluster, writer, retry);
+    const { programVersion, inventory } = job;
+    return await writer.commit({ cluster, programVersion, startedMs, inventory: inventory.finish(), omitted });
+  } catch (error) {
+    // The first error names the cause. A lock that cannot be removed becomes stale and is taken over.
+    await writer.abort().catch(() => undefined);
+    throw error;
+  }
+}
+
+/** A node that is not running may be restarting. */
+const isRetryable = ({ code, transient }: OperationError): boolean => transient || code === 'notRunning';
+
+async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWriter, retry: RetryPolicy) {
+  const { source, clock } = job;
+  const cutId = writer.id;
+  const finished = new AbortController();
+  try {
+    await retrying(retry, () => source.begin(cutId, writer.replaces ?? undefined));
+    void keepRenewed(job, cutId, finished.signal);
+    return await new CutCopier({
+      source,
+      writer,
+      cutId,
+      shardCount: cluster.shardCount,
+      throttle: new Throttle(clock, job.bytesPerSecond),
+      retry,
+      onRows: (rows) => job.inventory.add(rows),
+      onProgress: (progress) => job.onProgress(progress),
+    }).run();
+  } finally {
+    finished.abort();
+    await endCut(job, cutId);
+  }
+}
+
+/** Does not report failures: if the cut expires, the next read fails and names the cause. */
+async function keepRenewed({ source, clock }: BackupJob, cutId: string, finished: AbortSignal): Promise<void> {
+  let delayMs = renewEveryMs / 2;
+  while (!finished.aborted) {
+    try {
+      await pause(clock, delayMs, finished);
+      await source.renew(cutId);
+      delayMs = renewEveryMs / 2;
+    } catch {
+      delayMs = renewAgainMs;
+    }
+  }
+}
+
+async function endCut(job: BackupJob, cutId: string): Promise<void> {
+  // Not the signal of the job: an interrupted job ends its cut too.
+  const { signal } = new AbortController();
+  try {
+    const policy = { clock: job.clock, signal, timeoutMs: endTimeoutMs, isRetryable, onRetry() {} };
+    await retrying(policy, () => job.source.end(cutId));
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    job.onEvent({ kind: 'cutNotEnded', error });
+  }
+}

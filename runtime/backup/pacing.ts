@@ -1,0 +1,110 @@
+/** How a backup job waits: for its rate limit, for a free slot, and before it repeats a call. */
+import type { Clock } from '../base/clock.ts';
+import { OperationError } from '../base/errors.ts';
+
+/** Resolves after `delayMs`. @throws the reason of `signal`, as soon as it is aborted */
+export async function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  await new Promise<void>((resolve) => {
+    const wake = (): void => {
+      cancel();
+      signal.removeEventListener('abort', wake);
+      resolve();
+    };
+    const cancel = clock.after(delayMs, wake);
+    signal.addEventListener('abort', wake);
+  });
+  signal.throwIfAborted();
+}
+
+/** Shorter delays are saved up, because timers are not that exact. */
+const delayMsMin = 20;
+/** Unused time counts for at most this long, so that no long burst follows a stall. */
+const creditMsMax = 250;
+
+/** Limits the combined rate of all its callers. */
+export class Throttle {
+  readonly #clock: Clock;
+  readonly #bytesPerSecond: number;
+  /** When the bytes taken so far are paid for. */
+  #paidMs: number;
+
+  /** @param bytesPerSecond 0 for no limit */
+  constructor(clock: Clock, bytesPerSecond: number) {
+    this.#clock = clock;
+    this.#bytesPerSecond = bytesPerSecond;
+    this.#paidMs = clock.monotonicMs();
+  }
+
+  async take(bytes: number, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    if (this.#bytesPerSecond === 0) return;
+    const nowMs = this.#clock.monotonicMs();
+    this.#paidMs = Math.max(this.#paidMs, nowMs - creditMsMax) + (bytes * 1000) / this.#bytesPerSecond;
+    if (this.#paidMs - nowMs >= delayMsMin) await pause(this.#clock, this.#paidMs - nowMs, signal);
+  }
+}
+
+/** Runs at most `count` tasks at once, in the order of their arrival. */
+export class Slots {
+  #free: number;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(count: number) {
+    this.#free = count;
+  }
+
+  async run(task: () => Promise<void>): Promise<void> {
+    if (this.#free > 0) this.#free--;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      await task();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#free++;
+      else next();
+    }
+  }
+}
+
+export interface RetryPolicy {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  /** How long a call may keep failing. */
+  readonly timeoutMs: number;
+  isRetryable(error: OperationError): boolean;
+  onRetry(error: OperationError): void;
+}
+
+const backoffMs = { first: 200, max: 3_000 };
+
+/**
+ * Repeats `call` with exponential back-off. A call that makes progress before it fails reports that, which restarts the timeout.
+ * @throws the last error, or the reason of the signal
+ */
+export async function retrying<Result>(
+  policy: RetryPolicy,
+  call: (progressed: () => void) => Promise<Result>,
+): Promise<Result> {
+  const { clock, signal } = policy;
+  let failingSinceMs: number | null = null;
+  let delayMs = backoffMs.first;
+  const progressed = (): void => {
+    failingSinceMs = null;
+    delayMs = backoffMs.first;
+  };
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      return await call(progressed);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!(error instanceof OperationError) || !policy.isRetryable(error)) throw error;
+      failingSinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() - failingSinceMs >= policy.timeoutMs) throw error;
+      policy.onRetry(error);
+    }
+    await pause(clock, delayMs, signal);
+    delayMs = Math.min(2 * delayMs, backoffMs.max);
+  }
+}
