@@ -43,6 +43,7 @@ import { MetadataClient } from '../membership/metadata-client.ts';
 import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-promotion.ts';
 import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
 import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
+import { backupFactsOf } from './backup-facts.ts';
 import { readingsOf } from './readings.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
@@ -216,6 +217,7 @@ export class NodeCluster {
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
+      clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#map)),
       clusterPort.requireRetention.handledBy(() => {
         if (this.#map !== null) requireFeature(this.#map, feature.keepDeleted);
       }),

@@ -18,6 +18,7 @@ import { Announcements } from './announcements.ts';
 import { NoticeChannels } from './notice-channels.ts';
 import { stopping, storageFull } from './codes.ts';
 import { Commands } from './commands.ts';
+import { Cuts } from './cut/cuts.ts';
 import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Inbox } from './inbox.ts';
@@ -78,6 +79,7 @@ export interface EngineStats {
 export class Engine {
   readonly #o: EngineOptions;
   readonly #shards: ShardTable;
+  readonly #cuts: Cuts;
   readonly #activations: Activations;
   readonly #dispatcher: Dispatcher;
   readonly #runner: TurnRunner;
@@ -94,12 +96,15 @@ export class Engine {
   #isStopping = false;
 
   constructor(options: EngineOptions) {
-    this.#o = options;
-    const { kinds, shardCount, store, log, clock, limits, reports, fatal } = options;
+    const { shardCount, store, clock, limits, reports, fatal } = options;
     const { mayReuseSlots = () => true } = options;
     const report = (what: string, error: unknown): void => reports.bug(what, error);
-    const shards = new ShardTable(shardCount, { store, log, mayReuseSlots, report });
+    const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report });
     this.#shards = shards;
+    this.#cuts = this.#newCuts(options);
+    const { log, kind: cutKind } = this.#cuts;
+    const kinds = new Map([...options.kinds, [cutKind.kind, cutKind]]);
+    this.#o = { ...options, log, kinds };
     this.#activations = new Activations(kinds, shards, clock, limits);
     this.#watchers = new Watchers(shardCount);
     this.#inbox = this.#newInbox();
@@ -149,6 +154,7 @@ export class Engine {
     this.#channels.stop();
     this.#timers.stop();
     this.#janitor.stop();
+    this.#cuts.stop();
     this.#cancelCollect?.();
   }
 
@@ -240,6 +246,7 @@ export class Engine {
       // A re-elected leader may have missed the terms of other leaders, so its in-memory state cannot be trusted.
       if (this.#shards.find(shard) !== undefined) this.#lost(shard);
       this.#shards.becomeServed(shard);
+      this.#cuts.served(this.#shards.of(shard));
       this.#channels.served(shard);
       this.#timers.served(shard);
       this.#watchers.served(shard);
@@ -256,6 +263,7 @@ export class Engine {
       const forgotten = this.#activations.forgetAll(state);
       this.#channels.lost(shard);
       this.#timers.lost(shard);
+      this.#cuts.lost(shard);
       // These come last, because a notified caller may retry immediately.
       state.gate.lost();
       for (const activation of forgotten) this.#commands.lost(activation);
@@ -274,6 +282,20 @@ export class Engine {
 
   // The parts depend on each other: a turn sends notices through the channels, and each notice runs as a turn. They therefore
   // receive functions that look up the other part when called.
+
+  #newCuts({ store, log, clock, limits, hasBody }: EngineOptions): Cuts {
+    return new Cuts({
+      store,
+      log,
+      shards: this.#shards,
+      clock,
+      entryBytesMax: limits.turnEntryBytesMax,
+      hasBody,
+      lacksSpace: (shard, bringsBodies) => this.#lacksSpace(shard, bringsBodies),
+      entryTime: (shard) => this.#runner.entryTime(shard),
+      enqueue: (work) => this.#dispatcher.enqueue(work),
+    });
+  }
 
   #newChannels(): NoticeChannels {
     const { store, log, clock, route } = this.#o;
@@ -297,6 +319,7 @@ export class Engine {
       attemptsMax: limits.noticeAttemptsMax,
       bodyInlineBytesMax: limits.bodyInlineBytesMax,
       hasBody,
+      isPaused: (shard) => this.#cuts.isPaused(shard),
       activate: (kind, key) => this.#activations.of(kind, key),
       runner: () => this.#runner,
       wake: () => this.#dispatcher.wake(),

@@ -35,6 +35,8 @@ export interface InboxOptions {
   readonly attemptsMax: number;
   readonly bodyInlineBytesMax: number;
   readonly hasBody: (hash: string) => boolean;
+  /** True while a backup cuts the shard. Its notices then wait in the outboxes of their sources. */
+  readonly isPaused: (shard: ShardId) => boolean;
   readonly activate: (kind: string, key: string) => Activation;
   readonly runner: () => TurnRunner;
   /** Asks for a loop turn. */
@@ -66,8 +68,8 @@ export class Inbox {
   }
 
   /**
-   * Takes what is next in its channel, or was taken already.
-   * @returns the entry with whose commit it had its effect; undefined: it failed or would leave a gap, and is to come again
+   * Applies a notice if it is the next one of its channel.
+   * @returns the entry whose commit makes its effect durable, or undefined if the source must send it again
    */
   take(
     state: ShardState,
@@ -83,6 +85,7 @@ export class Inbox {
     // Sent behind one that failed or was lost; or this node leads the target no more and does not know it yet, while the
     // leader that came after it has taken those in between.
     if (seq > last + 1) return undefined;
+    if (this.#o.isPaused(state.shard)) return undefined;
     const index = this.#apply(state, source, seq, notice, bodies);
     if (index !== undefined) state.setInboxLast(source, seq);
     return index;

@@ -51,7 +51,10 @@ export interface BackupSource {
   readRows(cutId: string, shard: number, section: Section, cursor: string | null): Promise<RowPage>;
   /** Yields the bodies in the order of `hashes`. They must belong to shards that are not released. */
   readBodies(hashes: readonly string[]): AsyncIterable<SourceBody>;
-  /** Ends the cut for one shard whose rows and bodies have been read. */
+  /**
+   * Ends the cut for one shard whose rows and bodies have been read. It fails with `cutLost` if the cut ended earlier, in which case
+   * bodies may have been reported as missing.
+   */
   release(cutId: string, shard: number): Promise<void>;
   end(cutId: string): Promise<void>;
 }

@@ -1,4 +1,5 @@
 /** The facts that `actors/` may ask about the cluster. `cluster/` answers them, and neither folder imports the other. */
+import type { ClusterFacts } from '../backup/source.ts';
 import { coreMethod } from '../threads/core-method.ts';
 
 /** The part of `ringpost status` that describes the cluster. */
@@ -63,6 +64,8 @@ export const clusterPort = {
   /** The other direction: the runtime answers, and the cluster passes the problems on to other nodes. */
   nodeProblems: coreMethod<void, readonly NodeProblem[]>('nodeProblems'),
   publicHosts: coreMethod<void, readonly PublicHost[]>('mailHosts'),
+  /** Fails with `featureOff` until all nodes support backups. */
+  backupFacts: coreMethod<void, ClusterFacts>('backupFacts'),
   /** Fails with `featureOff` until all nodes can keep deleted mail. */
   requireRetention: coreMethod<void, void>('requireRetention'),
 };

@@ -21,6 +21,8 @@ export const feature = {
   witness: 'witness',
   /** Leaders treat a full node as down (`cluster/placement/full-replicas.ts`). Beside a witness, older leaders would wait for it. */
   fullDiskPause: 'fullDiskPause',
+  /** Leaders keep a consistent view for a backup (`runtime/actor/cut/`). An older leader would change rows under it. */
+  backupCut: 'backupCut',
   /** Mailboxes keep deleted mail (`actors/mailbox/retention.ts`). Older leaders would never release its bodies. */
   keepDeleted: 'keepDeleted',
 } as const;

@@ -1,0 +1,207 @@
+/**
+ * Reads one page of a shard as it was at its mark: the live rows, overridden by before-images.
+ *
+ * A cursor is the first key that has not been read, so any leader can continue from it.
+ */
+import type { BackupRow, RowPage } from '../../backup/source.ts';
+import { CorruptRowError, openRow } from '../../codec/row.ts';
+import { keyBytesMax } from '../../store/check-ops.ts';
+import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
+import type { ReadableStore } from '../../store/layered-store.ts';
+import type { StoredRow } from '../../store/store.ts';
+import { rowDamaged } from '../codes.ts';
+import { decodeIfIntact } from '../damaged-rows.ts';
+import type { ShardState } from '../shard-state.ts';
+import { badCutRequest } from './codes.ts';
+import { backedUpKeyspaces, type BeforeImage, type CutRows, referenceValue } from './cut-rows.ts';
+import { cutActors } from './protocol.ts';
+import { allReferences, type HashPrefixes, ownerText } from './reference-index.ts';
+
+/** The rows are read on the core thread, often from pages that are not cached. */
+const pageRowsMax = 200;
+const pageBytesMax = 512 * 1024;
+/** Most bodies have only a few references. */
+const ownersAtOnce = 16;
+
+interface Range {
+  readonly start: RowKey;
+  readonly end: RowKey;
+}
+
+/** All live rows from the start of a page up to `end` (exclusive). */
+interface LiveRows {
+  readonly rows: readonly StoredRow[];
+  readonly end: RowKey;
+}
+
+/** Null for a row that did not exist at the mark. */
+type Found = Uint8Array | null | 'corrupt';
+
+export interface CutReaderOptions {
+  readonly store: ReadableStore;
+  readonly shard: ShardState;
+  readonly rows: CutRows;
+  readonly attempt: number;
+}
+
+export class CutReader {
+  readonly #o: CutReaderOptions;
+
+  constructor(options: CutReaderOptions) {
+    this.#o = options;
+  }
+
+  /** @throws {OperationError} `rowDamaged` if another replica may have an intact copy of a corrupt row */
+  rows(cursor: string | null): RowPage {
+    const from = keyOfCursor(cursor);
+    const ranges = this.#rowRanges().filter(({ end }) => end > from);
+    const found = new Map<RowKey, Found>();
+    let left = pageRowsMax;
+    for (const range of ranges) {
+      const start = range.start > from ? range.start : from;
+      const rows = this.#o.store.range({ start, end: range.end, limit: left });
+      const live = { rows, end: rows.length < left ? range.end : after(rows.at(-1)!.key) };
+      const end = this.#merge(start, live, found);
+      left = pageRowsMax - found.size;
+      if (end < range.end || left <= 0) return this.#page(found, end);
+    }
+    return this.#page(found, null);
+  }
+
+  references(cursor: string | null, prefixes: HashPrefixes): RowPage {
+    const from = keyOfCursor(cursor);
+    const start = from > allReferences.start ? from : allReferences.start;
+    const found = new Map<RowKey, Found>();
+    const end = this.#merge(start, this.#liveReferences(start, prefixes), found);
+    for (const [key, value] of found) if (value instanceof Uint8Array) found.set(key, referenceValue);
+    return this.#page(found, end < allReferences.end ? end : null);
+  }
+
+  /** The backed-up key ranges in order. They leave out the cut's own rows. */
+  #rowRanges(): Range[] {
+    const { own } = this.#o.rows;
+    return backedUpKeyspaces.flatMap((space) => {
+      const { start, end } = below(rowKey([space, this.#o.shard.shard]));
+      if (space !== keyspace.state) return [{ start, end }];
+      return [
+        { start, end: own.start },
+        { start: own.end, end },
+      ];
+    });
+  }
+
+  #liveReferences(from: RowKey, prefixes: HashPrefixes): LiveRows {
+    const { shard } = this.#o.shard;
+    const ofShard = below(rowKey([shard])).start;
+    const ofCut = below(rowKey([shard, cutActors.kind])).start;
+    const rows: StoredRow[] = [];
+    let reads = 0;
+    for (const range of prefixes.rangesFrom(from)) {
+      for (let { start } = range; start < range.end; ) {
+        if (reads++ >= pageRowsMax || rows.length >= pageRowsMax) return { rows, end: start };
+        const read = this.#o.store.range({ start, end: range.end, limit: ownersAtOnce });
+        for (const row of read) {
+          const owner = ownerText(row.key);
+          if (owner.startsWith(ofShard) && !owner.startsWith(ofCut)) rows.push(row);
+        }
+        start = read.length < ownersAtOnce ? range.end : skipOtherOwners(read.at(-1)!.key, shard);
+      }
+    }
+    return { rows, end: allReferences.end };
+  }
+
+  /** Adds the rows of the mark from `start` on to `found`, and returns the key up to which they are complete. */
+  #merge(start: RowKey, live: LiveRows, found: Map<RowKey, Found>): RowKey {
+    const { store, rows, attempt } = this.#o;
+    const prefix = rows.imagePrefix(attempt, 'key');
+    const images = store.range({
+      start: boundBelow(prefix, start),
+      end: boundBelow(prefix, live.end),
+      limit: pageRowsMax,
+    });
+    const keyOf = (image: StoredRow): RowKey => image.key.slice(prefix.length) as RowKey;
+    const end = images.length < pageRowsMax ? live.end : after(keyOf(images.at(-1)!));
+    for (const { key, value } of live.rows) if (key < end) found.set(key, value);
+    for (const image of images) found.set(keyOf(image), valueOf(this.#decode(image)));
+    for (const row of this.#longImages()) {
+      const image = this.#decode(row);
+      // Without its key, it is unknown which live row the before-image overrides.
+      if (image?.key === undefined) throw rowDamaged(undefined);
+      if (image.key >= start && image.key < end) found.set(image.key, image.value);
+    }
+    return end;
+  }
+
+  /** These are not in key order. There are usually none. */
+  *#longImages(): Iterable<StoredRow> {
+    const { store, rows, attempt } = this.#o;
+    const prefix = rows.imagePrefix(attempt, 'long');
+    for (let start = prefix; ; ) {
+      const read = store.range({ start, end: `${prefix}\xff` as RowKey, limit: pageRowsMax });
+      yield* read;
+      if (read.length < pageRowsMax) return;
+      start = after(read.at(-1)!.key);
+    }
+  }
+
+  #decode({ value }: StoredRow): BeforeImage | undefined {
+    return decodeIfIntact<BeforeImage>(value, (error) => this.#corrupt(error));
+  }
+
+  #page(found: ReadonlyMap<RowKey, Found>, end: RowKey | null): RowPage {
+    const rows: BackupRow[] = [];
+    const corrupt: RowKey[] = [];
+    let bytes = 0;
+    for (const key of [...found.keys()].sort()) {
+      const value = found.get(key)!;
+      if (value === null) continue;
+      const size = key.length + value.length;
+      if (rows.length > 0 && bytes + size > pageBytesMax) return { rows, corrupt, next: cursorOf(key) };
+      bytes += size;
+      if (value !== 'corrupt' && this.#isIntact(value)) rows.push({ key, value });
+      else corrupt.push(key);
+    }
+    return { rows, corrupt, next: end === null ? null : cursorOf(end) };
+  }
+
+  #isIntact(value: Uint8Array): boolean {
+    try {
+      openRow(value);
+      return true;
+    } catch (error) {
+      if (!(error instanceof CorruptRowError)) throw error;
+      this.#corrupt(error);
+      return false;
+    }
+  }
+
+  /** Returns only if no other replica has the row. Otherwise leadership moves, and the caller reads there. */
+  #corrupt(error: CorruptRowError): void {
+    if (this.#o.shard.damaged('a row for the backup', error) !== 'gone') throw rowDamaged(error);
+  }
+}
+
+const valueOf = (image: BeforeImage | undefined): Found => (image === undefined ? 'corrupt' : image.value);
+
+/** Returns a bound for before-images that is equivalent to `key` and short enough for the store. */
+function boundBelow(prefix: RowKey, key: RowKey): RowKey {
+  const bound = `${prefix}${key}`;
+  return (bound.length <= keyBytesMax ? bound : after(bound.slice(0, keyBytesMax) as RowKey)) as RowKey;
+}
+
+/** Returns the next key that may belong to the shard, among the references of a body that has many. */
+function skipOtherOwners(key: RowKey, shard: number): RowKey {
+  const body = [keyspace.bodyReference, keyParts(key)[1]!];
+  const own = below(rowKey([...body, shard]));
+  if (key >= own.end) return below(rowKey(body)).end;
+  return key < own.start ? own.start : after(key);
+}
+
+/** A cursor is printable, because it travels in JSON and URLs. */
+const cursorOf = (key: RowKey): string => Buffer.from(key, 'latin1').toString('base64url');
+
+function keyOfCursor(cursor: string | null): RowKey {
+  const key = Buffer.from(cursor ?? '', 'base64url').toString('latin1') as RowKey;
+  if (key.length > keyBytesMax + 1) throw badCutRequest('cursor');
+  return key;
+}

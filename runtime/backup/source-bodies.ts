@@ -1,0 +1,48 @@
+/**
+ * Reads message bodies for a backup, several at a time and in order.
+ *
+ * Sizes are not known in advance, so only the first piece of each body is read ahead. Memory is bounded by those pieces and the
+ * one body that is next.
+ */
+import { OperationError } from '../base/errors.ts';
+import { bodyReadBytesMax } from '../store/body-rows.ts';
+import type { CoreApi } from '../threads/core-api.ts';
+import type { SourceBody } from './source.ts';
+
+type BodyReader = Pick<CoreApi, 'readBody'>;
+
+const readAheadMax = 16;
+const firstPiece = { offset: 0, length: bodyReadBytesMax };
+/** No body is longer than this. */
+const remainder = { offset: bodyReadBytesMax, length: 2 ** 30 };
+
+/** @throws {OperationError} a transient error if a node that may have a body is unreachable */
+export async function* readBodies(core: BodyReader, hashes: readonly string[]): AsyncIterable<SourceBody> {
+  const ahead: Promise<Uint8Array | null>[] = [];
+  let started = 0;
+  for (const hash of hashes) {
+    while (started < hashes.length && ahead.length < readAheadMax) {
+      const read = readPiece(core, hashes[started++]!, firstPiece);
+      // The error is thrown when this body is next. The caller may stop before that.
+      read.catch(() => undefined);
+      ahead.push(read);
+    }
+    const first = await ahead.shift()!;
+    if (first === null || first.byteLength < firstPiece.length) yield { hash, bytes: first };
+    else {
+      const rest = await readPiece(core, hash, remainder);
+      yield { hash, bytes: rest === null ? null : Buffer.concat([first, rest]) };
+    }
+  }
+}
+
+/** Nodes are asked one after another, so a body that moves between them can be missed once. */
+async function readPiece(core: BodyReader, hash: string, range: typeof firstPiece): Promise<Uint8Array | null> {
+  const read = (): Promise<Uint8Array | null> => core.readBody(hash, range).catch(nullIfLost);
+  return (await read()) ?? (await read());
+}
+
+function nullIfLost(error: unknown): null {
+  if (error instanceof OperationError && (error.code === 'bodyMissing' || error.code === 'bodyDamaged')) return null;
+  throw error;
+}
