@@ -3,6 +3,7 @@ import type { AdminRow } from '../../runtime/cli/admin-row.ts';
 import { accountAdmin } from './account/account-admin.ts';
 import { accountSetAdmin } from './account/account-set.ts';
 import { addressAdmin } from './address/address-admin.ts';
+import { scheduleAdmin } from './backup/schedule-admin.ts';
 import { deadLettersAdmin } from './status/dead-letters.ts';
 import { dkimAdmin } from './domain/dkim.ts';
 import { dnsAdmin } from './dns/dns.ts';
@@ -41,4 +42,5 @@ export const adminRows: readonly AdminRow[] = [
   ...traceAdmin,
   ...deadLettersAdmin,
   ...storeAdmin,
+  ...scheduleAdmin,
 ];

@@ -91,11 +91,11 @@ export const backupSettings: SettingTable = {
     permission,
   },
   'backup.node': {
-    is: word('the name of a node'),
+    is: word('the name of a node, any'),
     byDefault: '',
     does:
       'The only node that runs the schedule. Set it when the target is a directory that the nodes do not share. With ' +
-      'none, any node except a witness may run it.',
+      'none or any, every node except a witness may run it; any also declares that the directory is shared.',
     permission,
   },
   'backup.s3.endpoint': {

@@ -1,4 +1,6 @@
 /** Connects the runtime, the cluster and the mail subsystems into one node. */
+import { resolve } from 'node:path';
+import { BackupService } from '../../actors/backup/service.ts';
 import { queueReadings } from '../../actors/delivery-domain/queue-readings.ts';
 import { clientListeners } from '../../actors/edge/config.ts';
 import { readTraffic, readUnconfirmed } from '../../actors/edge/traffic.ts';
@@ -7,6 +9,7 @@ import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import { replicationValuesOf } from '../../actors/settings/replication.ts';
 import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
 import { isDefaultMeshListen } from '../../cluster/mesh/advertised-address.ts';
+import { backupViewOf } from '../../cluster/node/backup-view.ts';
 import { leadersFound, watchCutOff } from '../../cluster/node/leaders-found.ts';
 import { NodeCluster } from '../../cluster/node/node-cluster.ts';
 import { systemClock } from '../base/clock.ts';
@@ -15,6 +18,7 @@ import type { LoadedConfig } from '../config/load.ts';
 import { drainProgress } from '../lifecycle/drain-progress.ts';
 import { exitOnFatalError, type ManagedNode } from '../lifecycle/node-process.ts';
 import { ShutdownRequest } from '../lifecycle/shutdown-request.ts';
+import { backupPort } from '../node/backup-port.ts';
 import { Node, type NodeOptions } from '../node/node.ts';
 import type { Config } from './config.ts';
 import { features, kinds } from './kinds.ts';
@@ -43,6 +47,14 @@ export function composeNode({
   let opened: NodeCluster | undefined;
   let unfollowSettings = (): void => undefined;
   let latestSettings: SettingsAnswers['all'] | null = null;
+  const backups = new BackupService({
+    node: config.node.id,
+    isWitness,
+    dataDirectory: resolve(config.data),
+    clock: systemClock,
+    log,
+    cluster: () => backupViewOf(opened!.cluster.membership.map),
+  });
   const node: Node = new Node({
     config,
     version,
@@ -50,7 +62,7 @@ export function composeNode({
     metrics,
     log,
     edges,
-    setUp,
+    setUp: (core) => setUp(core).then(() => backups.start(core)),
     listeners: clientListeners(config),
     traffic: readTraffic,
     async openLog(parts) {
@@ -79,6 +91,7 @@ export function composeNode({
       unfollowSettings = topics.get(settingsTopic)!((settings) => {
         latestSettings = settings as SettingsAnswers['all'];
         opened!.copySettings = replicationValuesOf(latestSettings);
+        backups.settingsChanged(latestSettings);
       });
       return topics;
     },
@@ -87,6 +100,7 @@ export function composeNode({
     inspections: () =>
       new Map([
         ...opened!.inspections,
+        backupPort.status.handledBy(() => backups.status()),
         drainProgress.handledBy(async () => ({
           unconfirmed: await readUnconfirmed(edges),
           graceMs: config.shutdown.graceMs,
@@ -94,7 +108,8 @@ export function composeNode({
       ]),
     readings(core) {
       const queues = queueReadings(core, systemClock, log);
-      return { read: async () => ({ ...(await queues.read()), ...opened!.readings() }), close: () => queues.close() };
+      const read = async () => ({ ...(await queues.read()), ...(await backups.readings()), ...opened!.readings() });
+      return { read, close: () => queues.close() };
     },
     ...(isWitness ? { heap: witnessHeap } : {}),
     fatal: (error) => exitOnFatalError(log, error),
@@ -105,8 +120,11 @@ export function composeNode({
     // Other nodes take over leadership first, so that the open sessions can finish.
     async beforeStop() {
       opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
-      await edges.finishWork();
+      await Promise.all([edges.finishWork(), backups.stop()]);
     },
-    afterStop: () => unfollowSettings(),
+    afterStop() {
+      unfollowSettings();
+      void backups.stop();
+    },
   };
 }

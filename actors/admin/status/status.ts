@@ -6,6 +6,7 @@ import { formatSize } from '../../../runtime/base/sizes.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatDuration, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { CertificateSummary } from '../../../runtime/lifecycle/certificate.ts';
+import { backupPort } from '../../../runtime/node/backup-port.ts';
 import { clusterPort, type ClusterSummary } from '../../../runtime/node/cluster-port.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { ifUnknown } from '../directory.ts';
@@ -97,11 +98,12 @@ const nodeStatus = adminRow({
   summary: 'Show node health, problems and their fixes',
   args: z.strictObject({}),
   async run(context) {
-    const [status, cluster, queue, letters] = await Promise.all([
+    const [status, cluster, queue, letters, backup] = await Promise.all([
       context.core.inspect('status') as Promise<NodeStatus>,
       clusterSummary(context),
       ifKnown(queueNumbers(context)),
       ifKnown(context.core.inspect('deadLetters', { limit: deadLettersCountedMax }) as Promise<readonly unknown[]>),
+      backupPort.status.call(context.core).catch(ifUnknown),
     ]);
     const deadLetters = letters?.length ?? status.deadLetters;
     const warnings = cluster.warnings ?? [];
@@ -120,6 +122,8 @@ const nodeStatus = adminRow({
       cluster: cluster.lines,
       clusterHealth: cluster.health ?? null,
       queue,
+      backup: backup?.summary ?? null,
+      backupLine: backup?.line ?? null,
       nowMs: context.clock.nowMs(),
     };
   },
@@ -134,10 +138,12 @@ export interface StatusScreen extends NodeStatus {
   readonly warnings?: readonly StatusProblem[];
   /** Null: not known now. */
   readonly queue: QueueNumbers | null;
+  /** Null while the node is starting, and absent in the first release. */
+  readonly backupLine?: string | null;
 }
 
 export function formatStatus(status: StatusScreen): string {
-  const { problems, warnings = [] } = status;
+  const { problems, warnings = [], backupLine = null } = status;
   const facts: [string, string][] = [
     [
       'mail',
@@ -155,6 +161,7 @@ export function formatStatus(status: StatusScreen): string {
         .map(([name, value]) => storeFact(name, value))
         .join(' · '),
     ],
+    ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
     ...certificateFacts(status.certificate ?? null),
     ['data', status.dataDirectory],
     ['since', `${formatTime(status.startedAtMs)} (${formatDuration(status.nowMs - status.startedAtMs)})`],
@@ -204,7 +211,7 @@ export const statusCli: readonly CliRow[] = [
     async run(cli) {
       const status = await cli.node.call(nodeStatus, {});
       if (!cli.isJson) return cli.print(status, formatStatus);
-      const { startedAtMs, nowMs, ...rest } = status;
+      const { startedAtMs, nowMs, backupLine: _line, ...rest } = status;
       await cli.print({ ...rest, startedAt: formatTime(startedAtMs), upMs: nowMs - startedAtMs }, () => '');
     },
   },

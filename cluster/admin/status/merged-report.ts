@@ -5,11 +5,13 @@
  * view. A leader that does not answer in time is left out, and is marked as unanswered.
  */
 import type { NodeId } from '../../../runtime/base/ids.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { clusterSummary } from './screens.ts';
 import { type LinkSlack, noSlack } from '../../mesh/link-slack.ts';
 import { isWitness } from '../../membership/metadata/protocol.ts';
+import { backupPort, type BackupStatus } from '../../../runtime/node/backup-port.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { clusterApi } from '../api.ts';
 import type { ScatterGather } from '../../rpc/scatter-gather.ts';
@@ -32,7 +34,11 @@ export function withMergedReports(
     ask: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
     waitMs: () => Math.min(waitMs.max, waitMs.lan + 2 * slackMs()),
   };
-  const merged = async (): Promise<ClusterReport> => await mergedReport(await clusterApi.report.call(target), asking);
+  const merged = async (): Promise<ClusterReport> => {
+    const own = await clusterApi.report.call(target);
+    const [report, backup] = await Promise.all([mergedReport(own, asking), backupStatusOf(target)]);
+    return { ...report, backup };
+  };
   const handlers = new Map([
     clusterApi.report.handledBy(merged),
     clusterPort.summary.handledBy(async () => clusterSummary(await merged())),
@@ -49,6 +55,16 @@ export function withMergedReports(
       return await (handler === undefined ? target.inspect(name, argument) : handler(argument));
     },
   };
+}
+
+/** Returns null if the node has no backup schedule, as in the simulator. */
+async function backupStatusOf(target: CoreTarget): Promise<BackupStatus | null> {
+  try {
+    return await backupPort.status.call(target);
+  } catch (error) {
+    if (error instanceof OperationError && error.code === 'unknownTopic') return null;
+    throw error;
+  }
 }
 
 export async function mergedReport(own: ClusterReport, asking: Asking): Promise<ClusterReport> {

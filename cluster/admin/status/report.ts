@@ -5,6 +5,7 @@
  * are this node's wall clock in milliseconds.
  */
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import type { BackupStatus } from '../../../runtime/node/backup-port.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
@@ -39,6 +40,8 @@ export interface ClusterReport {
   readonly refusals: readonly RefusalReport[];
   /** One entry per node that is up, including this one (`node-survey.ts`). Nodes of the first release omit it. */
   readonly surveys?: readonly NodeSurvey[];
+  /** Null while the node is starting. Nodes of the first release omit it. */
+  readonly backup?: BackupStatus | null;
 }
 
 export interface NodeSurvey {

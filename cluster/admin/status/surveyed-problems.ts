@@ -1,7 +1,8 @@
-/** The problems that nodes report about themselves (`node-survey.ts`). Each names its node in the text and in the fix. */
+/** The problems that nodes report about themselves (`node-survey.ts`), each with the name of its node, and those of the backups. */
 import { deadLettersCountedMax } from '../../../runtime/actor/dead-letters.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
+import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
 import { type ClusterFacts, isInCluster, type MemberFact } from './facts.ts';
 import { clauseOf, nodeProblem, type Problem } from './problem.ts';
 import type { NodeHealth } from './report.ts';
@@ -9,9 +10,24 @@ import type { NodeHealth } from './report.ts';
 /** A trial on tmpfs works as it should, so this is shown without making the cluster unhealthy. */
 const isWarning = ({ code }: Problem): boolean => code === 'dataInMemory';
 
-export const surveyedProblems = (facts: ClusterFacts): Problem[] => findings(facts).filter((each) => !isWarning(each));
+export const surveyedProblems = (facts: ClusterFacts): Problem[] => [
+  ...findings(facts).filter((each) => !isWarning(each)),
+  ...asProblems(facts.report.backup?.problems),
+];
 
-export const warningsOf = (facts: ClusterFacts): Problem[] => findings(facts).filter(isWarning);
+export const warningsOf = (facts: ClusterFacts): Problem[] => [
+  ...findings(facts).filter(isWarning),
+  ...asProblems(facts.report.backup?.warnings),
+];
+
+const asProblems = (found: readonly ClusterProblem[] = []): Problem[] =>
+  found.map(({ code, nodes, shards, what, cure }) => ({
+    code,
+    nodes: nodes as readonly NodeId[],
+    shards,
+    text: what,
+    cure,
+  }));
 
 function findings(facts: ClusterFacts): Problem[] {
   const up = facts.members.filter((member) => member.alive && (member.isSelf || isInCluster(member)));

@@ -1,0 +1,52 @@
+/** What the backup schedule in `actors/` and the cluster status in `cluster/` tell each other. Neither folder imports the other. */
+import type { ErrorData } from '../base/errors.ts';
+import { coreMethod } from '../threads/core-method.ts';
+import type { ClusterProblem } from './cluster-port.ts';
+
+/** The facts of the cluster map that the schedule depends on. */
+export interface ClusterView {
+  /** False while some node does not know the schedule actor. */
+  readonly isFeatureOn: boolean;
+  readonly generation: number;
+  /** The members that can run jobs, which are all but the witnesses. */
+  readonly runners: readonly string[];
+}
+
+interface Moment {
+  readonly at: string;
+  readonly ageMs: number;
+}
+
+interface JobMoment extends Moment {
+  readonly job: 'create' | 'verify' | 'prune';
+  readonly node: string;
+}
+
+/** The `backup` field of `status --json` and `cluster status --json`. */
+export interface BackupOverview {
+  readonly isScheduled: boolean;
+  /** The scheduled target, or else the one that was used last. */
+  readonly target: string | null;
+  /** Its time is the start of the backup, since later mail may not be in it. */
+  readonly lastBackup: (Moment & { readonly id: string }) | null;
+  readonly lastVerify: (Moment & { readonly id: string }) | null;
+  readonly nextBackupAt: string | null;
+  readonly running: JobMoment | null;
+  /** The names of the jobs that are overdue. */
+  readonly overdue: readonly string[];
+  /** The jobs whose last run failed. */
+  readonly failures: readonly (JobMoment & { readonly count: number; readonly error: ErrorData })[];
+}
+
+export interface BackupStatus {
+  /** Null while it is not known. */
+  readonly summary: BackupOverview | null;
+  readonly line: string;
+  readonly problems: readonly ClusterProblem[];
+  readonly warnings: readonly ClusterProblem[];
+}
+
+export const backupPort = {
+  /** Answers null while the node is starting. */
+  status: coreMethod<void, BackupStatus | null>('backupStatus'),
+};
