@@ -26,6 +26,8 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/account/password.ts', 'hashing takes longer than a turn, so the caller does it'],
   ['actors/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
   ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
+  ['actors/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
+  ['actors/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/account/authenticate-token.ts', 'API token authentication'],

@@ -33,6 +33,8 @@ export interface NewAccount {
   readonly quotaBytes: number;
   /** What looks like the rest of a removal is taken over with its mail, and stays disabled. */
   readonly keepsOldMail?: boolean;
+  /** Further steps that must be complete before the account exists. They are repeated after an interruption. */
+  readonly beforeClaim?: (made: MadeAccount) => Promise<void>;
 }
 
 export interface MadeAccount {
@@ -86,6 +88,7 @@ export async function addAccount(context: AdminContext, account: NewAccount): Pr
     address,
   });
   const { created } = await ask(context, accounts.ref(accountId), create);
+  await account.beforeClaim?.({ address, accountId, mailboxId });
   const target = { type: 'mailbox', mailboxId, accountId, primary: true } as const;
   const claim = await ask(context, addresses.ref(address), { kind: 'claim', target });
   // Somebody else finished it meanwhile, and that one's password holds.

@@ -46,19 +46,28 @@ export const addressAdd = adminRow({
     const address = parseAddress(args.address);
     await requireDomain(context, address.domain);
     const { target, elsewhere } = await checkedTarget(context, address, args);
-    // Never as an account: an entry of that type would get a mailbox of its own.
-    const reserve = { kind: 'reserve', address: address.normalised, type: args.type } as const;
-    const { entry } = await ask(context, localDomains.ref(address.domain), reserve);
-    if (entry.type === 'account') throw addressOfAccount(address.normalised);
-    const claim = { kind: 'claim', target } as const;
-    const { created } = await ask(context, addresses.ref(address.normalised), claim);
-    // Behind the claim, since it tells the address at once when the mailbox is full; also on a repetition.
-    await tellMailbox(context, target, 'addAddress', address);
-    // Again: a removal of an account that passed by meanwhile took it for a stray (`actors/admin/account/account-lifecycle.ts`).
-    await ask(context, localDomains.ref(address.domain), reserve);
+    const created = await createAddress(context, address, args.type, target);
     return { address: address.normalised, created, targets: args.targets, elsewhere };
   },
 });
+
+/** Returns false if the address already had this target. @throws {OperationError} `addressExists` */
+export async function createAddress(
+  context: AdminContext,
+  address: Address,
+  type: 'alias' | 'forward',
+  target: AddressTarget,
+): Promise<boolean> {
+  const reserve = { kind: 'reserve', address: address.normalised, type } as const;
+  const { entry } = await ask(context, localDomains.ref(address.domain), reserve);
+  if (entry.type === 'account') throw addressOfAccount(address.normalised);
+  const { created } = await ask(context, addresses.ref(address.normalised), { kind: 'claim', target });
+  // After the claim, because a full mailbox notifies the address at once.
+  await tellMailbox(context, target, 'addAddress', address);
+  // A concurrent account removal may have removed the entry as unused (`../account/account-lifecycle.ts`).
+  await ask(context, localDomains.ref(address.domain), reserve);
+  return created;
+}
 
 /** @throws {OperationError} `noSuchAddress`, `aliasLoop`, `noSuchAccount` */
 async function checkedTarget(
