@@ -91,7 +91,7 @@ export class Maildrop {
     this.#deleted.clear();
   }
 
-  /** Removes what is marked, for good. @throws {OperationError} and then some may be there still */
+  /** Deletes the marked messages. @throws {OperationError} after which some of them may remain */
   async commit(): Promise<void> {
     const uids = [...this.#deleted].map((number) => this.#uidOf(number));
     for (let at = 0; at < uids.length; at += removedMax) {
