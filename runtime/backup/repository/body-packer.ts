@@ -1,0 +1,94 @@
+/** Collects bodies into packs, and uploads each pack when it is full. */
+import { compress } from './blocks.ts';
+import { awaitedLater, type Uploads } from './concurrency.ts';
+import { newObjectId, objectName } from './layout.ts';
+import { encodeIndex, type PackIndex } from './pack-index.ts';
+import type { Target } from './target.ts';
+
+interface PendingBlock {
+  readonly frame: Promise<Buffer>;
+  readonly contentBytes: number;
+}
+
+export class BodyPacker {
+  /** The size of each uploaded pack, by name. */
+  readonly written = new Map<string, number>();
+  writtenBytes = 0;
+  readonly #target: Target;
+  readonly #uploads: Uploads;
+  #bodies: PackIndex['bodies'][number][] = [];
+  #blocks: PendingBlock[] = [];
+  #packBytes = 0;
+  #parts: Uint8Array[] = [];
+  #blockBytes = 0;
+
+  constructor(target: Target, uploads: Uploads) {
+    this.#target = target;
+    this.#uploads = uploads;
+  }
+
+  /** Waits while too many uploads run. `bytes` must not change afterwards. */
+  add(digest: Buffer, bytes: Uint8Array): Promise<void> {
+    const { bodyBlockBytes, bodyPackBytes } = this.#target.sizes;
+    return this.#uploads.admit(() => {
+      // A body that fits into one block is not divided, so that a damaged block affects as few bodies as possible.
+      if (this.#blockBytes + bytes.length > bodyBlockBytes) this.#closeBlock();
+      for (let at = 0; at < bytes.length; at += bodyBlockBytes) {
+        const part = bytes.subarray(at, at + bodyBlockBytes);
+        this.#parts.push(part);
+        this.#blockBytes += part.length;
+        if (this.#blockBytes === bodyBlockBytes) this.#closeBlock();
+      }
+      this.#bodies.push({ digest, sizeBytes: bytes.length });
+      this.#packBytes += bytes.length;
+      if (this.#packBytes >= bodyPackBytes) this.flush();
+    });
+  }
+
+  /** Starts the upload of the open pack. */
+  flush(): void {
+    if (this.#bodies.length === 0) return;
+    this.#closeBlock();
+    this.#uploads.start(this.#packBytes, this.#upload(this.#blocks, this.#bodies));
+    this.#bodies = [];
+    this.#blocks = [];
+    this.#packBytes = 0;
+  }
+
+  #closeBlock(): void {
+    if (this.#blockBytes === 0) return;
+    const content = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
+    this.#blocks.push({ frame: awaitedLater(compress(content)), contentBytes: this.#blockBytes });
+    this.#parts = [];
+    this.#blockBytes = 0;
+  }
+
+  async #upload(pending: PendingBlock[], bodies: PackIndex['bodies']): Promise<void> {
+    const { store, random } = this.#target;
+    const id = newObjectId(random);
+    const { index, pack } = await this.#seal(id, pending.splice(0), bodies);
+    // With the index first, a pack without one is always damage and never the result of an interruption.
+    await store.put(objectName('index', id), index);
+    await store.put(objectName('packs', id), pack);
+    this.written.set(objectName('packs', id), pack.length);
+    this.writtenBytes += index.length + pack.length;
+  }
+
+  async #seal(
+    id: string,
+    pending: readonly PendingBlock[],
+    bodies: PackIndex['bodies'],
+  ): Promise<{ index: Buffer; pack: Buffer }> {
+    const { codec } = this.#target;
+    const frames = await Promise.all(pending.map(({ frame }) => frame));
+    const blocks = pending.map(({ contentBytes }, at) => ({
+      storedBytes: codec.sealedLength(frames[at]!),
+      contentBytes,
+    }));
+    const indexFrame = await compress(encodeIndex({ blocks, bodies }));
+    return {
+      index: codec.seal(objectName('index', id), [indexFrame]),
+      pack: codec.seal(objectName('packs', id), [indexFrame, ...frames]),
+    };
+  }
+}
