@@ -23,7 +23,7 @@ import { isTokenHash } from './token.ts';
 type AccountRow = Omit<AccountFacts, 'exists' | 'accountId' | 'savesSent'> & Partial<Pick<AccountFacts, 'savesSent'>>;
 type NewCredential = Omit<Credential, 'id' | 'createdMs'>;
 
-const accountKey = ['f'];
+export const accountKey = ['f'];
 const credentialKey = (id: string): readonly string[] => ['k', id];
 
 /** Each is tried in turn at a login, and trying one is slow by design. */

@@ -29,7 +29,7 @@ import { hasWorkNow, wakeTimer } from './wake.ts';
 import { begin, endDrops, finish, keepHouse } from './work.ts';
 
 const commands: CommandTable<Queue, DeliveryDomainCommand, DeliveryDomainAnswers> = {
-  enqueue: (queue, { message, recipients }) => enqueue(queue, message, recipients, true),
+  enqueue: (queue, { message, recipients }) => enqueue(queue, { message, recipients }, true),
   begin,
   finish,
   recordDot,
@@ -78,7 +78,7 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
   notice(turn, notice, inHand) {
     const queue = new Queue(turn, inHand);
     if (notice.kind === 'report') reportOfMailbox(queue, notice);
-    if (notice.kind === 'enqueue') enqueue(queue, notice.message, notice.recipients, false);
+    if (notice.kind === 'enqueue') enqueue(queue, notice, false);
     if (notice.kind === 'forget') forgetPrints(queue, notice.fingerprints, notice.sinceMs);
     if (notice.kind !== 'look') queue.save();
     if (hasWorkNow(queue)) turn.announce();

@@ -12,14 +12,19 @@ import { type DeliveryDomainAnswers, deliveryDomains, type ItemId, itemRecipient
 import type { Queue } from './queue.ts';
 import type { StateRow } from './rows.ts';
 
+interface Arrival {
+  readonly message: OutgoingMessage;
+  readonly recipients: readonly RemoteRecipient[];
+  readonly isHeld?: boolean;
+}
+
 /**
  * @param isAccepted from an edge: this is where the mail is accepted; what a spool brings was accepted there
  * @throws {OperationError} `noRecipients`
  */
 export function enqueue(
   queue: Queue,
-  message: OutgoingMessage,
-  recipients: readonly RemoteRecipient[],
+  { message, recipients, isHeld = false }: Arrival,
   isAccepted: boolean,
 ): DeliveryDomainAnswers['enqueue'] {
   if (recipients.length === 0) throw refused('noRecipients', 'A message must have at least one recipient.');
@@ -37,8 +42,8 @@ export function enqueue(
   for (let from = 0; from < fresh.length; from += itemRecipientsMax) {
     const part = fresh.slice(from, from + itemRecipientsMax);
     const itemId = turn.newId();
-    if (isHandedOn(queue, itemId, message, part)) continue;
-    queue.add(itemId, { message, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs));
+    if (!isHeld && isHandedOn(queue, itemId, message, part)) continue;
+    queue.add(itemId, { message, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
     const [first] = part;
     const to = part.length === 1 && first !== undefined ? first.address : null;
     const detail = { domain: queue.domain, item: itemId, recipients: part.length, to };
@@ -73,11 +78,11 @@ function recordAccepted(
   turn.record({ subject: mailId, kind: 'accepted', detail });
 }
 
-function newState(nowMs: number): StateRow {
+export function newState(nowMs: number, isHeld: boolean): StateRow {
   return {
-    state: 'queued',
+    state: isHeld ? 'held' : 'queued',
     attempts: 0,
-    dueMs: nowMs,
+    dueMs: isHeld ? null : nowMs,
     attempt: null,
     left: null,
     lastReply: null,

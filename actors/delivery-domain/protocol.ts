@@ -291,6 +291,8 @@ export type DeliveryDomainNotice =
       readonly kind: 'enqueue';
       readonly message: OutgoingMessage;
       readonly recipients: readonly RemoteRecipient[];
+      /** The notice was restored from a backup, so the message is queued as held (`restore.ts`). */
+      readonly isHeld?: boolean;
     }
   /**
    * What became of an accepted mail at a mailbox here. To the domain of its reverse-path, since that is where the report

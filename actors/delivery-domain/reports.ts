@@ -54,7 +54,7 @@ function enter(queue: Queue, report: Omit<Report, 'reportId' | 'atMs'>): void {
   turn.put(reportKey(reportId), row satisfies ReportRow);
   turn.put(reportTimesKey(reportId), { dueMs: turn.nowMs, handed: 0 } satisfies ReportTimesRow);
   turn.put(reportDueKey(turn.nowMs, reportId), null);
-  turn.holdBody(body, bodyTag(reportId));
+  turn.holdBody(body, reportTag(reportId));
   head.reports++;
 }
 
@@ -101,9 +101,9 @@ export function reported(queue: Queue, reportIds: readonly string[]): void {
     turn.delete(reportKey(id));
     turn.delete(reportTimesKey(id));
     turn.delete(reportDueKey(dueMs, id));
-    turn.releaseBody(row.body.hash, bodyTag(id));
+    turn.releaseBody(row.body.hash, reportTag(id));
     head.reports--;
   }
 }
 
-const bodyTag = (reportId: string): string => `report ${reportId}`;
+export const reportTag = (reportId: string): string => `report ${reportId}`;

@@ -40,7 +40,7 @@ function indexEarlierMessages(turn: Turn): void {
   }
 }
 
-export function indexThread(turn: Turn, message: MessageRow): void {
+export function indexThread(turn: Pick<Turn, 'get' | 'put'>, message: MessageRow): void {
   for (const idKey of indexedKeys(message.header)) {
     const [threadId, messages] = turn.get<ThreadRow>(threadKey(idKey)) ?? [message.threadId, 0];
     turn.put(threadKey(idKey), [threadId, messages + 1] satisfies ThreadRow);

@@ -39,6 +39,8 @@ export interface FoundingPlace {
   /** Of its mesh, for `mesh.json`; '' when it is not known yet. */
   readonly address: string;
   readonly clock: Clock;
+  /** Set by a restore: the cluster continues an earlier one, and its data needs these features from the first start. */
+  readonly restored?: { readonly generation: number; readonly features: readonly string[] };
 }
 
 export interface FoundingOptions extends FoundingPlace {
@@ -82,9 +84,11 @@ export async function prepareFounding(place: FoundingPlace): Promise<Identity> {
     there !== null && isCertificateOf(there, node, key, ca) ? there.certificate : await ownCertificate(place, key, ca);
   // Others may have come in since, when only the last step of all is missing.
   const nodes = there?.nodes ?? [{ id: node, address }];
+  const { generation = 1, features } = place.restored ?? there ?? {};
   const identity = {
     clusterId,
-    generation: 1,
+    generation,
+    ...(features === undefined ? {} : { features }),
     role: 'founder' as const,
     nodes,
     certificate,
@@ -107,11 +111,12 @@ export async function foundCluster(options: FoundingOptions): Promise<Founding> 
   const identity = await prepareFounding(options);
   const ca = wholeCa(await readPendingCa(dataDirectory));
   invariant(ca, 'the key of a new CA is in its file until it is committed');
-  const { certificate, caCertificate } = identity;
+  const { certificate, caCertificate, generation } = identity;
   const record = { id: node, address, zone, host, keyHash: keyHashOf(publicKeyOf(identity.key)), certificate };
   const command = {
     kind: 'found',
     clusterId,
+    generation,
     shardCount,
     replicas,
     caCertificate,

@@ -201,7 +201,7 @@ const identityKey = rowKey([keyspace.meta, 'identity']);
  * proves that the store is writable before any message is accepted.
  * @throws {OperationError} `dataForeign`
  */
-async function confirmStore(directory: DataDirectory, store: Store): Promise<void> {
+export async function confirmStore(directory: DataDirectory, store: Store): Promise<void> {
   const { clusterId, nodeId: node, shardCount, formatVersion, hasStore } = directory.header;
   const row = store.get(identityKey);
   if (row !== undefined) {

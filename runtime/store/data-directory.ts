@@ -30,11 +30,14 @@ import {
   dataForeign,
   dataMissing,
   dataTooNew,
+  restoreUnfinished,
 } from './store-errors.ts';
 
 const headerName = 'ringpost-data.json';
 const storeName = 'store.lmdb';
 const journalName = 'journal';
+/** Exists while `ringpost restore` fills the directory (`../backup/restore/directory.ts`). */
+export const restoreMarkerName = 'restore-unfinished';
 const magic = 'ringpost-data';
 /** Guards the layout as a whole; rows have versions of their own. 2: with a journal, which version 1 would not read. */
 export const dataFormatVersion = 2;
@@ -67,7 +70,7 @@ export interface DataDirectoryOptions {
 /**
  * Locks the directory and looks at all that is in it. Blocks; for the start of a node only.
  * @throws {OperationError} dataDirectoryInUse, dataDirectoryUnusable, dataDirectoryEmpty, dataMissing, dataFileDamaged,
- *   dataForeign, dataTooNew
+ *   dataForeign, dataTooNew, restoreUnfinished
  */
 export function openDataDirectory(options: DataDirectoryOptions): DataDirectory {
   const path = resolve(options.path);
@@ -126,6 +129,7 @@ export class DataDirectory {
 function readOrCreate(path: string, { clock, create, expect = {} }: DataDirectoryOptions): DataHeader {
   const headerPath = join(path, headerName);
   const storePath = join(path, storeName);
+  if (existsSync(join(path, restoreMarkerName))) throw restoreUnfinished(path);
   const hasStore = existsSync(storePath);
   if (!existsSync(headerPath)) {
     if (hasStore) throw dataMissing(path, `${storeName} exists, but ${headerName} is missing`);
@@ -215,7 +219,7 @@ export function makeDirectory(path: string): void {
   }
 }
 
-function syncDirectory(path: string): void {
+export function syncDirectory(path: string): void {
   const directory = openSync(path, 'r');
   try {
     fsyncSync(directory);

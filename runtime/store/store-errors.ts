@@ -54,6 +54,13 @@ export function dataDirectoryEmpty(path: string): OperationError {
   });
 }
 
+export function restoreUnfinished(path: string): OperationError {
+  return refused('restoreUnfinished', {
+    problem: `${path} contains a restore that did not finish.`,
+    fix: `run "ringpost restore --from TARGET --data ${path}" again, or delete the contents of the directory.`,
+  });
+}
+
 /** Peers reject a node that has lost writes it acknowledged, so a cluster member cannot be restored from a backup. */
 const rebuild =
   'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +

@@ -67,6 +67,16 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it creates and checks the data directory',
   },
+  {
+    place: 'runtime/backup/restore/directory.ts',
+    effects: ['files'],
+    because: 'it prepares the directory of a restore',
+  },
+  {
+    place: 'runtime/backup/restore/scratch.ts',
+    effects: ['files'],
+    because: 'it creates and removes scratch directories',
+  },
   { place: 'runtime/store/file-system.ts', effects: ['files'], because: 'it measures and reserves disk space' },
   { place: 'runtime/store/spare-file.ts', effects: ['files'], because: 'it keeps space for a start on a full disk' },
   { place: 'runtime/store/journal-file.ts', effects: ['files'], because: 'it writes the journal' },

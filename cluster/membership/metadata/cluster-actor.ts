@@ -115,14 +115,15 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
 function found(turn: Turn, command: CommandOf<'found'>): ClusterMap {
   nodesOnly(turn, 'found a cluster');
   refuseUnfit(unfitFounding(command));
-  const { clusterId, shardCount, replicas, caCertificate, node } = command;
+  const { clusterId, generation = 1, shardCount, replicas, caCertificate, node } = command;
+  if (!Number.isSafeInteger(generation) || generation < 1) throw badRecord('generation is not a positive integer.');
   const known = readMap(turn);
   if (known !== null) {
     const isSame = known.clusterId === clusterId && known.nodes.some(isOf(node.id, node.keyHash));
     if (!isSame) throw clusterFounded(known.clusterId);
     return known;
   }
-  turn.put(mapKey, { clusterId, generation: 1, shardCount, replicas, caCertificate, version: 0 } satisfies MapRow);
+  turn.put(mapKey, { clusterId, generation, shardCount, replicas, caCertificate, version: 0 } satisfies MapRow);
   keepFirstKey(turn, command);
   return change(turn, { ...node, state: 'member', admittedMs: turn.nowMs, started: null });
 }

@@ -137,6 +137,8 @@ export type ClusterCommand =
   | {
       readonly kind: 'found';
       readonly clusterId: string;
+      /** Above 1 for a cluster that was restored from a backup. Default: 1. */
+      readonly generation?: number;
       readonly shardCount: number;
       readonly replicas: number;
       readonly caCertificate: string;

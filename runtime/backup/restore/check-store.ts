@@ -1,0 +1,91 @@
+/** Reads a restored data directory back, for `backup verify`: every row is decoded, and every body is compared with its hash. */
+import { createHash } from 'node:crypto';
+import type { Clock } from '../../base/clock.ts';
+import { CorruptRowError, decodeRow } from '../../codec/row.ts';
+import { confirmStore } from '../../node/core.ts';
+import { bodyInfo, bodyReadBytesMax, readBody } from '../../store/body-rows.ts';
+import { openDataDirectory } from '../../store/data-directory.ts';
+import { below, keyParts, keyspace, rowKey } from '../../store/keys.ts';
+import { openLmdbStore } from '../../store/lmdb-store.ts';
+import type { Store } from '../../store/store.ts';
+import type { BackupRow } from '../source.ts';
+import { pagesOf } from './batched-store.ts';
+
+export interface StoreCheck {
+  readonly clock: Clock;
+  /** Receives the intact rows of all actors and of the outboxes. */
+  readonly rows: (rows: readonly BackupRow[]) => void;
+  /** Called with the size of what was read. It may throw to end the check. */
+  readonly read: (bytes: number) => void;
+}
+
+const { state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter } = keyspace;
+const rowSpaces = [state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter];
+
+/** Opens the directory with the checks of a node's start. Returns one sentence for each problem. @throws {OperationError} */
+export async function checkDirectory(path: string, check: StoreCheck): Promise<readonly string[]> {
+  const { clock } = check;
+  const directory = openDataDirectory({ path, clock });
+  try {
+    const store = await openLmdbStore({ path: directory.storePath, clock, fatal: () => undefined });
+    try {
+      await confirmStore(directory, store);
+      return await checkStore(store, check);
+    } finally {
+      await store.close();
+    }
+  } finally {
+    directory.close();
+  }
+}
+
+export async function checkStore(store: Store, { clock, rows, read }: StoreCheck): Promise<readonly string[]> {
+  const problems: string[] = [];
+  // Signals are handled only between turns of the event loop.
+  const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+  for (const space of rowSpaces) {
+    for (const page of pagesOf(store, below(rowKey([space])))) {
+      const intact = page.filter(({ key, value }) => {
+        const problem = corruptionOf(() => void decodeRow(value));
+        if (problem !== null) problems.push(`Row ${JSON.stringify(keyParts(key))} is corrupt: ${problem}.`);
+        return problem === null;
+      });
+      rows(intact);
+      read(page.reduce((bytes, { key, value }) => bytes + key.length + value.byteLength, 0));
+      await pause();
+    }
+  }
+  let previous = '';
+  for (const page of pagesOf(store, below(rowKey([keyspace.bodyReference])))) {
+    for (const { key } of page) {
+      const hash = keyParts(key)[1] as string;
+      const problem = hash === previous ? null : corruptionOf(() => read(checkBody(store, hash)));
+      if (problem !== null) problems.push(`Message body ${hash} is corrupt: ${problem}.`);
+      previous = hash;
+    }
+    await pause();
+  }
+  return problems;
+}
+
+/** Returns the size of the body. @throws {CorruptRowError} */
+function checkBody(store: Store, hash: string): number {
+  const info = bodyInfo(store, hash);
+  if (info === undefined) throw new CorruptRowError('it has a reference but is not stored');
+  const digest = createHash('sha256');
+  for (let offset = 0; offset < info.sizeBytes; offset += bodyReadBytesMax) {
+    digest.update(readBody(store, hash, { offset }, info)!);
+  }
+  if (digest.digest('base64url') !== hash) throw new CorruptRowError('it does not match its hash');
+  return info.sizeBytes;
+}
+
+function corruptionOf(read: () => void): string | null {
+  try {
+    read();
+    return null;
+  } catch (error) {
+    if (error instanceof CorruptRowError) return error.message;
+    throw error;
+  }
+}
