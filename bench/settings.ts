@@ -29,6 +29,8 @@ export interface Settings {
   readonly domains: number;
   /** queue-scale: mails for one domain that does not respond. */
   readonly deadMails: number;
+  /** backup: the size of the stored mail, in units of 10^9 bytes. */
+  readonly gigabytes: number;
   /** smtp-out: ours signs with DKIM what is submitted. */
   readonly signs: boolean;
   /** smtp-out: how Postfix's queue is held while it fills. */
@@ -58,6 +60,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes
   --domains 10              smtp-out, queue-scale: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
+  --gigabytes 0.5           backup: size of the stored mail
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
   --signed                  smtp-out: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers
@@ -89,6 +92,7 @@ const flags = {
   mails: { type: 'string' },
   domains: { type: 'string' },
   'dead-mails': { type: 'string', default: '50000' },
+  gigabytes: { type: 'string', default: '0.5' },
   signed: { type: 'boolean', default: false },
   'postfix-hold': { type: 'string', default: 'defer' },
   'without-ringpost': { type: 'boolean', default: false },
@@ -148,6 +152,7 @@ export function parseSettings(
     mails: number('--mails', values.mails ?? String(defaults.mails ?? 10_000), 1, 10_000_000),
     domains: number('--domains', values.domains ?? String(defaults.domains ?? 10), 1, 1_000_000),
     deadMails: number('--dead-mails', values['dead-mails'], 0, 10_000_000),
+    gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
     signs: values.signed,
     postfixHold: oneOf('--postfix-hold', values['postfix-hold'], ['defer', 'stop'] as const),
     json: values.json,

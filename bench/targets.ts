@@ -68,6 +68,11 @@ export const targets = {
    * p99 of others' mail meanwhile over p99 before.
    */
   rebalance: { loadShare: 0.25, movedRatioMax: 1.2, p99RatioMax: 2 },
+  /**
+   * backup: its speed over that of `tar | zstd`; peak memory of the command plus the growth of the node, 200 MB; p99 of other
+   * mail during a backup over p99 without one; growth of the target after 1 % new mail.
+   */
+  backup: { speedRatioMin: 0.5, extraMibMax: 190, p99RatioMax: 2, addedShareMax: 0.05 },
   /** cluster-idle: of each node, 150 MB; application bytes of both directions together. */
   clusterIdle: { cpuShareMax: 0.03, rssAnonMibMax: 143, bytesPerSecondMax: 10_000 },
   /** idle-groups: of each node at rest, 150 MB; of each survivor of a takeover, until all groups are served again. */

@@ -4,6 +4,7 @@ import { accountAdmin } from './account/account-admin.ts';
 import { accountSetAdmin } from './account/account-set.ts';
 import { addressAdmin } from './address/address-admin.ts';
 import { scheduleAdmin } from './backup/schedule-admin.ts';
+import { backupAdmin } from './backup/backup-admin.ts';
 import { deadLettersAdmin } from './status/dead-letters.ts';
 import { dkimAdmin } from './domain/dkim.ts';
 import { dnsAdmin } from './dns/dns.ts';
@@ -41,6 +42,7 @@ export const adminRows: readonly AdminRow[] = [
   ...queueControlAdmin,
   ...traceAdmin,
   ...deadLettersAdmin,
+  ...backupAdmin,
   ...storeAdmin,
   ...scheduleAdmin,
 ];

@@ -4,6 +4,7 @@ import { accountCli } from './account/account-cli.ts';
 import { accountImportCli } from './account/account-import.ts';
 import { accountSetCli } from './account/account-set.ts';
 import { addressCli } from './address/address-cli.ts';
+import { backupCli } from './backup/backup-cli.ts';
 import { deadLettersCli } from './status/dead-letters.ts';
 import { dkimCli } from './domain/dkim.ts';
 import { dnsCli } from './dns/dns.ts';
@@ -41,6 +42,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...queueControlCli,
   ...traceCli,
   ...deadLettersCli,
+  ...backupCli,
   ...storeCli,
 ];
 
@@ -56,5 +58,6 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
   ],
   ['dead-letters', 'Manage internal notices that failed permanently: list, retry, drop'],
+  ['backup', 'Manage backups: create, keygen, list, verify, prune'],
   ['store', 'Maintain the store of a node: compact'],
 ]);

@@ -1,5 +1,6 @@
 /** The table of scenarios. To add one: a file here, and a row. */
 import { accountsScale } from './accounts-scale.ts';
+import { backup } from './backup.ts';
 import { clusterIdle } from './cluster-idle.ts';
 import { clusterLatency } from './cluster-latency.ts';
 import { clusterScaling } from './cluster-scaling.ts';
@@ -33,4 +34,5 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cluster-scaling', clusterScaling],
   ['cluster-idle', clusterIdle],
   ['rebalance', rebalance],
+  ['backup', backup],
 ]);

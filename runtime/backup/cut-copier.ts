@@ -8,7 +8,7 @@ import { setMaxListeners } from 'node:events';
 import { type KeyPart, keyParts } from '../store/keys.ts';
 import { type RetryPolicy, retrying, Slots, type Throttle } from './pacing.ts';
 import type { BackupWriter } from './repository/protocol.ts';
-import type { BackupRow, BackupSource, Section, SourceBody } from './source.ts';
+import type { BackupRow, BackupSource, RowPage, Section, SourceBody } from './source.ts';
 
 /** A shard takes at least three round trips, so slow links need many shards in flight. */
 export const shardsAtOnce = 16;
@@ -86,7 +86,8 @@ export class CutCopier {
     let cursor: string | null = null;
     do {
       const from: string | null = cursor;
-      const { rows, corrupt, next } = await retrying(this.#retry, () => source.readRows(cutId, shard, section, from));
+      const read = (): Promise<RowPage> => source.readRows(cutId, shard, section, from);
+      const { rows, corrupt, next }: RowPage = await retrying(this.#retry, read);
       for (const key of corrupt) this.#omit(`The row ${JSON.stringify(keyParts(key))} is corrupt on every replica.`);
       await this.#account(rows.reduce((sum, { key, value }) => sum + key.length + value.byteLength, 0));
       if (section === 'rows') this.#spec.onRows(rows);

@@ -74,7 +74,9 @@ class World {
     return {
       ...fixed,
       replaces: this.replaces,
-      writeRows: async (_shard, _section, pages) => void (await Array.fromAsync(pages)),
+      writeRows: async (_shard, _section, pages) => {
+        for await (const page of pages) ok(page.length > 0);
+      },
       hasBody: (hash) => this.stored.has(hash),
       writeBody: (hash) => this.#call(`write ${hash}`).then(() => void this.stored.add(hash)),
       commit: (facts) =>

@@ -1,0 +1,91 @@
+/** `ringpost backup create`: runs the backup job in this process, so that it takes no memory or threads from the node. */
+import { type BackupEvent, createBackup, retryTimeoutMs } from '../../../runtime/backup/create.ts';
+import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
+import { problemOf } from '../../../runtime/base/errors.ts';
+import { sizeQuantity } from '../../../runtime/base/quantities.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
+import { readQuantity } from '../../../runtime/cli/typed-words.ts';
+import { formatDuration, formatPlural, safeText } from '../../../runtime/cli/units.ts';
+import { incomplete } from './codes.ts';
+import { interruptible } from './interruption.ts';
+import { InventoryBuilder } from './inventory.ts';
+import { nodeSource } from './node-source.ts';
+import { recordBackup } from './schedule-admin.ts';
+import { openTarget } from './target-options.ts';
+
+const notEncrypted =
+  'warning: This backup is not encrypted. Anyone who can read the target can read all mail, DKIM private keys and ' +
+  'password hashes. To encrypt, run "ringpost backup keygen FILE" and use --key-file FILE with a new target.';
+
+/** All shards in flight fail together, and one line is enough for them. */
+const retryNoteEveryMs = 15_000;
+
+export async function runCreate(cli: Cli, input: Input): Promise<void> {
+  const rate = rateOption(cli, input);
+  const { repository, location, settings } = await openTarget(cli, input, 'to');
+  const { isEncrypted } = repository;
+  if (!isEncrypted) cli.note(notEncrypted);
+  const progress = startProgress(cli.io, cli.clock, 'MiB read', input.flag('progress'));
+  const summary = await interruptible(cli, (signal) =>
+    createBackup({
+      source: nodeSource(cli.node),
+      repository,
+      inventory: new InventoryBuilder(),
+      clock: cli.clock,
+      programVersion: cli.version,
+      bytesPerSecond: rate ?? Number(settings['backup.rate']),
+      signal,
+      onProgress: ({ readBytes, shardsDone, shardCount }) =>
+        progress.report(Math.round(readBytes / 2 ** 20), shardsDone / shardCount),
+      onEvent: eventReporter(cli),
+    }),
+  ).finally(() => progress.end());
+  const { id, startedMs, finishedMs } = summary;
+  const isComplete = summary.omitted.length === 0;
+  // An incomplete backup must not clear the alert about an overdue one.
+  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs });
+  await cli.print({ ...summary, target: location, isEncrypted }, describe);
+  if (!isComplete) throw incomplete(id);
+}
+
+function rateOption(cli: Cli, input: Input): number | null {
+  const text = input.option('rate')?.replace(/\/s(?:ec)?\s*$/i, '');
+  if (text === undefined) return null;
+  return readQuantity(sizeQuantity, { name: '--rate', text, examples: '20M, 1G or none' }, (note) => cli.note(note));
+}
+
+function eventReporter(cli: Cli): (event: BackupEvent) => void {
+  // On a terminal, a note replaces the progress bar, which is then drawn below it.
+  const note = (text: string): void => cli.note(cli.io.isErrTerminal ? `\r\x1b[K${text}` : text);
+  let retryNotedMs = Number.NEGATIVE_INFINITY;
+  return (event) => {
+    if (event.kind === 'resuming') return note(`Resuming after the interrupted backup ${event.backupId}.`);
+    const problem = problemOf(event.error.data);
+    if (event.kind === 'cutNotEnded') {
+      return note(
+        `warning: The cluster could not be told that the backup has ended, and will notice by itself. ${problem}`,
+      );
+    }
+    if (cli.clock.monotonicMs() - retryNotedMs < retryNoteEveryMs) return;
+    retryNotedMs = cli.clock.monotonicMs();
+    note(`Retrying for up to ${formatDuration(retryTimeoutMs)}: ${problem} [${event.error.code}]`);
+  };
+}
+
+function describe(backup: BackupSummary & { readonly target: string; readonly isEncrypted: boolean }): string {
+  const count = (topic: string): number => backup.inventory[topic]?.count ?? 0;
+  const contents = [
+    formatPlural(count('accounts'), 'account'),
+    formatPlural(count('messages'), 'message'),
+    formatPlural(count('queue'), 'queued message'),
+  ];
+  return [
+    `Backup ${backup.id} written to ${backup.target} in ${formatDuration(backup.finishedMs - backup.startedMs)}.`,
+    `Contents: ${contents.join(', ')} (${formatSize(backup.dataBytes)}).`,
+    `Added to the target: ${formatSize(backup.addedBytes)}, ${backup.isEncrypted ? 'encrypted' : 'not encrypted'}.`,
+    ...backup.omitted.map((line) => `Missing: ${safeText(line)}`),
+  ].join('\n');
+}

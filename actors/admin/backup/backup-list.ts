@@ -1,0 +1,27 @@
+/** `ringpost backup list`. */
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { manifestsDamaged } from './codes.ts';
+import { openTarget } from './target-options.ts';
+
+export async function runList(cli: Cli, input: Input): Promise<void> {
+  const { repository, location } = await openTarget(cli, input, 'from');
+  const { backups, damaged } = await repository.list();
+  await cli.printList({
+    rows: backups,
+    columns: [
+      { title: 'ID', cell: (row) => row.id },
+      { title: 'STARTED', cell: (row) => formatTime(row.startedMs) },
+      { title: 'ACCOUNTS', align: 'right', cell: (row) => formatCount(row.inventory.accounts?.count ?? 0) },
+      { title: 'MESSAGES', align: 'right', cell: (row) => formatCount(row.inventory.messages?.count ?? 0) },
+      { title: 'SIZE', align: 'right', cell: (row) => formatSize(row.dataBytes) },
+      { title: 'ADDED', align: 'right', cell: (row) => formatSize(row.addedBytes) },
+      { title: '', cell: (row) => (row.omitted.length === 0 ? '' : 'incomplete') },
+    ],
+    empty: `There are no ${damaged.length === 0 ? '' : 'readable '}backups at ${location}.`,
+  });
+  for (const { object, problem } of damaged) cli.note(safeText(`${object}: ${problem}`));
+  if (damaged.length > 0) throw manifestsDamaged(location);
+}

@@ -1,0 +1,45 @@
+/** `ringpost backup prune`. */
+import type { KeepPolicy, PruneResult } from '../../../runtime/backup/repository/protocol.ts';
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
+import { formatPlural } from '../../../runtime/cli/units.ts';
+import { parseKeepPolicy } from '../../backup/protocol.ts';
+import { openTarget } from './target-options.ts';
+
+const example = '--keep daily=7,weekly=4,monthly=12';
+
+export async function runPrune(cli: Cli, input: Input): Promise<void> {
+  const { repository, settings } = await openTarget(cli, input, 'from');
+  const keep = policyOf(input.option('keep') ?? settings['backup.keep']);
+  const isDryRun = input.flag('dry-run');
+  if (keep === 'all') {
+    const kept = (await repository.list()).backups.map(({ id }) => id);
+    return await cli.print({ kept, removed: [], freedBytes: 0, isDryRun }, () => 'The policy keeps all backups.');
+  }
+  const progress = startProgress(cli.io, cli.clock, 'MiB', input.flag('progress'));
+  const report = (doneBytes: number, totalBytes: number): void =>
+    progress.report(Math.round(doneBytes / 2 ** 20), totalBytes === 0 ? null : Math.min(1, doneBytes / totalBytes));
+  const result = await repository.prune(keep, { isDryRun, progress: report }).finally(() => progress.end());
+  await cli.print({ ...result, isDryRun }, describe);
+}
+
+/** There is no built-in default, because it could remove backups that the cluster's policy keeps. */
+function policyOf(text: string | undefined): KeepPolicy | 'all' {
+  if (text === undefined) {
+    throw wrongUsage({ problem: 'There is no running node to read backup.keep from.', fix: `add ${example}.` });
+  }
+  const policy = text.trim().toLowerCase() === 'all' ? 'all' : parseKeepPolicy(text);
+  if (policy !== null) return policy;
+  throw wrongUsage({ problem: `--keep cannot be ${JSON.stringify(text)}.`, fix: `use a value such as ${example}.` });
+}
+
+function describe({ kept, removed, freedBytes, isDryRun }: PruneResult & { readonly isDryRun: boolean }): string {
+  const [remove, keep, free] = isDryRun ? ['Would remove', 'keep', 'free'] : ['Removed', 'kept', 'freed'];
+  return [
+    ...removed.map((id) => `${remove} ${id}`),
+    `${remove} ${formatPlural(removed.length, 'backup')}, ${keep} ${kept.length}, and ${free} ${formatSize(freedBytes)}.`,
+  ].join('\n');
+}

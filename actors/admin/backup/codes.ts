@@ -1,0 +1,45 @@
+/** The errors of the backup commands. */
+import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+
+export const noTarget = (flag: string, hasNode: boolean): OperationError =>
+  wrongUsage({
+    problem: hasNode
+      ? 'No backup target is given, and the setting backup.target is empty.'
+      : 'No backup target is given, and there is no running node to read backup.target from.',
+    fix: `add --${flag} DIRECTORY or --${flag} s3://bucket/prefix.`,
+  });
+
+export const keyFileUnreadable = (path: string, cause: unknown): OperationError =>
+  refused(
+    'backupKeyUnreadable',
+    {
+      problem: `Cannot read the backup key: ${cause instanceof Error ? cause.message : path}.`,
+      fix: 'copy the key file to this machine, or name it with --key-file. For a new target, create a key with "ringpost backup keygen FILE".',
+    },
+    cause,
+  );
+
+export const keyFileExists = (path: string): OperationError =>
+  refused('backupKeyExists', {
+    problem: `${path} already exists. Replacing a key would make the backups that use it unreadable.`,
+    fix: 'keep using this key, or choose another file name.',
+  });
+
+export const interrupted = (signal: string): OperationError =>
+  tryLater('backupInterrupted', {
+    problem: `The backup was stopped by ${signal} and does not exist yet.`,
+    fix: 'run the same command again. It reuses the message bodies that reached the target.',
+  });
+
+export const incomplete = (id: string): OperationError =>
+  refused('backupIncomplete', {
+    problem: `Backup ${id} was written and can be restored, but it lacks the listed data, which the cluster could not supply.`,
+    fix: 'check "ringpost status", start any node that is down, and back up again. Keep older backups: they may have the data.',
+  });
+
+export const manifestsDamaged = (location: string): OperationError =>
+  refused('backupDamaged', {
+    problem: `Some backups at ${location} cannot be read. The listed backups have intact manifests.`,
+    fix: 'run "ringpost backup verify" to check the target, and "ringpost backup create" to make a new backup.',
+  });

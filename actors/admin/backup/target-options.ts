@@ -1,0 +1,86 @@
+/** The options that name a backup target and its key, shared by all commands that read or write backups. */
+import type { Repository } from '../../../runtime/backup/repository/protocol.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { type BackupSettings, backupSettings } from './backup-admin.ts';
+import { noTarget } from './codes.ts';
+
+const accessOptions: readonly OptionSpec[] = [
+  { flags: '--key-file <file>', summary: 'encryption key from "ringpost backup keygen", or none (backup.keyFile)' },
+  { flags: '--s3-endpoint <url>', summary: 'URL of the S3 server (backup.s3.endpoint, AWS_ENDPOINT_URL)' },
+  { flags: '--s3-region <region>', summary: 'region of the bucket (backup.s3.region, AWS_REGION)' },
+  { flags: '--s3-addressing <style>', summary: 'auto, path or virtual (backup.s3.addressing)' },
+  {
+    flags: '--s3-credentials-file <file>',
+    summary:
+      'AWS credentials file (backup.s3.accessKey and backup.s3.secretKey, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
+  },
+];
+
+const targetSummary = 'directory or s3://bucket/prefix (backup.target)';
+
+export const fromOptions: readonly OptionSpec[] = [
+  { flags: '--from <target>', summary: targetSummary },
+  ...accessOptions,
+];
+export const toOptions: readonly OptionSpec[] = [{ flags: '--to <target>', summary: targetSummary }, ...accessOptions];
+
+export interface OpenedTarget {
+  readonly repository: Repository;
+  readonly location: string;
+  /** The target is the one in `backup.target`. */
+  readonly isConfigured: boolean;
+  /** The `backup.*` settings, with secrets. Empty when no node answered. */
+  readonly settings: BackupSettings;
+}
+
+/** Flags precede settings. With `--from`, the command also works without a node. */
+export async function openTarget(
+  cli: Cli,
+  input: Input,
+  flag: 'from' | 'to',
+  { usesNode = true }: { readonly usesNode?: boolean } = {},
+): Promise<OpenedTarget> {
+  const given = input.option(flag);
+  const settings = usesNode ? await readSettings(cli, flag, given !== null) : null;
+  const text = given ?? (settings?.['backup.target'] || null);
+  if (text === null) throw noTarget(flag, settings !== null);
+  return await open(cli, input, text, settings ?? {});
+}
+
+/** A cluster without quorum must not delay the reading of its backups for long. */
+const settingsTimeoutMs = { optional: 3_000, required: 30_000 };
+
+/** Never skips the settings for `--to`, because the backup would then lose its encryption. */
+async function readSettings(cli: Cli, flag: 'from' | 'to', hasTarget: boolean): Promise<BackupSettings | null> {
+  const isOptional = flag === 'from' && hasTarget;
+  try {
+    return await cli.node.call(backupSettings, { timeoutMs: settingsTimeoutMs[isOptional ? 'optional' : 'required'] });
+  } catch (error) {
+    if (flag === 'to' || !(error instanceof OperationError)) throw error;
+    if (error.code === 'notRunning') return null;
+    if (!isOptional) throw error;
+    if (!cli.isJson) cli.note(`warning: The backup settings of the cluster could not be read [${error.code}].`);
+    return null;
+  }
+}
+
+async function open(cli: Cli, input: Input, text: string, settings: BackupSettings): Promise<OpenedTarget> {
+  const [{ openRepository }, { openObjectStore }, { parseTarget }, { s3OptionsOf }, { readKeyFile }] =
+    await Promise.all([
+      import('../../../runtime/backup/repository/repository.ts'),
+      import('../../../runtime/objects/open.ts'),
+      import('../../../runtime/objects/target.ts'),
+      import('./s3-options.ts'),
+      import('./key-files.ts'),
+    ]);
+  const { kind, location } = parseTarget(text);
+  const isConfigured = location === settings['backup.target'];
+  // An empty flag is usually an unset shell variable. It fails as a file name, and does not turn encryption off.
+  const keyFile = input.option('key-file') ?? (settings['backup.keyFile'] || 'none');
+  const key = keyFile === 'none' ? null : await readKeyFile(keyFile, cli.io);
+  const store = openObjectStore(text, kind === 's3' ? await s3OptionsOf(input, cli.io, settings, isConfigured) : {});
+  const repository = await openRepository(store, { key, clock: cli.clock, random: cli.random });
+  return { repository, location, isConfigured, settings };
+}

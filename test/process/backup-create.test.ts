@@ -1,0 +1,81 @@
+/** `ringpost backup create` on a real node: interrupted, killed, resumed, and repeated after a little new mail. */
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { benchAddress } from '../../bench/load/recipients.ts';
+import { MailCorpus } from '../../bench/load/mail-corpus.ts';
+import { nodeProgram } from '../../drill/harness/child.ts';
+import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { say } from '../actors/admin/admin-world.ts';
+import { atEnd, ownedBy, tempDir } from '../support/process-place.ts';
+
+const mailBytes = 10e6;
+
+void test('a backup survives SIGTERM and kill -9, excludes a second one, and adds little the next time', async (t) => {
+  const directory = tempDir(t);
+  const [dataDir, target, key] = [join(directory, 'node'), join(directory, 'target'), join(directory, 'key')];
+  const node = ownedBy(t, await RingpostNode.quickstart(benchAddress(0), { dataDir }));
+  const cli = (...words: string[]) => say([...words, '--data', dataDir]);
+  const json = async (...words: string[]) => {
+    const { status, text, err } = await cli(...words, '--json');
+    equal(status, 0, err);
+    return JSON.parse(text);
+  };
+  const corpus = new MailCorpus(join(directory, 'mail'), 1);
+  await corpus.add(dataDir, mailBytes);
+  await json('queue', 'pause', 'remote.example');
+  const mail = `From: ${benchAddress(0)}\r\nSubject: queued\r\n\r\nHello\r\n`;
+  const sent = await say(['send', '--from', benchAddress(0), '--to', 'bob@remote.example', '--data', dataDir], mail);
+  equal(sent.status, 0, sent.err);
+  await say(['backup', 'keygen', key]);
+  await json('set', 'backup.keyFile', key);
+
+  async function startSlowBackup() {
+    const words = ['backup', 'create', '--to', target, '--rate', '10K', '--progress', '--data', dataDir];
+    const child = spawn(nodeProgram(), [programPath, ...words]);
+    atEnd(t, () => void child.kill('SIGKILL'));
+    const closed = once(child, 'close');
+    let stderr = '';
+    child.stderr.on('data', (chunk) => (stderr += chunk));
+    await until('the backup reports progress', () => stderr.includes('MiB read') || child.exitCode !== null, 60_000);
+    equal(child.exitCode, null, stderr);
+    return async (signal: NodeJS.Signals) => {
+      child.kill(signal);
+      await closed;
+      return stderr;
+    };
+  }
+
+  const stopFirst = await startSlowBackup();
+  match((await cli('backup', 'create', '--to', target)).err, /\[backupLocked\]/);
+  const elsewhere = await cli('backup', 'create', '--to', join(directory, 'other'), '--key-file', 'none');
+  match(elsewhere.err, /not encrypted[^]*\[cutInUse\]/);
+  match(await stopFirst('SIGTERM'), /\[backupInterrupted\]/);
+
+  const stopSecond = await startSlowBackup();
+  ok(!(await stopSecond('SIGKILL')).includes('Resuming'), 'SIGTERM freed the lock');
+  const full = await json('backup', 'create', '--to', target);
+  deepEqual([full.isEncrypted, full.omitted], [true, []]);
+  const counts = Object.fromEntries(Object.entries<any>(full.inventory).map(([name, { count }]) => [name, count]));
+  deepEqual([counts.accounts, counts.messages, counts.queue], [1, corpus.messages, 1]);
+  ok(
+    Object.values(counts).every((count) => count > 0),
+    'every topic matches rows of the real actors',
+  );
+
+  await corpus.add(dataDir, mailBytes / 100);
+  const second = await json('backup', 'create', '--to', target);
+  const newBytes = corpus.sizeBytes - mailBytes;
+  ok(second.addedBytes < newBytes + 0.04 * full.addedBytes, `${second.addedBytes} bytes after ${full.addedBytes}`);
+
+  await node.stop();
+  const from = ['--from', target, '--key-file', key];
+  const ids = async () => (await json('backup', 'list', ...from)).map(({ id }: { id: string }) => id);
+  deepEqual((await json('backup', 'prune', ...from, '--keep', 'daily=1', '--dry-run')).removed, [full.id]);
+  deepEqual(await ids(), [full.id, second.id]);
+  await json('backup', 'prune', ...from, '--keep', 'daily=1');
+  deepEqual(await ids(), [second.id]);
+});
