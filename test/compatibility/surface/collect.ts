@@ -9,6 +9,7 @@ import { runInProcess } from './command-line.ts';
 import { httpNames } from './http.ts';
 import {
   JsonRecorder,
+  recordBackups,
   recordCluster,
   recordDirectory,
   recordDkim,
@@ -71,6 +72,7 @@ async function namesOfNode(scratch: string): Promise<string[]> {
       '--set',
       `mesh.listen=127.0.0.1:${await steadyPort()}`,
     ];
+    await recordBackups(cli, scratch);
     await recordCluster(cli, meshPort, second);
     return [
       ...keys.flatMap(({ key, environment }) => [`config ${key}`, `environment ${environment}`]),

@@ -136,6 +136,13 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
   for (const line of ['store compact --dry-run', 'store compact']) await cli.run(line);
 }
 
+export async function recordBackups(cli: JsonRecorder, scratch: string): Promise<void> {
+  const [key, target] = [join(scratch, 'backup.key'), join(scratch, 'backups')];
+  await cli.spawn('backup keygen', [key]);
+  await cli.run('backup create', ['--to', target, '--key-file', key]);
+  for (const verb of ['list', 'prune']) await cli.run(`backup ${verb}`, ['--from', target, '--key-file', key]);
+}
+
 /** Adds a second node that never starts, so that there is a problem to report and a node to remove. */
 export async function recordCluster(cli: JsonRecorder, meshPort: number, second: readonly string[]): Promise<void> {
   for (const line of ['ca status', 'ca rotate', 'cluster members', 'cluster shards --all', 'cluster leaders']) {
