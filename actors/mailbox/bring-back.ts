@@ -5,11 +5,12 @@
  * finds it.
  */
 import type { Turn, View } from '../../runtime/actor/actor.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
 import { rowsAsked } from './bulk.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
-import { folderNamed } from './folders.ts';
+import { folderNamed, parseSpecialUse } from './folders.ts';
 import { addMessage } from './messages.ts';
 import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
@@ -19,6 +20,9 @@ import {
   contentKeyOf,
   type FeedRow,
   feedKey,
+  folderKey,
+  type FolderRow,
+  inboxId,
   keptIdOf,
   keptKey,
   type KeptRow,
@@ -26,6 +30,7 @@ import {
   type MessageRow,
   sizeOf,
 } from './rows.ts';
+import { chosenSubscription, subscribe } from './subscriptions.ts';
 import { findThread } from './threads.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -33,24 +38,46 @@ type Query<Kind> = MailboxQuery & { readonly kind: Kind };
 
 /** Removes the kept row in the same turn, so a repetition finds nothing to do. */
 export function undelete(turn: Turn, { id, into }: Command<'undelete'>): MailboxAnswers['undelete'] {
-  const box = openMailbox(turn);
   const kept = turn.get<KeptRow>(keptKey(id));
   if (kept === undefined) return { isAdded: false };
-  const folder = into === null ? originalFolder(box, id[1], kept) : folderNamed(box, into);
-  addAgain(box, folder, kept.message, 'undeleted');
+  // The id finds a folder that was renamed.
+  const isInPlace = into === null && turn.get<FolderRow>(folderKey(id[1]))?.isGone === false;
+  const name = into ?? kept.folderName;
+  if (!isInPlace && findFolder(turn, name) === null) {
+    // Many clients show only subscribed folders, and unsubscribe a folder when they delete it.
+    restoreFolder(turn, { name, specialUse: into === null ? kept.specialUse : null, isSubscribed: true });
+  }
+  const box = openMailbox(turn);
+  addAgain(box, isInPlace ? box.folder(id[1]) : folderNamed(box, name), kept.message, 'undelete');
   dropKept(turn, id, kept);
   box.save();
   return { isAdded: true };
 }
 
-/** Follows a folder that was renamed, and recreates one that was deleted. */
-function originalFolder(box: OpenMailbox, folderId: number, { folderName, specialUse }: KeptRow): OpenFolder {
-  const same = box.folderOrRemains(folderId);
-  if (same !== null && !same.row.isGone) return same;
-  const isNew = findFolder(box.turn, folderName) === null;
-  const folder = folderNamed(box, folderName);
-  if (isNew) folder.row.specialUse = specialUse;
-  return folder;
+export function restoreFolder(
+  turn: Turn,
+  { name, specialUse, isSubscribed }: Omit<Command<'restoreFolder'>, 'kind'>,
+): MailboxAnswers['restoreFolder'] {
+  const box = openMailbox(turn);
+  const isAdded = findFolder(turn, name) === null;
+  const folder = folderNamed(box, name);
+  if (folder.row.specialUse === null && specialUse !== null) {
+    folder.row.specialUse = parseSpecialUse(specialUse);
+    box.changed(folder);
+  }
+  box.save();
+  const byDefault = folder.id === inboxId || folder.row.specialUse !== null;
+  const chosen = chosenSubscription(turn, name);
+  if ((isAdded || chosen === null) && (chosen ?? byDefault) !== isSubscribed) {
+    try {
+      subscribe(turn, { kind: isSubscribed ? 'subscribe' : 'unsubscribe', name });
+    } catch (error) {
+      // A limit on subscriptions must not keep mail from coming back.
+      if (!(error instanceof OperationError) || !['badFolderName', 'tooManySubscriptions'].includes(error.code))
+        throw error;
+    }
+  }
+  return { isAdded };
 }
 
 /** The fingerprint stops a retry or a concurrent restore from adding the message twice. */
@@ -66,7 +93,7 @@ export function restore(
   const folder = folderNamed(box, name);
   // Lets a mailbox of an earlier release build its thread index before this message enters it.
   findThread(box, message.header);
-  const uid = addAgain(box, folder, { ...message, flags: normaliseFlags(message.flags), modSeq: 0 }, 'restored');
+  const uid = addAgain(box, folder, { ...message, flags: normaliseFlags(message.flags), modSeq: 0 }, 'restore');
   rememberDelivery(box, fingerprint, [folder.id, uid, message.mailId]);
   box.save();
   return { isAdded: true };

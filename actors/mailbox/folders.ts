@@ -34,15 +34,21 @@ export const sweepTimer = 'sweep';
 export function createFolder(turn: Turn, command: Command<'createFolder'>): { readonly folderId: FolderId } {
   const box = openMailbox(turn);
   const parts = parseFolderName(command.name);
-  const special = command.specialUse?.toLowerCase();
-  const specialUse = specialUses.find((use) => use.toLowerCase() === special) ?? null;
-  if (special !== undefined && specialUse === null) throw badSpecialUse();
+  const specialUse = parseSpecialUse(command.specialUse);
   const parentId = makeParents(box, parts);
   const name = parts.at(-1) as string;
   if (childOf(turn, parentId, name) !== null) throw folderExists();
   const folder = newFolder(box, parentId, name, specialUse);
   box.save();
   return { folderId: folder.id };
+}
+
+/** Returns the canonical spelling. @throws {OperationError} `badSpecialUse` */
+export function parseSpecialUse(given: string | null): string | null {
+  if (given === null) return null;
+  const specialUse = specialUses.find((use) => use.toLowerCase() === given.toLowerCase());
+  if (specialUse === undefined) throw badSpecialUse();
+  return specialUse;
 }
 
 /** The folder of that name, made when it is missing. Leaves `save` to the caller. */

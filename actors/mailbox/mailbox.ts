@@ -8,7 +8,7 @@ import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
-import { identities, keptMessages, restore, undelete } from './bring-back.ts';
+import { identities, keptMessages, restore, restoreFolder, undelete } from './bring-back.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
 import { feed, vanished } from './feed-columns.ts';
@@ -42,6 +42,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   purgeKept,
   undelete,
   restore,
+  restoreFolder,
   subscribe,
   unsubscribe: subscribe,
   setQuota,

@@ -194,6 +194,13 @@ export type MailboxCommand =
   | { readonly kind: 'purgeKept'; readonly progress?: MailboxAnswers['purgeKept'] & { readonly after: KeptId } }
   /** Brings a kept message back, into its own folder if `into` is null. Refused with `overQuota`. */
   | { readonly kind: 'undelete'; readonly id: KeptId; readonly into: string | null }
+  /** Creates the folder if it is missing. An existing one keeps a special use or a subscription state that it has. */
+  | {
+      readonly kind: 'restoreFolder';
+      readonly name: string;
+      readonly specialUse: string | null;
+      readonly isSubscribed: boolean;
+    }
   /** Adds a message of a backup with its ids, and creates the folder if needed. Refused with `overQuota`. */
   | {
       readonly kind: 'restore';
@@ -290,6 +297,7 @@ export interface MailboxAnswers {
   setRetention: Record<string, never>;
   purgeKept: { readonly messages: number; readonly sizeBytes: number };
   undelete: { readonly isAdded: boolean };
+  restoreFolder: { readonly isAdded: boolean };
   restore: { readonly isAdded: boolean };
   /** `isDeletingFolder`: more messages are about to be kept. */
   keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };

@@ -39,6 +39,13 @@ export function subscribe(
   return {};
 }
 
+/** Returns the state that a client has set for a name, or null if none has. */
+export function chosenSubscription(view: View, name: string): boolean | null {
+  const folded = foldName(parseFolderName(name).join('/'));
+  if (Buffer.byteLength(folded) > nameBytesMax) return null;
+  return view.get<SubscriptionRow>(subscriptionKey(folded))?.[1] ?? null;
+}
+
 export function subscriptions(view: View): readonly string[] {
   const names = new Map<string, string>();
   for (const { folderId, name, specialUse } of folders(view)) {

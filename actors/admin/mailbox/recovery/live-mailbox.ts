@@ -1,6 +1,8 @@
 /** What `mailbox undelete` and `mailbox restore` share: reading the current mailbox, selecting folders, and retrying. */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../../runtime/cli/input.ts';
+import { foldName, parseFolderName } from '../../../mailbox/folder-names.ts';
 import type { Folder, MessageIdentity } from '../../../mailbox/protocol.ts';
 import { mailboxSummary } from '../mailbox-admin.ts';
 import { mailboxIdentities, type RecoveryOutcome } from './retention-admin.ts';
@@ -29,7 +31,13 @@ export async function readLiveMailbox(cli: Cli, address: string): Promise<LiveMa
 }
 
 /** A mailbox compares folder names without case. */
-export const foldedName = (name: string): string => name.replace(/\/$/, '').toLowerCase().normalize('NFC');
+export const foldedName = (name: string): string => foldName(name.replace(/\/$/, ''));
+
+/** @throws {OperationError} `badFolderName` */
+export function intoOption(input: Input): string | null {
+  const name = input.option('into');
+  return name === null ? null : parseFolderName(name).join('/');
+}
 
 /** True if `name` is the folder `selected` or one of its subfolders. Null selects all. */
 export const isWithin = (name: string, selected: string | null): boolean =>

@@ -4,7 +4,9 @@ import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
+import { fromOptions } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
+import { mailboxOwner, mailboxRestore, mailboxRestoreAccount, mailboxRestoreFolders } from './restore-admin.ts';
 import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
 
 const address = { name: '<address>', summary: 'an address of the mailbox' };
@@ -76,5 +78,36 @@ const purgeDeleted: CliRow = {
   },
 };
 
-export const mailboxRecoveryAdmin = [mailboxKept, mailboxIdentities, mailboxUndelete, mailboxPurgeDeleted];
-export const mailboxRecoveryCli: readonly CliRow[] = [undelete, purgeDeleted];
+const restore: CliRow = {
+  name: 'mailbox restore',
+  permission: mailboxRestore.permission,
+  summary: mailboxRestore.summary,
+  details:
+    'Adds missing folders and messages to the running cluster, under new UIDs. A message that was moved to another folder is not\n' +
+    'missing. A removed account is created again with its password and aliases, but without its tokens. The command is safe to\n' +
+    'interrupt and to repeat. The exit status is 1 when something could not be restored.',
+  args: [address],
+  options: [
+    ...fromOptions,
+    { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
+    ...recoveryOptions,
+  ],
+  examples: [
+    'ringpost mailbox restore ann@example.org --from /mnt/backup --dry-run',
+    'ringpost mailbox restore ann@example.org --from /mnt/backup --folder Projects --into Recovered',
+  ],
+  needs: 'node',
+  run: async (cli, input) => (await import('./restore.ts')).runRestore(cli, input),
+};
+
+export const mailboxRecoveryAdmin = [
+  mailboxOwner,
+  mailboxRestoreAccount,
+  mailboxRestoreFolders,
+  mailboxRestore,
+  mailboxKept,
+  mailboxIdentities,
+  mailboxUndelete,
+  mailboxPurgeDeleted,
+];
+export const mailboxRecoveryCli: readonly CliRow[] = [undelete, purgeDeleted, restore];

@@ -7,14 +7,14 @@ import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { keepDeletedKey, type KeptId, type KeptMessage } from '../../../mailbox/protocol.ts';
 import { noSuchFolder } from '../../codes.ts';
-import { isWithin, type LiveMailbox, pause, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
+import { intoOption, isWithin, type LiveMailbox, pause, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
 import { RecoveryReport } from './recovery-report.ts';
 import { mailboxKept, mailboxUndelete, undeleteBatchMax } from './retention-admin.ts';
 
 const sweepPollMs = 200;
 
 export async function runUndelete(cli: Cli, input: Input): Promise<void> {
-  const [address, folder, into] = [input.argument('address'), input.option('folder'), input.option('into')];
+  const [address, folder, into] = [input.argument('address'), input.option('folder'), intoOption(input)];
   const isDryRun = input.flag('dry-run');
   const kept = await readKept(cli, address, parseSince(input.option('since'), cli.clock.nowMs()));
   const live = await readLiveMailbox(cli, address);

@@ -1,0 +1,181 @@
+/** Reads one account and its mailbox from the rows of a backup. Only the shards of the actors involved are read. */
+import { shardOf } from '../../../../runtime/actor/shard.ts';
+import type { BackupReader, ObjectDamage } from '../../../../runtime/backup/repository/protocol.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { CorruptRowError, decodeRow } from '../../../../runtime/codec/row.ts';
+import { below, type KeyPart, keyParts, type RowKey, statePrefix } from '../../../../runtime/store/keys.ts';
+import { type AccountFacts, accounts, type Credential } from '../../../account/protocol.ts';
+import { addresses, type AddressTarget } from '../../../address/protocol.ts';
+import { type FolderId, mailboxes, type MessageIdentity, type Uid } from '../../../mailbox/protocol.ts';
+import {
+  contentKeyOf,
+  type FolderRow,
+  type HeadRow,
+  inboxId,
+  isDeleted,
+  type MessageRow,
+  rootId,
+  sizeOf,
+  type SubscriptionRow,
+} from '../../../mailbox/rows.ts';
+import { foldedName } from './live-mailbox.ts';
+
+export interface BackedUpAccount extends Omit<AccountFacts, 'exists' | 'createdMs'> {
+  readonly passwordHash: string | null;
+  /** The number of tokens and app passwords. */
+  readonly tokens: number;
+}
+
+export interface BackedUpFolder {
+  readonly name: string;
+  readonly uidValidity: number;
+  readonly specialUse: string | null;
+  readonly isSubscribed: boolean;
+}
+
+export interface BackedUpMessage extends Omit<MessageIdentity, 'modSeq'> {
+  readonly sizeBytes: number;
+  readonly isDeleted: boolean;
+}
+
+export interface BackedUpMailbox {
+  readonly quotaBytes: number;
+  /** All addresses that delivered to it, including forwards that kept a copy. */
+  readonly addresses: readonly string[];
+  /** Has the folder of every message. */
+  readonly folders: ReadonlyMap<FolderId, BackedUpFolder>;
+  readonly messages: readonly BackedUpMessage[];
+  /** The reasons why rows of the mailbox may be missing here. */
+  readonly damage: readonly ObjectDamage[];
+}
+
+/** `key` has only the actor's own parts. */
+type ActorRow = { readonly key: readonly KeyPart[]; readonly value: unknown };
+type Damaged = (damage: ObjectDamage) => void;
+
+async function* actorRows(
+  reader: BackupReader,
+  { kind, key: actorKey }: { readonly kind: string; readonly key: string },
+  damaged: Damaged,
+): AsyncGenerator<ActorRow, void, undefined> {
+  const shard = shardOf(kind, actorKey, reader.summary.cluster.shardCount);
+  const { start, end } = below(statePrefix(shard, kind, actorKey));
+  for await (const page of reader.readRows(shard, 'rows')) {
+    if ('problem' in page) {
+      if (page.first < end && page.last >= start) damaged(page);
+      continue;
+    }
+    for (const row of page) {
+      if (row.key >= end) return;
+      if (row.key < start) continue;
+      try {
+        yield { key: keyParts(row.key.slice(start.length) as RowKey), value: decodeRow(row.value).value };
+      } catch (error) {
+        if (!(error instanceof CorruptRowError)) throw error;
+        damaged({ object: `shard ${shard}`, problem: error.message });
+      }
+    }
+  }
+}
+
+const refuseDamage =
+  (what: string): Damaged =>
+  ({ object, problem }) => {
+    throw refused('backupDamaged', {
+      problem: `The record of ${what} cannot be read from the backup (${object}: ${problem}).`,
+      fix: 'choose another backup with --backup; "ringpost backup list" shows them.',
+    });
+  };
+
+/** @throws {OperationError} `backupDamaged` */
+export async function readAddress(reader: BackupReader, address: string): Promise<AddressTarget | null> {
+  for await (const { key, value } of actorRows(reader, addresses.ref(address), refuseDamage(address))) {
+    if (key[0] === 't') return (value as { readonly target: AddressTarget }).target;
+  }
+  return null;
+}
+
+/** @throws {OperationError} `backupDamaged` */
+export async function readAccount(reader: BackupReader, accountId: string): Promise<BackedUpAccount | null> {
+  let facts: Omit<AccountFacts, 'savesSent'> | undefined;
+  const credentials: Credential[] = [];
+  for await (const { key, value } of actorRows(reader, accounts.ref(accountId), refuseDamage('the account'))) {
+    if (key[0] === 'f') facts = value as AccountFacts;
+    if (key[0] === 'k') credentials.push(value as Credential);
+  }
+  if (facts === undefined) return null;
+  return {
+    savesSent: false,
+    ...facts,
+    accountId,
+    passwordHash: credentials.find(({ kind }) => kind === 'password')?.hash ?? null,
+    tokens: credentials.filter(({ kind }) => kind !== 'password').length,
+  };
+}
+
+/** Keeps only the identity of each message, so that a large mailbox fits into memory. */
+export async function readMailbox(reader: BackupReader, mailboxId: string): Promise<BackedUpMailbox> {
+  const damage: ObjectDamage[] = [];
+  const folderRows = new Map<FolderId, FolderRow>();
+  const subscribed = new Map<string, boolean>();
+  const messages: BackedUpMessage[] = [];
+  const delivering: string[] = [];
+  let quotaBytes = 0;
+  for await (const { key, value } of actorRows(reader, mailboxes.ref(mailboxId), (one) => damage.push(one))) {
+    if (key[0] === 'h') ({ quotaBytes } = value as HeadRow);
+    if (key[0] === 'a') delivering.push(String(key[1]));
+    if (key[0] === 'f') folderRows.set(Number(key[1]), value as FolderRow);
+    if (key[0] === 's') subscribed.set(String(key[1]), (value as SubscriptionRow)[1]);
+    if (key[0] !== 'm' || folderRows.get(Number(key[1]))?.isGone === true) continue;
+    const row = value as MessageRow;
+    messages.push({
+      folderId: Number(key[1]),
+      uid: Number(key[2]),
+      emailId: row.emailId,
+      contentKey: contentKeyOf(row),
+      sizeBytes: sizeOf(row),
+      isDeleted: isDeleted(row),
+    });
+  }
+  const folders = new Map<FolderId, BackedUpFolder>();
+  for (const id of new Set([...folderRows.keys(), ...messages.map(({ folderId }) => folderId)])) {
+    const { uidValidity = 0, specialUse = null, isGone = false } = folderRows.get(id) ?? {};
+    const name = folderName(folderRows, id);
+    const byDefault = id === inboxId || specialUse !== null || !folderRows.has(id);
+    const isSubscribed = subscribed.get(foldedName(name)) ?? byDefault;
+    if (!isGone) folders.set(id, { name, uidValidity, specialUse, isSubscribed });
+  }
+  return { quotaBytes, addresses: delivering, folders, messages, damage };
+}
+
+/** Invents a name for a folder whose row is damaged, so that its messages can still be restored. */
+function folderName(rows: ReadonlyMap<FolderId, FolderRow>, id: FolderId): string {
+  const row = rows.get(id);
+  if (row === undefined) return id === inboxId ? 'INBOX' : `Recovered folder ${id}`;
+  return row.parentId === rootId ? row.name : `${folderName(rows, row.parentId)}/${row.name}`;
+}
+
+export interface StoredMessage {
+  readonly folderId: FolderId;
+  readonly uid: Uid;
+  readonly row: MessageRow;
+}
+
+/** Yields the rows of the wanted messages, by folder and UID. */
+export async function* readMessages(
+  reader: BackupReader,
+  mailboxId: string,
+  wanted: readonly BackedUpMessage[],
+  damaged: Damaged,
+): AsyncGenerator<StoredMessage, void, undefined> {
+  const left = new Set(wanted.map(({ folderId, uid }) => `${folderId}:${uid}`));
+  if (left.size === 0) return;
+  // Damage that `readMailbox` has reported concerns no wanted message.
+  let latest: ObjectDamage = { object: 'the backup', problem: 'it changed while it was being read' };
+  for await (const { key, value } of actorRows(reader, mailboxes.ref(mailboxId), (one) => (latest = one))) {
+    if (key[0] !== 'm' || !left.delete(`${key[1]}:${key[2]}`)) continue;
+    yield { folderId: Number(key[1]), uid: Number(key[2]), row: value as MessageRow };
+    if (left.size === 0) return;
+  }
+  damaged(latest);
+}

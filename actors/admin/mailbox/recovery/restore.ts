@@ -1,0 +1,245 @@
+/**
+ * Runs `ringpost mailbox restore`: compares a mailbox in a backup with the current one, and adds what is missing.
+ *
+ * It keeps no state. Every run compares again, so a repetition continues an interrupted run.
+ */
+import { hash } from 'node:crypto';
+import type { BackupReader, ObjectDamage, ReadBody } from '../../../../runtime/backup/repository/protocol.ts';
+import type { Cli } from '../../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../../runtime/cli/input.ts';
+import { startProgress } from '../../../../runtime/cli/progress.ts';
+import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/units.ts';
+import type { Folder, FolderId } from '../../../mailbox/protocol.ts';
+import { sizeOf } from '../../../mailbox/rows.ts';
+import { openTarget } from '../../backup/target-options.ts';
+import { noSuchFolder } from '../../codes.ts';
+import { encodeFrameHead } from '../message-frames.ts';
+import {
+  type BackedUpAccount,
+  type BackedUpFolder,
+  type BackedUpMailbox,
+  type BackedUpMessage,
+  readMailbox,
+  readMessages,
+  type StoredMessage,
+} from './backed-up-mailbox.ts';
+import {
+  foldedName,
+  intoOption,
+  isWithin,
+  type LiveMailbox,
+  readLiveMailbox,
+  sendWithRetries,
+} from './live-mailbox.ts';
+import { missingMessages } from './missing-messages.ts';
+import { RecoveryReport } from './recovery-report.ts';
+import {
+  type AccountState,
+  describeAccount,
+  findAccount,
+  recreateAccount,
+  untouchedAccount,
+} from './restore-account.ts';
+import { foldersPerCallMax, mailboxRestore, mailboxRestoreFolders, type RestoreHead } from './restore-admin.ts';
+
+const batchBytesMax = 8 * 1024 * 1024;
+const batchMessagesMax = 500;
+
+interface Job {
+  readonly cli: Cli;
+  readonly reader: BackupReader;
+  readonly account: BackedUpAccount;
+  readonly report: RecoveryReport;
+  readonly isDryRun: boolean;
+  /** Returns the folder that receives the messages of a folder of the backup. */
+  destination(folderId: FolderId): string;
+}
+
+export async function runRestore(cli: Cli, input: Input): Promise<void> {
+  const { repository } = await openTarget(cli, input, 'from');
+  const reader = await repository.read(input.option('backup'));
+  try {
+    await restoreFrom(cli, input, reader);
+  } finally {
+    await reader.close();
+  }
+}
+
+async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promise<void> {
+  const [only, into, isDryRun] = [input.option('folder'), intoOption(input), input.flag('dry-run')];
+  const { account, state } = await findAccount(cli, reader, input.argument('address'));
+  const { address } = account;
+  const backedUp = await readMailbox(reader, account.mailboxId);
+  let live: LiveMailbox = state === 'recreated' ? { folders: [], messages: [] } : await readLiveMailbox(cli, address);
+  const selected = selectFolders(backedUp, pairFolders(backedUp, live, state), only);
+  let outcome = untouchedAccount(state);
+  if (state === 'recreated') {
+    const withoutDefaultFolders = only === null && into === null && backedUp.damage.length === 0;
+    outcome = await recreateAccount(cli, reader, account, backedUp, { withoutDefaultFolders, isDryRun });
+    if (!isDryRun) live = await readLiveMailbox(cli, address);
+  }
+  // Printed now, because a repetition after an interruption would not report it again.
+  if (!cli.isJson) for (const line of describeAccount(account, outcome, isDryRun)) await cli.io.out(`${line}\n`);
+
+  const current = pairFolders(backedUp, live, state);
+  const missing = missingMessages(
+    backedUp.messages,
+    live.messages,
+    (id) => current.get(id)?.folderId,
+    (id) => selected.has(id),
+  );
+  const report = new RecoveryReport(address, isDryRun);
+  report.alreadyPresent = backedUp.messages.filter(({ folderId }) => selected.has(folderId)).length - missing.length;
+  for (const damage of backedUp.damage) reportDamage(report, 'a part of the list of folders and messages', damage);
+  const destination = (id: FolderId): string => into ?? (current.get(id) ?? backedUp.folders.get(id)!).name;
+  const job: Job = { cli, reader, account, report, isDryRun, destination };
+  const folders = [...selected].map(([id, folder]) => ({ ...folder, name: destination(id) }));
+  const intoFolder =
+    into === null || missing.length === 0 ? [] : [{ name: into, specialUse: null, isSubscribed: true }];
+  const foldersCreated = await restoreFolders(job, into === null ? folders : intoFolder, live);
+  await restoreMessages(job, missing, input.flag('progress'));
+
+  const { id, startedMs } = reader.summary;
+  await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated }, () => {
+    const verb = isDryRun ? 'Would create' : 'Created';
+    const created = safeText(`${verb} ${formatPlural(foldersCreated.length, 'folder')}: ${foldersCreated.join(', ')}`);
+    const lines = [`Backup ${id} of ${formatTime(startedMs)}.`, ...(foldersCreated.length > 0 ? [created] : [])];
+    return [...lines, ...report.lines].join('\n');
+  });
+  report.requireComplete(
+    'correct the listed problems and repeat the command. If the backup is damaged, use --backup with another one.',
+  );
+}
+
+/** Maps the folders of the backup to the current ones: by identity, which follows a rename, and otherwise by name. */
+function pairFolders(
+  { folders }: BackedUpMailbox,
+  live: LiveMailbox,
+  state: AccountState,
+): ReadonlyMap<FolderId, Folder> {
+  const byId = new Map(live.folders.map((folder) => [`${folder.folderId} ${folder.uidValidity}`, folder]));
+  const byName = new Map(live.folders.map((folder) => [foldedName(folder.name), folder]));
+  const pairs = new Map<FolderId, Folder>();
+  for (const [id, { name, uidValidity }] of folders) {
+    const same = state === 'existing' ? byId.get(`${id} ${uidValidity}`) : undefined;
+    const folder = same ?? byName.get(foldedName(name));
+    if (folder !== undefined) pairs.set(id, folder);
+  }
+  return pairs;
+}
+
+/** @throws {OperationError} `noSuchFolder` */
+function selectFolders(
+  { folders, damage }: BackedUpMailbox,
+  current: ReadonlyMap<FolderId, Folder>,
+  only: string | null,
+): ReadonlyMap<FolderId, BackedUpFolder> {
+  const selected = [...folders].filter(
+    ([id, { name }]) => isWithin(name, only) || isWithin(current.get(id)?.name ?? name, only),
+  );
+  if (only !== null && selected.length === 0 && damage.length === 0) {
+    throw noSuchFolder(
+      only,
+      [...folders.values()].map(({ name }) => name),
+    );
+  }
+  return new Map(selected);
+}
+
+/** @returns the names of the folders that were created */
+async function restoreFolders(
+  { cli, account: { address }, report, isDryRun }: Job,
+  wanted: readonly Omit<BackedUpFolder, 'uidValidity'>[],
+  live: LiveMailbox,
+): Promise<string[]> {
+  // Sorted, so that a parent is created with its own attributes before a subfolder creates it without them.
+  const all = wanted
+    .map(({ name, specialUse, isSubscribed }) => ({ name, specialUse, isSubscribed }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const existing = new Set(['inbox', ...live.folders.map(({ name }) => foldedName(name))]);
+  if (isDryRun) return all.map(({ name }) => name).filter((name) => !existing.has(foldedName(name)));
+  const created: string[] = [];
+  for (let at = 0; at < all.length; at += foldersPerCallMax) {
+    const folders = all.slice(at, at + foldersPerCallMax);
+    const outcomes = await sendWithRetries(cli, () => cli.node.call(mailboxRestoreFolders, { address, folders }));
+    for (const [i, outcome] of outcomes.entries()) {
+      const { name } = folders[i]!;
+      if (outcome === 'added') created.push(name);
+      else if (outcome !== 'present') report.count(outcome, name, 0, `folder ${name}`);
+    }
+  }
+  return created;
+}
+
+async function restoreMessages(job: Job, missing: readonly BackedUpMessage[], showsProgress: boolean): Promise<void> {
+  const { cli, reader, account, report } = job;
+  if (job.isDryRun) {
+    for (const { folderId, sizeBytes } of missing) report.count('added', job.destination(folderId), sizeBytes, '');
+    return;
+  }
+  const progress = startProgress(cli.io, cli.clock, 'messages', showsProgress);
+  let batch: StoredMessage[] = [];
+  let [batchBytes, done] = [0, 0];
+  const flush = async (): Promise<void> => {
+    await sendBatch(job, batch);
+    done += batch.length;
+    progress.report(done, done / missing.length);
+    [batch, batchBytes] = [[], 0];
+  };
+  const damaged = (damage: ObjectDamage): void => reportDamage(report, 'a part of the list of messages', damage);
+  for await (const message of readMessages(reader, account.mailboxId, missing, damaged)) {
+    batch.push(message);
+    batchBytes += sizeOf(message.row);
+    if (batch.length >= batchMessagesMax || batchBytes >= batchBytesMax) await flush();
+  }
+  if (batch.length > 0) await flush();
+  progress.end();
+}
+
+async function sendBatch(job: Job, batch: readonly StoredMessage[]): Promise<void> {
+  const { cli, reader, account, report } = job;
+  const bodies = new Map<string, ReadBody>();
+  for await (const body of reader.readBodies(new Set(batch.map(({ row }) => row.body.hash))))
+    bodies.set(body.hash, body);
+  const describe = ({ folderId, row }: StoredMessage): string =>
+    `"${row.header.subject.slice(0, 80)}" of ${formatTime(row.internalDateMs)} in ${job.destination(folderId)}`;
+  const sent: StoredMessage[] = [];
+  const frames: Uint8Array[] = [];
+  for (const message of batch) {
+    const body = bodies.get(message.row.body.hash)!;
+    if (body.bytes === null) {
+      reportDamage(report, describe(message), body.damage);
+      continue;
+    }
+    sent.push(message);
+    frames.push(encodeFrameHead(headOf(job, message), body.bytes.byteLength), body.bytes);
+  }
+  if (sent.length === 0) return;
+  const upload = Buffer.concat(frames);
+  const outcomes = await sendWithRetries(cli, () =>
+    cli.node.upload(mailboxRestore, { address: account.address }, upload),
+  );
+  for (const [i, message] of sent.entries()) {
+    report.count(outcomes[i]!, job.destination(message.folderId), sizeOf(message.row), describe(message));
+  }
+}
+
+function headOf(job: Job, { folderId, uid, row }: StoredMessage): RestoreHead {
+  const { emailId, threadId, mailId, flags, internalDateMs, address, reversePath } = row;
+  return {
+    folder: job.destination(folderId),
+    fingerprint: hash('sha256', `restore ${emailId} ${folderId} ${uid} ${job.destination(folderId)}`, 'base64url'),
+    prefix: Buffer.from(row.prefix).toString('base64'),
+    emailId,
+    threadId,
+    mailId,
+    flags,
+    internalDateMs,
+    address,
+    reversePath,
+  };
+}
+
+function reportDamage(report: RecoveryReport, what: string, { object, problem }: ObjectDamage): void {
+  report.failures.push({ what, code: 'backupDamaged', problem: `the backup is damaged (${object}: ${problem})` });
+}

@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { accounts } from '../../../actors/account/protocol.ts';
+import { ask, mailboxOf, query } from '../../../actors/admin/directory.ts';
+import { missingMessages } from '../../../actors/admin/mailbox/recovery/missing-messages.ts';
+import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
+import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
+import { type MailboxCommand, mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { until } from '../../../drill/harness/wait.ts';
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { adminWorld } from './admin-world.ts';
+
+const ann = 'ann@example.org';
+const [inbox, trash, archive] = [1, 4, 6];
+
+/** An account with three messages in INBOX. */
+async function annsWorld(t: TestContext) {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  await world.json(['domain', 'add', 'example.org']);
+  await world.json(['account', 'add', ann]);
+  for (const n of [1, 2, 3]) await world.json(['send', '--from', ann, '--to', ann, '--subject', `m${n}`], 'hello\n');
+  const mailbox = mailboxes.ref((await mailboxOf(world.context, ann)).mailboxId);
+  const command = (one: MailboxCommand) => ask(world.context, mailbox, one);
+  return {
+    ...world,
+    command,
+    expunge: (folderId: number, uids: number[]) => command({ kind: 'expunge', folderId, uids, keepMs: dayMs }),
+    kept: async () =>
+      (await query(world.context, mailbox, { kind: 'keptMessages', after: [0, 0, 0], limit: 100 })).messages.length,
+    listed: async (): Promise<string[]> =>
+      (await world.json(['mailbox', 'list', ann])).map((one: any) => `${one.folder} ${one.uid} ${one.subject}`),
+  };
+}
+
+void test('undelete restores the last copy of what is gone, and skips what was moved by COPY', async (t) => {
+  const world = await annsWorld(t);
+  assert.match((await world.cli(['mailbox', 'undelete', ann])).err, /ringpost set mailbox\.keepDeleted 14d/);
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  await world.command({ kind: 'copy', folderId: inbox, uids: [1], toFolderId: archive });
+  await world.command({ kind: 'copy', folderId: inbox, uids: [2], toFolderId: trash });
+  await world.expunge(inbox, [1, 2, 3]);
+  await world.expunge(trash, [1]);
+  assert.equal((await world.json(['mailbox', 'undelete', ann, '--dry-run'])).restored, 2);
+  assert.match((await world.cli(['mailbox', 'undelete', ann, '--folder', 'Nope', '--json'])).err, /noSuchFolder/);
+  assert.match((await world.cli(['mailbox', 'undelete', ann, '--into', 'a//b', '--json'])).err, /badFolderName/);
+  assert.deepEqual(await world.listed(), ['Archive 1 m1']);
+  for (const expected of [2, 0]) assert.equal((await world.json(['mailbox', 'undelete', ann])).restored, expected);
+  assert.deepEqual(await world.listed(), ['INBOX 4 m3', 'Archive 1 m1', 'Trash 2 m2']);
+});
+
+void test('undelete reports a full quota, and finishes when it is raised', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  const { usedBytes } = await world.json(['mailbox', 'folders', ann]);
+  await world.expunge(inbox, [1, 2, 3]);
+  await world.command({ kind: 'setQuota', quotaBytes: usedBytes - 1 });
+  const words = ['mailbox', 'undelete', ann, '--into', 'Back', '--since', '1h'];
+  const { status, text, err } = await world.cli([...words, '--json']);
+  assert.deepEqual([status, JSON.parse(text).restored, JSON.parse(text).overQuota], [1, 2, 1]);
+  assert.match(err, /ringpost mailbox quota/);
+  await world.json(['mailbox', 'quota', ann, 'none']);
+  await world.json(words);
+  assert.deepEqual(await world.listed(), ['Back 1 m1', 'Back 2 m2', 'Back 3 m3']);
+});
+
+void test('purge-deleted and turning the setting off both free the kept mail', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['set', 'mailbox.keepDeleted', '1d']);
+  await world.expunge(inbox, [1, 2]);
+  assert.equal((await world.cli(['mailbox', 'purge-deleted'])).status, 2);
+  assert.equal((await world.json(['mailbox', 'purge-deleted', '--all'])).messages, 2);
+  await world.expunge(inbox, [3]);
+  assert.equal(await world.kept(), 1);
+  await world.json(['set', 'mailbox.keepDeleted', '--default']);
+  await until('the kept message is removed', async () => (await world.kept()) === 0, 30_000, 10);
+});
+
+void test('--since takes a duration or a time, and rejects what is ambiguous', () => {
+  const nowMs = Date.UTC(2026, 2, 10);
+  assert.deepEqual(
+    ['2d', '2 days ago', '2026-03-08', '2026-03-08 00:00', '2026-03-08T02:00+02:00'].map((text) =>
+      parseSince(text, nowMs),
+    ),
+    Array.from({ length: 5 }, () => nowMs - 2 * dayMs),
+  );
+  for (const text of ['', '2026', '03/08/2026', '2026-02-30', '2026-13-01', '2027-01-01']) {
+    assert.throws(() => parseSince(text, nowMs), { code: 'wrongUsage' }, text);
+  }
+});
+
+void test('a message of a backup is missing only if no current message accounts for it', () => {
+  /** `1a` is email `a` in folder 1. An upper-case letter has the same content under another id, and `!` is \Deleted. */
+  const parse = (text: string) =>
+    text
+      .split(' ')
+      .filter(Boolean)
+      .map((word, uid) => ({
+        word,
+        uid,
+        folderId: Number(word[0]),
+        emailId: word[1]!,
+        contentKey: word[1]!.toLowerCase(),
+        sizeBytes: 1,
+        isDeleted: word.endsWith('!'),
+      }));
+  const missing = (backedUp: string, current: string, only?: number): string =>
+    missingMessages(
+      parse(backedUp),
+      parse(current),
+      (id) => id,
+      (id) => id === (only ?? id),
+    )
+      .map(({ word }) => word)
+      .join(' ');
+  assert.equal(missing('1a 1b', '2a'), '1b', 'moved');
+  assert.equal(missing('1a 2a', ''), '1a 2a', 'both copies are gone');
+  assert.equal(missing('1a 2a', '1a'), '2a', 'one copy is gone');
+  assert.equal(missing('1a 2a', '2a'), '1a', 'the other copy is gone');
+  assert.equal(missing('1a 2a', '3a', 2), '', 'restored before with --folder and --into');
+  assert.equal(missing('1a 1b', '2A'), '1b', 'uploaded again');
+  assert.equal(missing('1a! 2a 1b!', '2a'), '1b!', 'backed up in the middle of a move by COPY');
+});
+
+void test('recreating an account can be interrupted after any step, and leaves a taken alias alone', async (t) => {
+  const world = await annsWorld(t);
+  await world.json(['address', 'add', 'taken@example.org', '--to', ann]);
+  for (let steps = 0, isComplete = false; !isComplete; steps++) {
+    const [address, alias] = [`bob${steps}@example.org`, `robert${steps}@example.org`];
+    const account = {
+      address,
+      displayName: 'Bob',
+      passwordHash: '$argon2id$kept',
+      enabled: false,
+      savesSent: true,
+      quotaBytes: 5,
+      aliases: [alias, 'taken@example.org', 'bob@gone.example'],
+      withoutDefaultFolders: true,
+      isDryRun: false,
+    };
+    const recreate = () => mailboxRestoreAccount.handle(world.context, account, new Uint8Array());
+    world.failAfterAsks(steps);
+    const first = await recreate().catch(() => null);
+    isComplete = first !== null;
+    world.failAfterAsks(Number.POSITIVE_INFINITY);
+    assert.deepEqual(first ?? (await recreate()), { aliases: [alias] });
+    const { accountId } = await mailboxOf(world.context, alias);
+    const facts = await query(world.context, accounts.ref(accountId), { kind: 'facts' });
+    assert.deepEqual([facts.address, facts.enabled, facts.savesSent], [address, false, true]);
+  }
+});

@@ -1,0 +1,126 @@
+/** `mailbox undelete` and `mailbox restore` on a real node, as an IMAP client sees them. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ImapFlow } from 'imapflow';
+import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { say } from '../actors/admin/admin-world.ts';
+import { nodeFor, tempDir } from '../support/process-place.ts';
+
+const bob = 'bob@example.org';
+
+/** Returns everything that must come back: folders, special use, subscriptions, and the messages in order. */
+async function contentsOf(client: ImapFlow): Promise<Record<string, unknown>> {
+  const contents: Record<string, unknown> = {};
+  for (const { path, flags, subscribed } of await client.list()) {
+    const { exists } = await client.mailboxOpen(path, { readOnly: true });
+    const messages =
+      exists === 0
+        ? []
+        : await client.fetchAll('1:*', { flags: true, internalDate: true, source: true, bodyStructure: true });
+    contents[path] = {
+      flags,
+      subscribed,
+      messages: messages.map((one) => [
+        [...one.flags!].filter((flag) => flag !== '\\Recent'),
+        one.emailId,
+        one.internalDate,
+        one.bodyStructure,
+        one.source!.toString('base64'),
+      ]),
+    };
+  }
+  await client.mailboxClose();
+  return contents;
+}
+
+function damageLargestFile(directory: string): void {
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => join(directory, name));
+  const [largest] = files.sort((a, b) => statSync(b).size - statSync(a).size);
+  const bytes = readFileSync(largest!);
+  bytes[bytes.length >> 1]! ^= 1;
+  writeFileSync(largest!, bytes);
+}
+
+void test('deleted mail comes back by undelete, and a removed account from a backup', async (t) => {
+  const port = await steadyPort();
+  const node = await nodeFor(t, { sets: [`imap.listen=127.0.0.1:${port}`, 'imap.allowClearAuth=true'] });
+  const target = join(tempDir(t), 'backups');
+  const run = async (line: string, status = 0): Promise<any> => {
+    const said = await say([...line.split(' '), '--data', node.spec.dataDir, '--json'], 'hello\n');
+    assert.equal(said.status, status, `${line}: ${said.err}`);
+    return JSON.parse(said.text || said.err);
+  };
+  const login = async (): Promise<ImapFlow> => {
+    const auth = { user: bob, pass: testPassword };
+    const client = new ImapFlow({ host: '127.0.0.1', port, secure: false, doSTARTTLS: false, logger: false, auth });
+    await client.connect();
+    return client;
+  };
+  await addAccount(node, bob);
+  await run(`address add robert@example.org --to ${bob}`);
+  await run(`token create ${bob} --scope api`);
+  await run('set mailbox.keepDeleted 1d');
+  await run(`send --from ann@example.org --to ${bob} --subject delivered`);
+  let client = await login();
+  await client.mailboxRename('Sent', 'Gesendet');
+  await client.mailboxCreate('Work/Büro');
+  await client.mailboxUnsubscribe('Junk');
+  await client.append(
+    'Work/Büro',
+    'Subject: old\r\n\r\ntext\r\n',
+    ['\\Seen', 'todo'],
+    new Date('2019-05-06T07:08:09Z'),
+  );
+  await client.append(
+    'INBOX',
+    `Subject: large\r\n\r\n${randomBytes(3_000_000).toString('base64').replace(/.{76}/g, '$&\r\n')}\r\n`,
+  );
+  const deleteMail = async (): Promise<void> => {
+    await client.mailboxOpen('INBOX');
+    await client.messageDelete('1:*');
+    await client.mailboxDelete('Work/Büro');
+  };
+  const restore = `mailbox restore robert@example.org --from ${target}`;
+
+  const original = await contentsOf(client);
+  await deleteMail();
+  for (const expected of [3, 0]) assert.equal((await run(`mailbox undelete ${bob}`)).restored, expected);
+  assert.deepEqual(await contentsOf(client), original);
+
+  await run(`backup create --to ${target}`);
+  await deleteMail();
+  assert.equal((await run(`${restore} --dry-run`)).restored, 3);
+  const concurrent = await Promise.all([run(restore), run(restore)]);
+  assert.equal(concurrent[0].restored + concurrent[1].restored, 3);
+  assert.deepEqual(await contentsOf(client), original);
+  await client.mailboxOpen('INBOX');
+  await client.messageMove('1', 'Trash');
+  assert.equal((await run(restore)).restored, 0);
+  assert.equal((await run(`mailbox undelete ${bob}`)).restored, 0);
+  await client.logout();
+
+  await run(`account remove ${bob} --yes`);
+  assert.deepEqual((await run(restore)).account, {
+    state: 'recreated',
+    aliasesRestored: ['robert@example.org'],
+    addressesNotRestored: [],
+    tokensNotRestored: 1,
+  });
+  client = await login();
+  assert.deepEqual(await contentsOf(client), original);
+  assert.deepEqual(await run(`token list ${bob}`), []);
+  await client.logout();
+
+  await run(`account remove ${bob} --yes`);
+  await run('address add robert@example.org --to ann@example.org');
+  assert.match(JSON.stringify(await run(restore, 1)), /addressReassigned/);
+  await addAccount(node, bob);
+  damageLargestFile(target);
+  const { account, restored, failures } = await run(`mailbox restore ${bob} --from ${target}`, 1);
+  assert.deepEqual([account.state, restored + failures.length, failures[0].code], ['replaced', 3, 'backupDamaged']);
+  assert.ok(restored > 0, 'intact messages are restored');
+});
