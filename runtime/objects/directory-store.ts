@@ -83,6 +83,7 @@ class DirectoryStore implements ObjectStore {
     const path = this.#pathOf(name);
     return this.#explained(path, async () => {
       if (!(await this.#exists())) await this.#makeFolder(this.location);
+      this.#wasSeen = true;
       let folder = this.location;
       for (const part of name.split('/').slice(0, -1)) await this.#makeFolder((folder = join(folder, part)));
       await this.#makeFolder(join(this.location, temporaryFolder));

@@ -20,7 +20,7 @@ export function parseTarget(text: string): Target {
   const [, scheme, slashes, rest = ''] = /^([a-z][a-z0-9+.-]*):(\/*)(.*)$/i.exec(text) ?? [];
   const isS3 = scheme?.toLowerCase() === 's3';
   if (!isS3 && !slashes) return { kind: 'directory', location: resolve(text) };
-  if (rest.split('/')[0]?.includes('@') === true) throw invalidTarget(`${scheme}://…`, 'it contains credentials');
+  if (/^[^/]*(?::.*)?@/.test(rest)) throw invalidTarget(`${scheme}://…`, 'it contains credentials');
   if (!isS3 || slashes !== '//') throw invalidTarget(text, 'the only supported URLs start with s3://');
   const [bucket = '', ...parts] = rest.split('/').filter((part) => part !== '');
   if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) {
