@@ -66,7 +66,11 @@ function parsed<T>(json: string): Partial<T> | null {
   }
 }
 
-const backupIdIn = (stdout: string): string => parsed<{ id: string }>(stdout)?.id ?? '';
+/** `create` prints the backup, and `verify` prints it as a field. */
+function backupIdIn(stdout: string): string {
+  const result = parsed<{ id: string; backup: { id: string } }>(stdout);
+  return result?.id ?? result?.backup?.id ?? '';
+}
 
 /** A command prints its error as one line of JSON. Without that line it has crashed. */
 function errorIn(stderr: string, end: string): ErrorData {

@@ -34,7 +34,7 @@ export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEven
           ? `shard ${shard}: ${what}; repairing it from the other nodes`
           : {
               problem: `shard ${shard}: ${what}; no other node can repair it.`,
-              fix: 'check the disk of this node. A backup may contain the lost data.',
+              fix: 'check the disk of this node. "ringpost mailbox restore" or "ringpost restore" can bring the data back from a backup.',
             },
       );
       log.error({ shard }, text);

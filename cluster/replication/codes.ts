@@ -1,7 +1,7 @@
 /** Operating errors of replication. */
 import { type OperationError, refused } from '../../runtime/base/errors.ts';
 
-const restore = 'check the disk, then restore a backup of the data directory.';
+const restore = 'check the disk, then restore a backup into an empty directory with "ringpost restore".';
 
 /** No part of the frame was processed. */
 export const frameRefused = (what: string): OperationError =>

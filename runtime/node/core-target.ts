@@ -107,7 +107,7 @@ const bodyDamaged = (hash: string, cause: unknown): OperationError =>
     'bodyDamaged',
     {
       problem: `Message body ${hash} failed its checksum and cannot be read. Other messages are not affected.`,
-      fix: 'check the disk, and restore this message from a backup.',
+      fix: 'check the disk. To get the message from a backup, run "ringpost restore" into a spare directory, and export it there.',
     },
     cause,
   );

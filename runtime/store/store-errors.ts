@@ -25,7 +25,7 @@ export function storeNotOpened(path: string, cause: unknown): OperationError {
     'storeNotOpened',
     {
       problem,
-      fix: 'check the disk and the permissions of the file. Restore a backup only on a single-node installation.',
+      fix: 'check the disk and the permissions of the file. If it is damaged and no other node holds replicas, restore a backup with "ringpost restore".',
     },
     cause,
   );
@@ -64,7 +64,7 @@ export function restoreUnfinished(path: string): OperationError {
 /** Peers reject a node that has lost writes it acknowledged, so a cluster member cannot be restored from a backup. */
 const rebuild =
   'if other nodes hold replicas, move the data directory aside and run "ringpost join" with a new node name. ' +
-  'Restore a backup only on a single-node installation.';
+  'Otherwise restore a backup into an empty directory with "ringpost restore".';
 
 /** Part of the node's data is missing. */
 export function dataMissing(path: string, what: string): OperationError {
