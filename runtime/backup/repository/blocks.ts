@@ -5,7 +5,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac } from 'node:crypto';
 import { promisify } from 'node:util';
-import { zstdCompress, zstdDecompress } from 'node:zlib';
+import { zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 import type { Random } from '../../base/random.ts';
 import { Limiter } from './concurrency.ts';
 import type { BackupKey } from './key-file.ts';
@@ -21,14 +21,18 @@ const compressAsync = promisify(zstdCompress);
 const decompressAsync = promisify(zstdDecompress);
 /** Leaves threads of the libuv pool free for file I/O and name lookups. */
 const zstdCalls = new Limiter(2);
+/** Up to this input size, the round trip to the thread pool costs more than the work. */
+const inlineBytesMax = 2048;
 
 export const asBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
 /** Each filled output chunk costs a round trip to the thread pool, so one chunk should hold the result. */
 const chunkSizeFor = (expectedBytes: number): number => Math.min(expectedBytes + 1024, 1024 * 1024);
 
-export function compress(content: Uint8Array): Promise<Buffer> {
-  return zstdCalls.run(() => compressAsync(content, { chunkSize: chunkSizeFor(content.byteLength) }));
+export async function compress(content: Uint8Array): Promise<Buffer> {
+  const options = { chunkSize: chunkSizeFor(content.length), pledgedSrcSize: content.length };
+  if (content.length <= inlineBytesMax) return zstdCompressSync(content, options);
+  return zstdCalls.run(() => compressAsync(content, options));
 }
 
 /** Returns the length that the block at `offset` declares, or 0 if its header is incomplete. */
@@ -105,7 +109,9 @@ export class BlockCodec {
   async open(name: string, offset: number, block: Uint8Array, contentBytes = 4 * block.length): Promise<Buffer | null> {
     const frame = this.unseal(name, offset, block);
     if (frame === null) return null;
-    return zstdCalls.run(() => decompressAsync(frame, { chunkSize: chunkSizeFor(contentBytes) }));
+    const options = { chunkSize: chunkSizeFor(contentBytes) };
+    if (frame.length <= inlineBytesMax) return zstdDecompressSync(frame, options);
+    return zstdCalls.run(() => decompressAsync(frame, options));
   }
 
   /** Returns the offset of the first damaged block of an object, or null if all are intact. */

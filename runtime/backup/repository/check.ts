@@ -1,4 +1,5 @@
 /** Reads every object of a target, and notes the damage so that the next backup does not rely on it. */
+import { tryLater } from '../../base/errors.ts';
 import type { ObjectInfo } from '../../objects/object-store.ts';
 import { BodyCatalog, type Pack } from './body-catalog.ts';
 import { readCopies } from './body-reader.ts';
@@ -18,10 +19,28 @@ import { damagedAt, missing, type Target, tryWrite, wrongSize } from './target.t
 export async function checkTarget(target: Target, progress: ByteProgress | undefined): Promise<ObjectDamage[]> {
   const lock = await Lock.acquire(target, 'read');
   try {
-    return await noteDamage(target, await new Check(target, progress).run());
+    const before = await listPrunable(target);
+    const damage = await new Check(target, progress).run();
+    if (damage.length > 0) await refuseIfPruned(target, before);
+    return await noteDamage(target, damage);
   } finally {
     await lock.release();
   }
+}
+
+async function listPrunable({ store }: Target): Promise<Set<string>> {
+  const folders = await Promise.all((['backups', 'packs', 'rows'] as const).map((folder) => listFolder(store, folder)));
+  return new Set(folders.flatMap((objects) => [...objects.values()].map(({ name }) => name)));
+}
+
+/** A check of a read-only target holds no lock, and must not report the work of a prune as damage. */
+async function refuseIfPruned(target: Target, before: ReadonlySet<string>): Promise<void> {
+  const after = await listPrunable(target);
+  if ([...before].every((name) => after.has(name))) return;
+  throw tryLater('backupTargetChanged', {
+    problem: `Objects were removed from ${target.store.location} during the check, probably by a prune.`,
+    fix: 'run the command again.',
+  });
 }
 
 class Check {

@@ -51,11 +51,14 @@ export interface BackupWriter {
   readonly replaces: string | null;
   /** Bytes written to the target so far. */
   readonly addedBytes: number;
-  /** @param rows in ascending key order */
+  /**
+   * The `references` rows decide which bodies the backup needs. A repeated call replaces the section.
+   * @param rows in ascending key order
+   */
   writeRows(shard: number, section: Section, rows: AsyncIterable<readonly BackupRow[]>): Promise<void>;
   /** True if the target or this writer has the body. */
   hasBody(hash: string): boolean;
-  /** Waits while too much is pending. */
+  /** Checks the hash, and waits while too much is pending. `bytes` must not change afterwards. */
   writeBody(hash: string, bytes: Uint8Array): Promise<void>;
   /** Writes the manifest, after everything else is durable. */
   commit(facts: BackupFacts): Promise<BackupSummary>;
@@ -65,7 +68,7 @@ export interface BackupWriter {
 
 export interface BackupReader {
   readonly summary: BackupSummary;
-  /** Yields pages of rows and the gaps between them, in ascending key order. */
+  /** Yields pages of rows and the gaps between them, in ascending key order. Intact rows within the bounds of a gap follow it. */
   readRows(shard: number, section: Section): AsyncIterable<readonly BackupRow[] | RowGap>;
   /** Yields each body once, checked against its hash, in the order that is cheapest to read. */
   readBodies(hashes: Iterable<string>): AsyncIterable<ReadBody>;
@@ -95,7 +98,7 @@ export interface Repository {
   write(cluster: ClusterFacts): Promise<BackupWriter>;
   /** @param id null for the newest backup */
   read(id: string | null): Promise<BackupReader>;
-  /** Reads every byte of every object at the target, and returns what is missing or damaged. */
+  /** Reads every byte at the target, returns what is missing or damaged, and notes it there for the next backup. */
   check(progress?: ByteProgress): Promise<readonly ObjectDamage[]>;
   prune(
     keep: KeepPolicy,

@@ -12,6 +12,7 @@ import type { BackupSummary, ObjectDamage, Repository } from './protocol.ts';
 import { previewPrune, prune } from './prune.ts';
 import { noBackups, openBackup } from './reader.ts';
 import { defaultPackSizes, missing, type PackSizes, type Target } from './target.ts';
+import { toleratingUnreadableObjects } from './unreadable-objects.ts';
 import { startBackup } from './writer.ts';
 
 export interface RepositoryOptions {
@@ -28,7 +29,8 @@ export interface RepositoryOptions {
 /** Refuses a target that holds other files, has a newer format, or does not match the key. It writes nothing. */
 export async function openRepository(store: ObjectStore, options: RepositoryOptions): Promise<Repository> {
   const { key, clock, random, processes = systemProcesses(), sizes = defaultPackSizes } = options;
-  const target: Target = { store, codec: new BlockCodec(key, random), clock, random, processes, sizes };
+  const codec = new BlockCodec(key, random);
+  const target: Target = { store: toleratingUnreadableObjects(store), codec, clock, random, processes, sizes };
   await identifyTarget(target);
 
   async function ifInitialized<T>(work: () => Promise<T>): Promise<T> {

@@ -33,7 +33,8 @@ export interface Target {
 }
 
 export const missing = 'The object is missing.';
-export const damagedAt = (offset: number): string => `The block at byte ${offset} is damaged or incomplete.`;
+export const damagedAt = (offset: number): string =>
+  `The block at byte ${offset} is damaged, incomplete or unreadable.`;
 export const wrongSize = (actual: number, expected: number): string =>
   `The object has ${actual} bytes instead of ${expected}.`;
 

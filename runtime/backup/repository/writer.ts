@@ -1,6 +1,6 @@
 /** Writes one backup. Nothing that it stores is part of a backup until the manifest is written. */
 import { hash as hashOf } from 'node:crypto';
-import { tryLater } from '../../base/errors.ts';
+import { type OperationError, tryLater } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { BackupRow, ClusterFacts, Section } from '../source.ts';
 import { BodyCatalog } from './body-catalog.ts';
@@ -123,8 +123,9 @@ class Writer implements BackupWriter {
       await uploads.finish();
       const bodies = this.#totalBodies();
       const manifest = await this.#buildManifest(facts, bodies);
+      const lostPack = await this.#findLostPack(bodies.packs, manifest.rowPacks);
       await lock.assertHeld();
-      await this.#assertPacksPresent(bodies.packs, manifest.rowPacks);
+      if (lostPack !== undefined) throw packLost(target, lostPack);
       if (!(await publishManifest(target, manifest))) throw lockLost(target);
       // The backup exists now. If the second copy fails, the next backup or prune writes it.
       await tryWrite(() => putJson(target, objectName('backup-copies', this.id), manifest));
@@ -198,7 +199,10 @@ class Writer implements BackupWriter {
     return { ...manifest, summary: { ...summary, addedBytes: this.addedBytes } };
   }
 
-  async #assertPacksPresent(bodyPacks: ReadonlyMap<string, number>, rowPacks: Manifest['rowPacks']): Promise<void> {
+  async #findLostPack(
+    bodyPacks: ReadonlyMap<string, number>,
+    rowPacks: Manifest['rowPacks'],
+  ): Promise<string | undefined> {
     const { target } = this.#parts;
     const expected = new Map(bodyPacks);
     for (const [id, sizeBytes] of Object.entries(rowPacks)) expected.set(objectName('rows', id), sizeBytes);
@@ -209,10 +213,13 @@ class Writer implements BackupWriter {
       }
     }
     const [lost] = expected.keys();
-    if (lost === undefined) return;
-    throw tryLater('backupTargetChanged', {
-      problem: `The object ${lost} at ${target.store.location} was removed or damaged during the backup, so the backup was not saved.`,
-      fix: 'run the backup again, which stores that data again. Check that nothing else deletes files at the target.',
-    });
+    return lost;
   }
+}
+
+function packLost({ store }: Target, name: string): OperationError {
+  return tryLater('backupTargetChanged', {
+    problem: `The object ${name} at ${store.location} was removed or damaged during the backup, so the backup was not saved.`,
+    fix: 'run the backup again, which stores that data again. Check that nothing else deletes files at the target.',
+  });
 }

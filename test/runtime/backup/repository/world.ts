@@ -228,3 +228,22 @@ export async function readData(reader: BackupReader, data: Data): Promise<Restor
   assert.equal(expected.size, 0, 'every body is yielded');
   return restored;
 }
+
+/** Returns one process's view of a store. `before` can delay each call or make it fail. */
+export function intercepted(store: ObjectStore, before: MemoryObjectStore['before']): ObjectStore {
+  async function call<T>(operation: Parameters<typeof before>[0], name: string, run: () => Promise<T>): Promise<T> {
+    await before(operation, name);
+    return run();
+  }
+  return {
+    location: store.location,
+    put: (name, bytes) => call('put', name, () => store.put(name, bytes)),
+    putIfAbsent: (name, bytes) => call('putIfAbsent', name, () => store.putIfAbsent(name, bytes)),
+    get: (name, range) => call('get', name, () => store.get(name, range)),
+    delete: (name) => call('delete', name, () => store.delete(name)),
+    async *list(prefix) {
+      await before('list', prefix);
+      yield* store.list(prefix);
+    },
+  };
+}
