@@ -17,10 +17,12 @@ export async function commandsFor(words: readonly string[], facts: ProgramFacts)
 
 /** Returns all commands in the order in which help lists them. */
 export async function allCommands(facts: ProgramFacts): Promise<CommandTable> {
-  const [{ clusterCliRows, clusterNouns, withJoinTokens }, { mailCliRows, mailNouns }] = await Promise.all([
-    import('../../cluster/admin/cli/cli-rows.ts'),
-    import('../../actors/admin/cli-rows.ts'),
-  ]);
+  const [{ clusterCliRows, clusterNouns, withJoinTokens }, { mailCliRows, mailNouns }, { restoreCli }] =
+    await Promise.all([
+      import('../../cluster/admin/cli/cli-rows.ts'),
+      import('../../actors/admin/cli-rows.ts'),
+      import('../../actors/admin/backup/restore-cli.ts'),
+    ]);
   const clusterRows = clusterCliRows({
     version: facts.version,
     configSchema,
@@ -30,9 +32,10 @@ export async function allCommands(facts: ProgramFacts): Promise<CommandTable> {
     features: async () => (await import('./kinds.ts')).features,
     startDrill: async (words) => (await import('../../cluster/admin/local-cluster/programs.ts')).runDrill(words),
   });
+  const restoreRows = restoreCli(async () => (await import('./restore-node.ts')).nodeRestorer);
   const node = nodeCommands(facts);
   return {
-    rows: [...node.rows, ...clusterRows, ...withJoinTokens(mailCliRows, configSchema)],
+    rows: [...node.rows, ...clusterRows, ...withJoinTokens(mailCliRows, configSchema), ...restoreRows],
     nouns: new Map([...node.nouns, ...clusterNouns, ...mailNouns]),
   };
 }

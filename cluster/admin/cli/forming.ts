@@ -72,7 +72,7 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
   const { data: path, node } = config;
   await requireNoNode(path, clock);
   if ((await readIdentity(path))?.role === 'joined') throw joinUnfinished(path);
-  const nodeFile = keep(order, config);
+  const nodeFile = keepConfig(order, config);
   const self = nodeId(node.id);
   const create = () => ({ clusterId: randomText(random, 26), nodeId: self, shardCount: shardCountOfNewCluster });
   const directory = openDataDirectory({ path, clock, create });
@@ -90,13 +90,13 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
 export async function joinCluster(order: JoinOrder): Promise<Formed & Pick<Joined, 'members' | 'plan'>> {
   const config = configOf(order);
   const { options, roomBytes } = checkJoin(order, config);
-  if (!holdsNode(config.data)) keep(order, config);
+  if (!holdsNode(config.data)) keepConfig(order, config);
   const { plan, ...joined } = await join(options);
   return {
     ...joined,
     dataDirectory: config.data,
     meshAddress: options.meshAddress,
-    nodeFile: keep(order, config),
+    nodeFile: keepConfig(order, config),
     plan: plan === null ? null : againstRoom(plan, roomBytes),
   };
 }
@@ -136,8 +136,8 @@ function againstRoom(plan: MemberPlan, roomBytes: number): MemberPlan {
   return { ...plan, warnings: [...plan.warnings, warning] };
 }
 
-/** `--node` is the key `node.id` by a shorter name. */
-function configOf({ configSchema, sources, node }: FormingOrder): ClusterConfig {
+/** Loads the configuration of a new node. `--node` is short for the key `node.id`. */
+export function configOf({ configSchema, sources, node }: FormingOrder): ClusterConfig {
   const { config } = configSchema.load({
     ...sources,
     sets: [...(sources.sets ?? []), ...(node === null ? [] : [`node.id=${node}`])],
@@ -148,8 +148,8 @@ function configOf({ configSchema, sources, node }: FormingOrder): ClusterConfig 
   return config;
 }
 
-/** Where a file is named, the node will start by that file. */
-function keep({ sources }: FormingOrder, { data, node }: ClusterConfig): string | null {
+/** Saves the keys in the data directory, unless the node starts from a file that the operator named. Returns the path. */
+export function keepConfig({ sources }: FormingOrder, { data, node }: ClusterConfig): string | null {
   if (sources.file !== undefined) return null;
   return keepInNodeFile(data, [...(sources.sets ?? []), `node.id=${node.id}`]);
 }

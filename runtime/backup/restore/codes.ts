@@ -49,3 +49,10 @@ export function scratchUnusable(path: string, cause: unknown): OperationError {
   const problem = `Cannot use ${path} for scratch data: ${cause instanceof Error ? cause.message : String(cause)}.`;
   return refused('scratchUnusable', { problem, fix: 'name a writable directory with --scratch DIR.' }, cause);
 }
+
+export function settingAtRestore(key: string): OperationError {
+  return refused('settingAtRestore', {
+    problem: `${key} is a cluster-wide setting, and a restore takes those from the backup.`,
+    fix: `leave it out, and run "ringpost set ${key} VALUE" after the node has started.`,
+  });
+}

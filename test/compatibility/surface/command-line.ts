@@ -1,5 +1,6 @@
 /** The command table, and a way to run its commands in this process: a process for each would take half a minute. */
 import { Readable } from 'node:stream';
+import { restoreCli } from '../../../actors/admin/backup/restore-cli.ts';
 import { mailCliRows } from '../../../actors/admin/cli-rows.ts';
 import { type ClusterCommands, clusterCliRows, withJoinTokens } from '../../../cluster/admin/cli/cli-rows.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
@@ -16,6 +17,7 @@ export const commandRows: readonly CliRow[] = [
   ...nodeRows({} as NodeCommands),
   ...clusterCliRows({} as ClusterCommands),
   ...withJoinTokens(mailCliRows, configSchema),
+  ...restoreCli(async () => (await import('../../../runtime/composition/restore-node.ts')).nodeRestorer),
 ];
 
 export async function runInProcess(words: readonly string[], input = ''): Promise<CliResult> {

@@ -141,6 +141,8 @@ export async function recordBackups(cli: JsonRecorder, scratch: string): Promise
   await cli.spawn('backup keygen', [key]);
   await cli.run('backup create', ['--to', target, '--key-file', key]);
   for (const verb of ['list', 'prune']) await cli.run(`backup ${verb}`, ['--from', target, '--key-file', key]);
+  await cli.run('backup verify', ['--from', target, '--key-file', key, '--scratch', scratch]);
+  await cli.spawn('restore', ['--from', target, '--key-file', key, '--data', join(scratch, 'restored')]);
 }
 
 /** Adds a second node that never starts, so that there is a problem to report and a node to remove. */

@@ -1,0 +1,74 @@
+/** `ringpost restore`: creates the first node of a new cluster generation from a backup. */
+import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
+import { restoreIncomplete } from '../../../runtime/backup/restore/codes.ts';
+import type { NodeRestorer, RestoredNode } from '../../../runtime/backup/restore/node-restore.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
+import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
+import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
+import { interruptible } from './interruption.ts';
+import { contentsOf, damageLines, withProgress } from './restore-report.ts';
+import { openTarget } from './target-options.ts';
+
+interface Outcome extends RestoredNode {
+  readonly backup: BackupSummary;
+  readonly target: string;
+}
+
+export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
+  if (input.option('from') === null) throw wrongUsage('Specify the backup target with --from TARGET.');
+  const { clock, random } = cli;
+  const order = { sources: sourcesOf(input, cli.io.environment), node: input.option('node'), clock, random };
+  restorer.check(order);
+  const { repository, location: target } = await openTarget(cli, input, 'from', { usesNode: false });
+  const knownGenerations = (await repository.list()).backups.map(({ cluster }) => cluster.generation);
+  const outcome = await interruptible(cli, async (signal): Promise<Outcome> => {
+    const reader = await repository.read(input.option('backup'));
+    try {
+      const restored = await withProgress({ cli, input, signal }, 'restored', (progress) =>
+        restorer.restore({ ...order, reader, knownGenerations, progress, signal }),
+      );
+      return { ...restored, backup: reader.summary, target };
+    } finally {
+      await reader.close();
+    }
+  });
+  for (const warning of warningsOf(outcome, clock.nowMs())) cli.note(`warning: ${warning}`);
+  const config = input.option('config');
+  const place = config === null ? `--data ${outcome.dataDirectory}` : `--config ${config}`;
+  await cli.print(outcome, () => describe(outcome, place));
+  if (outcome.lost.length + outcome.damaged.length > 0) throw restoreIncomplete(outcome.backup.id);
+}
+
+function warningsOf({ backup, dataDirectory }: Outcome, nowMs: number): string[] {
+  const inMemory = inMemoryWarning(dataDirectory);
+  const warnings = inMemory === null ? [] : [inMemory.problem];
+  if (nowMs >= backup.startedMs) return warnings;
+  return [
+    ...warnings,
+    'The clock of this machine is behind the time of the backup. Correct it before you start the node.',
+  ];
+}
+
+function describe(outcome: Outcome, place: string): string {
+  const { backup, node, generation, clusterId, dataDirectory, nodeFile, meshAddress, queue } = outcome;
+  const heldBefore = queue.heldBefore === 0 ? '' : ` (${formatCount(queue.heldBefore)} already before the backup)`;
+  const queueLines = [
+    `Outbound queue: ${formatPlural(queue.held, 'entry is', 'entries are')} held${heldBefore}. The lost cluster may have sent them already.`,
+    `Review them with: ringpost queue list --state held ${place}`,
+    `Release them with: ringpost queue release --all --yes ${place}`,
+  ];
+  return [
+    `Restored backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup.inventory)}).`,
+    ...damageLines(outcome.damaged, outcome.lost),
+    `${node} is the first node of generation ${generation} of cluster ${clusterId}.`,
+    `Data directory: ${dataDirectory}`,
+    ...(nodeFile === null ? [] : [`Configuration: ${nodeFile}`]),
+    `Mesh address: ${meshAddress ?? 'off (other nodes cannot connect)'}`,
+    `Start it with: ringpost start ${place}`,
+    ...(queue.held === 0 ? ['Outbound queue: 0 entries are held.'] : queueLines),
+    `The backup schedule is restored too. If this is only a trial, run "ringpost set backup.target none ${place}" after the start.`,
+  ].join('\n');
+}

@@ -1,0 +1,89 @@
+/** `ringpost backup verify`: checks every object at a target, then restores one backup and compares it with its manifest. */
+import type { BackupReader, BackupSummary, ObjectDamage } from '../../../runtime/backup/repository/protocol.ts';
+import { checkDirectory } from '../../../runtime/backup/restore/check-store.ts';
+import { verifyFailed } from '../../../runtime/backup/restore/codes.ts';
+import type { NodeRestorer } from '../../../runtime/backup/restore/node-restore.ts';
+import type { Loss } from '../../../runtime/backup/restore/protocol.ts';
+import { withScratch } from '../../../runtime/backup/restore/scratch.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import type { Input } from '../../../runtime/cli/input.ts';
+import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { interruptible } from './interruption.ts';
+import { InventoryBuilder, inventoryDifferences } from './inventory.ts';
+import { contentsOf, damageLines, withProgress } from './restore-report.ts';
+import { recordVerify } from './schedule-admin.ts';
+import { openTarget } from './target-options.ts';
+
+/** Unlike /tmp, it is on a disk on common systems. */
+const defaultScratch = '/var/tmp';
+
+interface Run {
+  readonly cli: Cli;
+  readonly input: Input;
+  readonly signal: AbortSignal;
+}
+
+interface Findings {
+  readonly backup: BackupSummary;
+  /** The bodies that were restored and compared with their hashes. */
+  readonly bodies: number;
+  readonly damaged: readonly ObjectDamage[];
+  readonly lost: readonly Loss[];
+  /** How the restored data differs from the manifest. */
+  readonly differences: readonly string[];
+}
+
+export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
+  const { repository, location: target } = await openTarget(cli, input, 'from');
+  const findings = await interruptible(cli, async (signal): Promise<Findings> => {
+    const run = { cli, input, signal };
+    const reader = await repository.read(input.option('backup'));
+    const scratch = input.option('scratch') ?? (cli.io.environment.TMPDIR || defaultScratch);
+    // The restore is first, so that a scratch directory without space is reported before the whole target is read.
+    const restored = await withScratch(scratch, (path) => testRestore(run, restorer, reader, path)).finally(() =>
+      reader.close(),
+    );
+    const checked = await withProgress(run, 'checked at the target', (progress) => repository.check(progress));
+    const isNew = ({ object }: ObjectDamage): boolean => !checked.some((each) => each.object === object);
+    return { ...restored, damaged: [...checked, ...restored.damaged.filter(isNew)] };
+  });
+  const { backup, damaged, lost, differences } = findings;
+  const isVerified = damaged.length + lost.length + differences.length === 0;
+  if (isVerified) await recordVerify(cli, { target, id: backup.id });
+  await cli.print({ isVerified, target, ...findings }, () => describe(findings, isVerified));
+  if (!isVerified) throw verifyFailed(backup.id, target);
+}
+
+async function testRestore(run: Run, restorer: NodeRestorer, reader: BackupReader, path: string): Promise<Findings> {
+  const { cli, signal } = run;
+  const { clock, random } = cli;
+  const backup = reader.summary;
+  const order = { sources: { env: {}, sets: [`data=${path}`, 'mesh.listen=off'] }, node: null, clock, random };
+  const { bodies, damaged, lost } = await withProgress(run, 'restored', (progress) =>
+    restorer.restore({ ...order, reader, knownGenerations: [], progress, signal, isTrial: true }),
+  );
+  const inventory = new InventoryBuilder();
+  let readBytes = 0;
+  const problems = await withProgress(run, 'read back', (progress) =>
+    checkDirectory(path, {
+      clock,
+      rows: (rows) => inventory.add(rows),
+      read: (bytes) => progress((readBytes += bytes), backup.dataBytes),
+    }),
+  );
+  const differences = [...problems, ...inventoryDifferences(backup.inventory, inventory.finish())];
+  return { backup, bodies, damaged, lost, differences };
+}
+
+function describe({ backup, bodies, damaged, lost, differences }: Findings, isVerified: boolean): string {
+  const name = `Backup ${backup.id} of ${formatTime(backup.startedMs)}`;
+  const contents = `${contentsOf(backup.inventory)}, ${formatPlural(bodies, 'message body', 'message bodies')}`;
+  if (isVerified)
+    return `${name} was restored and matches its manifest: ${contents}.\nEvery object at the target is intact.`;
+  const isRestorable = lost.length + differences.length === 0;
+  return [
+    ...damageLines(damaged, lost),
+    ...differences.map((line) => `Differs: ${safeText(line)}`),
+    isRestorable ? `${name} can still be restored completely.` : `${name} cannot be restored completely.`,
+  ].join('\n');
+}
