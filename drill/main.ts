@@ -1,5 +1,8 @@
 /** `npm run drill`: see `--help`. */
 import { randomInt } from 'node:crypto';
+import { runBackupDrill } from './backup/backup-drill.ts';
+import { type BackupDrillOptions, backupUsage, parseBackupOptions } from './backup/options.ts';
+import { type BackupDrillResult, formatBackupJson, formatBackupTable, isBackupPassed } from './backup/report.ts';
 import { runClusterDrill } from './cluster/cluster-drill.ts';
 import {
   type ClusterDrillResult,
@@ -38,10 +41,12 @@ import { type DrillOutcome, formatJson, formatTable, inboundRows, type ReportRow
 
 async function main(words: readonly string[]): Promise<number> {
   if (words.includes('--help')) {
-    process.stdout.write(`${usage}\n\n${failoverUsage}\n`);
+    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${backupUsage}\n`);
     return 0;
   }
-  if (words.includes('--outbound-failover')) return outboundFailover(words);
+  if (words.includes('--outbound-failover'))
+    return withOwnOptions(words, parseFailoverOptions, failoverUsage, failoverDrill);
+  if (words.includes('--backup')) return withOwnOptions(words, parseBackupOptions, backupUsage, backupDrill);
   let options: DrillOptions;
   try {
     options = parseOptions(words, randomInt(1_000_000));
@@ -60,15 +65,21 @@ async function main(words: readonly string[]): Promise<number> {
   return passed ? 0 : 1;
 }
 
-async function outboundFailover(words: readonly string[]): Promise<number> {
-  let options: FailoverOptions;
+/** Runs a drill that has a command line of its own. */
+async function withOwnOptions<Result, Options extends Pick<DrillOptions, 'json' | 'seed'>>(
+  words: readonly string[],
+  parse: (words: readonly string[], drawnSeed: number) => Options,
+  ownUsage: string,
+  drill: Told<Result, Options>,
+): Promise<number> {
+  let options: Options;
   try {
-    options = parseFailoverOptions(words, randomInt(1_000_000));
+    options = parse(words, randomInt(1_000_000));
   } catch (error) {
-    process.stderr.write(`drill: ${(error as Error).message}\n\n${failoverUsage}\n`);
+    process.stderr.write(`drill: ${(error as Error).message}\n\n${ownUsage}\n`);
     return 2;
   }
-  return await cluster(options, failoverDrill);
+  return await cluster(options, drill);
 }
 
 interface Ran {
@@ -138,6 +149,13 @@ const failoverDrill: Told<FailoverResult, FailoverOptions> = {
   json: formatFailoverJson,
   table: formatFailoverTable,
   isPassed: isFailoverPassed,
+};
+
+const backupDrill: Told<BackupDrillResult, BackupDrillOptions> = {
+  run: runBackupDrill,
+  json: formatBackupJson,
+  table: formatBackupTable,
+  isPassed: isBackupPassed,
 };
 
 function progress(line: string): void {
