@@ -90,7 +90,7 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
   const { state, aliasesRestored, addressesNotRestored, tokensNotRestored } = outcome;
   if (state === 'existing') return [];
   if (state === 'replaced') {
-    return [`The account ${address} was created again after this backup. Its password and aliases are not changed.`];
+    return [`The current account ${address} is newer than this backup. It keeps its password and aliases.`];
   }
   const password = passwordHash === null ? 'without a password' : 'with the password that it had in the backup';
   const lines = [`${isDryRun ? 'Would recreate' : 'Recreated'} the account ${address} ${password}.`];
@@ -102,7 +102,7 @@ export function describeAccount(account: BackedUpAccount, outcome: AccountOutcom
   }
   if (tokensNotRestored > 0) {
     lines.push(
-      `${formatPlural(tokensNotRestored, 'token')} not restored: the removal revoked them. Run "ringpost token create" for new ones.`,
+      `${formatPlural(tokensNotRestored, 'token')} not restored, because removing an account revokes its tokens. Run "ringpost token create" for new ones.`,
     );
   }
   return lines;

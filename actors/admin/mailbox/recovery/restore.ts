@@ -5,6 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import type { BackupReader, ObjectDamage, ReadBody } from '../../../../runtime/backup/repository/protocol.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
@@ -12,7 +13,6 @@ import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/unit
 import type { Folder, FolderId } from '../../../mailbox/protocol.ts';
 import { sizeOf } from '../../../mailbox/rows.ts';
 import { openTarget } from '../../backup/target-options.ts';
-import { noSuchFolder } from '../../codes.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import {
   type BackedUpAccount,
@@ -138,10 +138,10 @@ function selectFolders(
     ([id, { name }]) => isWithin(name, only) || isWithin(current.get(id)?.name ?? name, only),
   );
   if (only !== null && selected.length === 0 && damage.length === 0) {
-    throw noSuchFolder(
-      only,
-      [...folders.values()].map(({ name }) => name),
-    );
+    throw refused('noSuchFolder', {
+      problem: `The backup has no folder "${only}" in this mailbox.`,
+      fix: `choose one of ${[...folders.values()].map(({ name }) => name).join(', ')}, or another backup with --backup.`,
+    });
   }
   return new Map(selected);
 }

@@ -6,7 +6,6 @@ import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { keepDeletedKey, type KeptId, type KeptMessage } from '../../../mailbox/protocol.ts';
-import { noSuchFolder } from '../../codes.ts';
 import { intoOption, isWithin, type LiveMailbox, pause, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
 import { RecoveryReport } from './recovery-report.ts';
 import { mailboxKept, mailboxUndelete, undeleteBatchMax } from './retention-admin.ts';
@@ -21,8 +20,14 @@ export async function runUndelete(cli: Cli, input: Input): Promise<void> {
   const names = new Map(live.folders.map(({ folderId, name }) => [folderId, name]));
   const homeOf = ({ id, folderName }: KeptMessage): string => names.get(id[1]) ?? folderName;
   const selected = kept.filter((one) => isWithin(homeOf(one), folder) || isWithin(one.folderName, folder));
-  if (folder !== null && selected.length === 0 && !live.folders.some(({ name }) => isWithin(name, folder))) {
-    throw noSuchFolder(folder, [...new Set([...names.values(), ...kept.map(homeOf)])]);
+  const exists = (wanted: string | null): boolean =>
+    wanted !== null && live.folders.some(({ name }) => isWithin(name, wanted));
+  // After a run with --into, nothing remains of a deleted folder. Repeating that run is not an error.
+  if (folder !== null && selected.length === 0 && !exists(folder) && !exists(into)) {
+    throw refused('noSuchFolder', {
+      problem: `The folder "${folder}" does not exist, and no deleted mail of it is kept${input.option('since') === null ? '' : ' from that period'}.`,
+      fix: `choose one of ${[...new Set([...names.values(), ...kept.map(homeOf)])].join(', ')}.`,
+    });
   }
   const missing = missingOf(selected, live);
   const report = new RecoveryReport(address, isDryRun);
