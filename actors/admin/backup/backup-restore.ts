@@ -61,7 +61,7 @@ function describe(outcome: Outcome, place: string): string {
     `Release them with: ringpost queue release --all --yes ${place}`,
   ];
   return [
-    `Restored backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup.inventory)}).`,
+    `Restored ${outcome.lost.length === 0 ? '' : 'the intact part of '}backup ${backup.id} of ${formatTime(backup.startedMs)} (${contentsOf(backup.inventory)}).`,
     ...damageLines(outcome.damaged, outcome.lost),
     `${node} is the first node of generation ${generation} of cluster ${clusterId}.`,
     `Data directory: ${dataDirectory}`,
