@@ -101,6 +101,11 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it validates the data file, since a foreign one would crash lmdb',
   },
+  {
+    place: 'runtime/backup/repository/local-processes.ts',
+    effects: ['files'],
+    because: 'it reads the PID namespace of the process',
+  },
   { place: 'runtime/config/toml-file.ts', effects: ['files'], because: 'it reads the configuration file' },
   {
     place: 'runtime/config/node-file.ts',
