@@ -11,13 +11,14 @@ export const backupMetrics = {
       help: 'Time since the start of the last complete backup. Absent when there is none.',
     },
     ringpost_backup_verify_age_seconds: { help: 'Time since the last verified restore. Absent when there is none.' },
+    // Prometheus reserves the label `job` for the scrape job.
     ringpost_backup_overdue: {
       help: '1 when a scheduled job (create or verify) is overdue, otherwise 0.',
-      label: 'job',
+      label: 'task',
     },
     ringpost_backup_failures: {
       help: 'Failures in a row of each scheduled job: create, verify or prune. It is 0 after a success.',
-      label: 'job',
+      label: 'task',
     },
   },
 } as const satisfies MetricTable;
