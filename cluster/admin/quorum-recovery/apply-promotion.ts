@@ -12,6 +12,7 @@
  */
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { repairedChannels, raisedChannels } from '../../../runtime/actor/channel-repair.ts';
+import { endedCuts } from '../../../runtime/actor/cut/recovery.ts';
 import { leapSteps, type ShardRows } from '../../../runtime/actor/leaps.ts';
 import { groupCount } from '../../../runtime/actor/shard.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -96,6 +97,7 @@ async function repairShards(
     await until(() => ends.every(([shard, index]) => host.committedIndex(shard) >= index));
   };
   await until(() => shards.every((shard) => host.serves(shard)));
+  await commit(endedCuts(store, shards));
   await commit(channels());
   for await (const step of leapSteps(kinds, store, shardCount, clock, new Set(shards))) await commit(step);
 }

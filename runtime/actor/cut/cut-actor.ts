@@ -50,7 +50,10 @@ export function cutActor(options: CutActorOptions): ActorKind<CutProtocol> {
 function claim(cut: ShardCut, { cutId, replaces }: CutCommand & { kind: 'claim' }, nowMs: number): Claimed {
   const { state } = cut;
   if (state.phase !== 'over') {
-    if (state.cutId !== cutId && state.cutId !== replaces) throw cutInUse(state.cutId);
+    if (state.cutId !== cutId && state.cutId !== replaces) {
+      // An unfinished attempt may belong to a job that is gone. It completes or expires within seconds.
+      throw cut.isPaused ? cutInterrupted(cut.shard.shard) : cutInUse(state.cutId);
+    }
     if (state.cutId === cutId && !cut.isPaused) return { attempt: state.attempt, isComplete: true };
   }
   // The time keeps the numbers increasing even if this shard loses its state in a quorum recovery.

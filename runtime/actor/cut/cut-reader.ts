@@ -114,12 +114,10 @@ export class CutReader {
   #merge(start: RowKey, live: LiveRows, found: Map<RowKey, Found>): RowKey {
     const { store, rows, attempt } = this.#o;
     const prefix = rows.imagePrefix(attempt, 'key');
-    const images = store.range({
-      start: boundBelow(prefix, start),
-      end: boundBelow(prefix, live.end),
-      limit: pageRowsMax,
-    });
     const keyOf = (image: StoredRow): RowKey => image.key.slice(prefix.length) as RowKey;
+    const images = store
+      .range({ ...imageBounds(prefix, start, live.end), limit: pageRowsMax })
+      .filter((image) => keyOf(image) < live.end);
     const end = images.length < pageRowsMax ? live.end : after(keyOf(images.at(-1)!));
     for (const { key, value } of live.rows) if (key < end) found.set(key, value);
     for (const image of images) found.set(keyOf(image), valueOf(this.#decode(image)));
@@ -183,10 +181,13 @@ export class CutReader {
 
 const valueOf = (image: BeforeImage | undefined): Found => (image === undefined ? 'corrupt' : image.value);
 
-/** Returns a bound for before-images that is equivalent to `key` and short enough for the store. */
-function boundBelow(prefix: RowKey, key: RowKey): RowKey {
-  const bound = `${prefix}${key}`;
-  return (bound.length <= keyBytesMax ? bound : after(bound.slice(0, keyBytesMax) as RowKey)) as RowKey;
+/** Returns bounds that the store accepts for the before-images of a key range. For a very long `end` they are too wide. */
+function imageBounds(prefix: RowKey, start: RowKey, end: RowKey): Range {
+  const [from, to] = [`${prefix}${start}`, `${prefix}${end}`];
+  return {
+    start: (from.length <= keyBytesMax ? from : after(from.slice(0, keyBytesMax) as RowKey)) as RowKey,
+    end: (to.length <= keyBytesMax ? to : `${prefix}\xff`) as RowKey,
+  };
 }
 
 /** Returns the next key that may belong to the shard, among the references of a body that has many. */

@@ -27,6 +27,10 @@ export interface CutState extends Attempt {
   readonly isIncomplete?: true;
 }
 
+export function endedState({ cutId, attempt }: Attempt, reason: EndReason): CutState {
+  return { cutId, attempt, phase: 'over', reason };
+}
+
 /** The value of a row at the mark. Null if the row did not exist. */
 export interface BeforeImage {
   readonly value: Uint8Array | null;

@@ -35,7 +35,7 @@ export class Cuts {
       return cut === undefined ? log.append(shard, writeSet) : cut.append(writeSet);
     });
     const index = new ReferenceIndex(store, () => [...this.#cuts.values()].filter((cut) => cut.state.phase === 'open'));
-    this.kind = cutActor({ store, index, cutOf: (actorKey) => this.#cutOf(actorKey) }) as ActorKind;
+    this.kind = cutActor({ store, index, cutOf: (actorKey) => this.#cutOf(actorKey) });
   }
 
   /** True while the shard must not take notices. */

@@ -12,7 +12,7 @@ import { decodeIfIntact } from '../damaged-rows.ts';
 import type { BodyHold, ShardLog, WriteSet } from '../log.ts';
 import type { ShardState } from '../shard-state.ts';
 import { BeforeImages, type Images } from './before-images.ts';
-import { CutRows, type CutState, type EndReason } from './cut-rows.ts';
+import { CutRows, type CutState, type EndReason, endedState } from './cut-rows.ts';
 import { ImageCleaner } from './image-cleaner.ts';
 import { leaseMs, pauseMsMax } from './protocol.ts';
 import type { HashPrefixes } from './reference-index.ts';
@@ -81,7 +81,7 @@ export class ShardCut {
   }
 
   end(reason: EndReason): void {
-    this.write(this.#ended(reason));
+    this.write(endedState(this.#state, reason));
   }
 
   /** Restarts the deadline of the current phase. */
@@ -142,15 +142,11 @@ export class ShardCut {
 
   /** Ends the cut in the same entry as a change for which it keeps no before-image. */
   #giveWay(writeSet: WriteSet, reason: EndReason): LogIndex {
-    const state = this.#ended(reason);
+    const state = endedState(this.#state, reason);
     const rows = [...writeSet.rows, this.rows.stateRow(state)];
     const index = this.#o.log.append(this.shard.shard, { ...writeSet, rows });
     this.#enter(state);
     return index;
-  }
-
-  #ended(reason: EndReason): CutState {
-    return { cutId: this.#state.cutId, attempt: this.#state.attempt, phase: 'over', reason };
   }
 
   #appendRows(rows: readonly StoreOp[]): LogIndex {
