@@ -9,6 +9,7 @@
  */
 import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
+import { cutActors } from '../../runtime/actor/cut/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
 import { keyParts, keyspace } from '../../runtime/store/keys.ts';
 import type { Machine } from './world/machine.ts';
@@ -36,6 +37,9 @@ export function misread(
 ): string | null {
   const earlier = machines.find(({ id, isEarlier }) => isEarlier && hasStarted(map, id));
   if (earlier === undefined) return null;
+  if (rows.some(({ key }) => key.startsWith(keyspace.state) && keyParts(key)[2] === cutActors.kind)) {
+    return `a backup cuts the shard, and ${earlier.id} would keep no before-images`;
+  }
   const slotted = rows.find(({ key }) => key.startsWith(keyspace.dedup) && !Number.isInteger(keyParts(key).at(-1)));
   return slotted === undefined
     ? null

@@ -6,8 +6,9 @@ import { SeedPool } from './seed-pool.ts';
 import { carryOut, catchRejections } from './seed-worker.ts';
 
 const failuresShownMax = 5;
-/** For so many seeds there is one promotion. */
-const seedsOfPromotion = 10;
+/** For this many seeds, one seed of each of these mixes is added. */
+const seedsPerAdded = 10;
+const addedProfiles = ['promotion', 'backup'] as const;
 const progressMs = 5_000;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -28,11 +29,14 @@ async function main(words: readonly string[]): Promise<number> {
   const { nodes, profile, forming } = options.given;
   if (nodes !== null || profile !== undefined || forming !== undefined) return await many(options);
   // On top and not among them, so that each seed stays what it is: planted bugs are caught by those.
-  const seeds = Math.ceil(options.seeds / seedsOfPromotion);
-  const promoted = await many({ ...options, seeds, given: { nodes, profile: 'promotion' } });
+  const seeds = Math.ceil(options.seeds / seedsPerAdded);
+  const broken: string[] = [];
+  for (const added of addedProfiles) {
+    if ((await many({ ...options, seeds, given: { nodes, profile: added } })) !== 0) broken.push(added);
+  }
   const drawn = await many(options);
-  if (promoted !== 0) print('sim: seeds of the mix "promotion" are broken, see above');
-  return Math.max(promoted, drawn);
+  for (const added of broken) print(`sim: seeds of the mix "${added}" are broken, see above`);
+  return broken.length > 0 ? 1 : drawn;
 }
 
 async function one({ given, without, isVerbose }: SimOptions, seed: number): Promise<number> {

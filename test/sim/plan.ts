@@ -84,9 +84,9 @@ export interface Mix {
 /**
  * Some seeds are of one kind, for bugs that need much of the same: of `quiet` ones little is asked, and nodes are back before
  * anybody misses them; in `elections` leaders and voters fall one after another; `long` ones show that shards come back while
- * faults go on. `promotion` is never drawn: it is a story of its own (`promotion/`).
+ * faults go on. `promotion` and `backup` are never drawn, and have their own folders.
  */
-export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion'] as const;
+export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion', 'backup'] as const;
 export type Profile = (typeof profiles)[number];
 
 /**
@@ -153,6 +153,8 @@ const checkpointRows: readonly CheckpointRows[] = [
 const manyNodesShare = 0.5;
 /** Of the seeds that have a map. */
 const upgradedPart = 0.2;
+/** How many times longer than usual the clients and faults of a mix run. */
+const lengths: Partial<Record<Profile, number>> = { long: 4, backup: 2 };
 
 export function drawPlan(seed: number, given: Given): Plan {
   const dice = new Dice(`seed ${seed}`).split('plan');
@@ -160,10 +162,9 @@ export function drawPlan(seed: number, given: Given): Plan {
   const profile = given.profile ?? drawProfile(dice.split('profile'));
   const isPromoted = profile === 'promotion';
   const count = given.nodes ?? drawn.pick(isPromoted ? promotedNodeCounts : nodeCounts);
-  const activeMs = Math.round(
-    dice.spread(2_000, 7_000) * (profile === 'long' ? 4 : 1) * (count > 3 ? manyNodesShare : 1),
-  );
-  const forming = count === 1 || isPromoted ? 'founded' : (given.forming ?? drawForming(dice.split('forming'), count));
+  const activeMs = Math.round(dice.spread(2_000, 7_000) * (lengths[profile] ?? 1) * (count > 3 ? manyNodesShare : 1));
+  const forming =
+    count === 1 || isPromoted ? 'founded' : (given.forming ?? drawForming(dice.split('forming'), count, profile));
   const witness = hasWitness(dice.split('witness'), forming, count) ? 2 : null;
   // Nobody is let in as a witness before all can bear it.
   const mayUpgrade = forming !== 'mapless' && ofProfile[profile] === null && witness === null;
@@ -204,9 +205,11 @@ function hasWitness(dice: Dice, forming: Forming, nodes: number): boolean {
   return (nodes === 3 || nodes === 4) && dice.chance(0.3);
 }
 
-function drawForming(dice: Dice, nodes: number): Forming {
+function drawForming(dice: Dice, nodes: number, profile: Profile): Forming {
   const luck = dice.fraction();
-  if ((nodes === 3 && luck < 0.2) || (nodes === 4 && luck < 0.35)) return 'mapless';
+  const isMapless = (nodes === 3 && luck < 0.2) || (nodes === 4 && luck < 0.35);
+  // A backup needs the features of the cluster map.
+  if (isMapless && profile !== 'backup') return 'mapless';
   return dice.chance(0.5) ? 'founded' : 'configured';
 }
 
@@ -250,12 +253,20 @@ function drawMix(dice: Dice, profile: Profile): Mix {
 }
 
 /** By how much clients are slower. */
-const slowdown: Readonly<Record<Profile, number>> = { usual: 1, quiet: 12, elections: 1, long: 4, promotion: 1 };
+const slowdown: Readonly<Record<Profile, number>> = {
+  usual: 1,
+  quiet: 12,
+  elections: 1,
+  long: 4,
+  promotion: 1,
+  backup: 1,
+};
 
 /** What there is in a seed of one kind, and how often at most; null: some of everything. */
 const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | null>> = {
   usual: null,
   long: null,
+  backup: null,
   quiet: { blink: 6 },
   elections: { lostVote: 4, nap: 3, powerLoss: 3, kill: 3, partial: 3, pause: 2 },
   promotion: { kill: 4, powerLoss: 3 },

@@ -4,6 +4,7 @@
  *     start, set up  ->  clients and faults  ->  heal, clients come to an end  ->  all at rest  ->  final check
  */
 import { OperationError } from '../../runtime/base/errors.ts';
+import { BackupRun } from './backup/backup-run.ts';
 import { Courier } from './clients/courier.ts';
 import { Edge } from './clients/edge.ts';
 import { ImapClient } from './clients/imap-client.ts';
@@ -74,6 +75,7 @@ class SeedRun {
   readonly #world: SimWorld;
   readonly #edges: Edge[] = [];
   readonly #remote: Remote;
+  readonly #backups: BackupRun | null;
   #isOver = false;
   /** Why it is not at rest yet. */
   #restless: string | null = null;
@@ -81,6 +83,7 @@ class SeedRun {
   constructor(world: SimWorld) {
     this.#world = world;
     this.#remote = new Remote(this.#world);
+    this.#backups = world.plan.profile === 'backup' ? new BackupRun(world) : null;
   }
 
   async toTheEnd(): Promise<void> {
@@ -104,6 +107,7 @@ class SeedRun {
     await this.#phase('rest', this.#rest(), restMsMax);
     this.#isOver = true;
     await this.#phase('the last check', checkAtTheEnd(world, this.#newEdge('check')), checkMsMax);
+    await this.#backups?.check();
   }
 
   get #isBroken(): boolean {
@@ -117,7 +121,8 @@ class SeedRun {
   #startClients(): Promise<unknown> {
     const world = this.#world;
     const { mix } = world.plan;
-    const isOver = (): boolean => world.isClosing;
+    // The load continues after the faults until a backup has been read under it.
+    const isOver = (): boolean => world.isClosing && this.#backups?.client.backups.length !== 0;
     const stories: Promise<void>[] = [];
     for (let i = 0; i < mix.smtpClients; i++) {
       stories.push(new SmtpClient(world, this.#newEdge(`smtp${i}`), `s${i}`).run(isOver));
@@ -131,6 +136,7 @@ class SeedRun {
     for (let i = 0; i < mix.readers; i++) {
       stories.push(new ProbeReader(world, this.#newEdge(`reader${i}`, true), `r${i}`).run(isOver));
     }
+    if (this.#backups !== null) stories.push(this.#backups.client.run());
     return Promise.all(stories);
   }
 

@@ -1,4 +1,4 @@
-/** The simulator's share of `npm test`: 100 fixed seeds and 12 promotions. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions and 8 backups. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -12,6 +12,7 @@ const fixedSeeds = 100;
 const freshSeeds = 20;
 /** In seed 26 the witness is ahead of the one node that is left. */
 const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
+const backupSeeds = 8;
 const storiesMax = 2;
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
@@ -50,5 +51,14 @@ void test('promote, cut off at each of its steps and repeated, ends in one gener
   const happened = batch.summary.lines().join('\n');
   const cuts = ['prepares', 'orders', 'carries out', 'notes it', 'closes'].map((moment) => `cut off: ${moment}`);
   for (const what of [...cuts, 'promotions of 1', 'promotions of 2', 'witnesses stopped', 'copies owed'])
+    assert.ok(happened.includes(what), `in none of these seeds: ${what}`);
+});
+
+void test('a backup of three nodes under load and faults restores every message accepted before it', async () => {
+  const batch = new Batch(pool, { nodes: 3, profile: 'backup' });
+  await batch.run(range(1, backupSeeds));
+  assert.equal(await stories(batch), '');
+  const happened = batch.summary.lines().join('\n');
+  for (const what of ['cuts made during faults', 'fault at mark', 'fault at read', 'notices in flight at a cut'])
     assert.ok(happened.includes(what), `in none of these seeds: ${what}`);
 });

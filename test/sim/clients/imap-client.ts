@@ -58,6 +58,7 @@ export class ImapClient {
         if (!(error instanceof OperationError)) throw error;
         this.#world.note(`imap ${this.#ledger.mailboxId} ${error.code}`);
       }
+      for (const watch of this.#world.mailboxWatchers) watch(this.#ledger.mailboxId);
     }
   }
 

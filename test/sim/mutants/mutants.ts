@@ -3,6 +3,7 @@
  * in the file, so an edit that is out of date says so.
  */
 import type { Given } from '../plan.ts';
+import { backupMutants } from './backup-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
@@ -388,4 +389,5 @@ export const mutants: readonly Mutant[] = [
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
+  ...backupMutants,
 ];

@@ -26,6 +26,7 @@ import { Dice } from './random.ts';
 import type { ClusterPlace, NodePlace, SimNode } from './sim-node.ts';
 import { nature, type Owner, Timeline } from './timeline.ts';
 import { Trace } from './trace.ts';
+import type { AppendedEntry } from './watched-log.ts';
 
 /** Room that must be left on the small disks of this world. */
 export const freeBytesMin = 512 * 1024;
@@ -61,6 +62,10 @@ export class SimWorld {
   turnedAway: (machine: Machine) => void = () => undefined;
   /** A node that leaves has stopped, and the others know that it has gone, or it goes on at its next start. */
   gone: (machine: Machine, isKnown: boolean) => void = () => undefined;
+  /** Called for each entry that a leader appends. */
+  appended: (node: SimNode, shard: ShardId, entry: AppendedEntry) => void = () => undefined;
+  /** Called each time the client of a mailbox has finished a command and updated its ledger. */
+  readonly mailboxWatchers: ((mailboxId: string) => void)[] = [];
   /** Another way to put a node together, which may take its time and says which oracle watches the node's logs. */
   assembling: ((machine: Machine, placeFor: (oracle: Oracle) => NodePlace) => Promise<SimNode>) | null = null;
 
@@ -154,6 +159,7 @@ export class SimWorld {
         appended: (shard, term, index, writeSet) => {
           if (life.isOver) return;
           oracle.shards.appended(machine.id, shard, term, index, writeSet);
+          if (machine.node !== null) this.appended(machine.node, shard, { term, index, writeSet });
           const wrong = misread(this, machine.node?.cluster.membership.map ?? null, writeSet);
           if (wrong !== null) oracle.fail(`shard ${shard}, entry ${index}: ${wrong}`);
         },

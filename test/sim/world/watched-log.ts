@@ -3,6 +3,12 @@ import type { Commit, Damage, RoleEvents, ShardLog, WriteSet } from '../../../ru
 import type { Copies } from '../../../runtime/actor/request.ts';
 import type { LogIndex, ShardId, Term } from '../../../runtime/base/ids.ts';
 
+export interface AppendedEntry {
+  readonly term: Term;
+  readonly index: LogIndex;
+  readonly writeSet: WriteSet;
+}
+
 export interface LogEvents {
   appended(shard: ShardId, term: Term, index: LogIndex, writeSet: WriteSet): void;
   committed(shard: ShardId, index: LogIndex): void;
