@@ -1,5 +1,5 @@
 /** What `mailbox undelete` and `mailbox restore` share: reading the current mailbox, selecting folders, and retrying. */
-import { OperationError } from '../../../../runtime/base/errors.ts';
+import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { foldName, parseFolderName } from '../../../mailbox/folder-names.ts';
@@ -45,7 +45,10 @@ export const isWithin = (name: string, selected: string | null): boolean =>
 
 export const pause = (cli: Cli, ms: number): Promise<void> => new Promise((wake) => cli.clock.after(ms, wake));
 
-/** Repeats a batch while a part of it has a transient error. What an earlier attempt added counts as added. */
+/**
+ * Repeats a batch while a part of it has a transient error. What an earlier attempt added counts as added.
+ * @throws {OperationError} a transient error that persists, such as a full disk, because all further batches would meet it too
+ */
 export async function sendWithRetries(
   cli: Cli,
   send: () => Promise<readonly RecoveryOutcome[]>,
@@ -55,7 +58,9 @@ export async function sendWithRetries(
     const isLast = attempt === attemptsMax;
     try {
       merged = (await send()).map((outcome, i) => (merged[i] === 'added' ? 'added' : outcome));
-      if (isLast || !merged.some((outcome) => typeof outcome !== 'string' && outcome.transient)) return merged;
+      const failure = merged.find((outcome): outcome is ErrorData => typeof outcome !== 'string' && outcome.transient);
+      if (failure === undefined) return merged;
+      throw new OperationError(failure);
     } catch (error) {
       if (isLast || !(error instanceof OperationError) || !error.transient) throw error;
     }
