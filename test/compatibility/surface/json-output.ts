@@ -140,6 +140,10 @@ export async function recordBackups(cli: JsonRecorder, scratch: string): Promise
   const [key, target] = [join(scratch, 'backup.key'), join(scratch, 'backups')];
   await cli.spawn('backup keygen', [key]);
   await cli.run('backup create', ['--to', target, '--key-file', key]);
+  await cli.run(`account remove ${ann} --yes`);
+  await cli.run(`mailbox restore ${ann}`, ['--from', target, '--key-file', key]);
+  await cli.run('set mailbox.keepDeleted 1d');
+  for (const verb of ['undelete', 'purge-deleted']) await cli.run(`mailbox ${verb} ${ann}`);
   for (const verb of ['list', 'prune']) await cli.run(`backup ${verb}`, ['--from', target, '--key-file', key]);
   await cli.run('backup verify', ['--from', target, '--key-file', key, '--scratch', scratch]);
   await cli.spawn('restore', ['--from', target, '--key-file', key, '--data', join(scratch, 'restored')]);
