@@ -10,6 +10,8 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
 import { processTree } from '../../drill/harness/processes.ts';
 import { until } from '../../drill/harness/wait.ts';
+import { formatKeyFile, generateKey } from '../../runtime/backup/repository/key-file.ts';
+import { systemRandom } from '../../runtime/base/random.ts';
 import type { BackupOverview } from '../../runtime/node/backup-port.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 
@@ -48,7 +50,7 @@ void test('the schedule reports a failure, recovers, and survives the loss of th
   await first.ask(['domain', 'add', 'example.org']);
   await first.ask(['account', 'add', ann]);
   await first.ask(['mailbox', 'import', ann, mailFile]);
-  equal((await first.cli(['backup', 'keygen', keyFile])).status, 0);
+  writeFileSync(keyFile, formatKeyFile(generateKey(systemRandom)), { mode: 0o600 });
   deepEqual((await overviewAt(first))?.isScheduled, false);
 
   for (const [name, value] of Object.entries(minio.options)) await set(`s3.${name}`, value);
