@@ -5,7 +5,7 @@
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { ErrorData } from '../../runtime/base/errors.ts';
 
-export { formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
+export { parseKeepPolicy } from './keep-policy.ts';
 
 /** A job that is not renewed for this long is given to another node. */
 export const leaseMs = 30_000;

@@ -1,5 +1,4 @@
 /** The schedule actor on a bench, with the production runners of several nodes, fake jobs and a fake clock. */
-import { setImmediate as turnOfLoop } from 'node:timers/promises';
 import { planOf, type Settings } from '../../../actors/backup/plan.ts';
 import type { Job, JobOutcome, ScheduleCommand } from '../../../actors/backup/protocol.ts';
 import { BackupRunner } from '../../../actors/backup/runner.ts';
@@ -14,6 +13,7 @@ import { FakeClock } from '../../support/fake-clock.ts';
 
 export const target = 's3://bucket/mail';
 const quiet = (): void => undefined;
+const turnOfLoop = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export class ScheduleWorld {
   readonly clock = new FakeClock();
