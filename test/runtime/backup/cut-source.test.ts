@@ -1,13 +1,13 @@
 /** The parts of `cutSource` that need no engine. `../actor/cut/` and `test/sim/backup/` test the cut itself. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { type CutCore, cutSource } from '../../../runtime/backup/cut-source.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { bodyReadBytesMax } from '../../../runtime/store/body-rows.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const unexpected = (): never => assert.fail('unexpected call');
+const nextTurn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
 function sourceOver(parts: Partial<CutCore>, clock = new FakeClock()) {
   const core = { shardCount: 4, ask: unexpected, query: unexpected, inspect: unexpected, readBody: unexpected };
@@ -21,7 +21,7 @@ void test('bodies come complete and in order, with a bounded number read ahead',
   const source = sourceOver({
     async readBody(hash, range) {
       readingMax = Math.max(readingMax, ++reading);
-      for (let turns = bodies.get(hash)!.length % 3; turns >= 0; turns--) await setImmediate();
+      for (let turns = bodies.get(hash)!.length % 3; turns >= 0; turns--) await nextTurn();
       reading--;
       return bodies.get(hash)!.subarray(range!.offset, range!.offset + range!.length);
     },
@@ -54,7 +54,7 @@ void test('no shard is touched while a node is too old for backups', async () =>
   const source = sourceOver({ inspect: () => Promise.reject(tryLater('featureOff', 'upgrade n2')) }, clock);
   const refusal = assert.rejects(source.begin('c'), { code: 'featureOff', transient: false, message: 'upgrade n2' });
   for (let second = 0; second < 10; second++) {
-    await setImmediate();
+    await nextTurn();
     clock.advance(1_000);
   }
   await refusal;

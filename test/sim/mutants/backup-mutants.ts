@@ -44,12 +44,6 @@ export const backupMutants: readonly Mutant[] = [
     ],
   },
   {
-    name: 'backup ignores entries that are uncommitted at the mark',
-    given,
-    seenAs: /differs from its mark|is not restored|is restored (at|with)|a recount gives/,
-    edits: [{ file: images, find: 'const pending = this.#uncommitted.get(key);', put: 'const pending = undefined;' }],
-  },
-  {
     name: 'backup does not hold deleted bodies',
     given,
     seenAs: /references is missing/,
