@@ -32,6 +32,8 @@ const v8Flags = [
   // The default of four GC and compiler threads competes with the node's own threads on a small machine.
   `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
 ];
+/** The backup commands stream buffers, and a large young generation would only keep dead ones longer. */
+const backupFlags = ['--max-semi-space-size=2'];
 /** glibc allocator settings (mallopt(3)). A value that is already in the environment takes precedence. */
 const mallocSettings = {
   // Each arena keeps the memory that it once used, and by default almost every thread gets its own.
@@ -53,7 +55,7 @@ const here = fileURLToPath(import.meta.url);
 
 const words = process.argv.slice(2);
 const command = words.find((word) => !word.startsWith('-'));
-const flags = nodeCommands.includes(command) ? v8Flags : [];
+const flags = nodeCommands.includes(command) ? v8Flags : command === 'backup' ? backupFlags : [];
 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);

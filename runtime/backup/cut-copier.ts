@@ -6,7 +6,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { type KeyPart, keyParts } from '../store/keys.ts';
-import { type RetryPolicy, retrying, Slots, type Throttle } from './pacing.ts';
+import { type RetryPolicy, retrying, type Throttle } from './pacing.ts';
+import { Limiter } from './repository/concurrency.ts';
 import type { BackupWriter } from './repository/protocol.ts';
 import type { BackupRow, BackupSource, RowPage, Section, SourceBody } from './source.ts';
 
@@ -40,7 +41,7 @@ export class CutCopier {
   /** Stops the other shards when one fails. */
   readonly #failure = new AbortController();
   readonly #retry: RetryPolicy;
-  readonly #bodyStreams = new Slots(bodyStreamsAtOnce);
+  readonly #bodyStreams = new Limiter(bodyStreamsAtOnce);
   /** Bodies that a shard is fetching or has found missing, with the owner of a reference. That shard's cut holds them meanwhile. */
   readonly #claimed = new Map<string, readonly KeyPart[]>();
   readonly #omitted: string[] = [];

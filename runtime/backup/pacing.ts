@@ -1,4 +1,4 @@
-/** How a backup job waits: for its rate limit, for a free slot, and before it repeats a call. */
+/** How a backup job waits: for its rate limit, and before it repeats a call. */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
 
@@ -42,28 +42,6 @@ export class Throttle {
     const nowMs = this.#clock.monotonicMs();
     this.#paidMs = Math.max(this.#paidMs, nowMs - creditMsMax) + (bytes * 1000) / this.#bytesPerSecond;
     if (this.#paidMs - nowMs >= delayMsMin) await pause(this.#clock, this.#paidMs - nowMs, signal);
-  }
-}
-
-/** Runs at most `count` tasks at once, in the order of their arrival. */
-export class Slots {
-  #free: number;
-  readonly #waiting: (() => void)[] = [];
-
-  constructor(count: number) {
-    this.#free = count;
-  }
-
-  async run(task: () => Promise<void>): Promise<void> {
-    if (this.#free > 0) this.#free--;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    try {
-      await task();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#free++;
-      else next();
-    }
   }
 }
 

@@ -31,5 +31,9 @@ export async function createKeyFile(path: string, key: BackupKey): Promise<void>
     await file.close();
   }
   const directory = await open(dirname(path), 'r');
-  await directory.sync().finally(() => directory.close());
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
 }

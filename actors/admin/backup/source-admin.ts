@@ -21,7 +21,7 @@ export interface BodyHead {
 
 const hashesMax = 4_096;
 /** Small bodies are sent together, because a write to the socket costs more than a copy. */
-const chunkBytes = 256 * 1024;
+const chunkBytes = 64 * 1024;
 
 const cutId = z.string().regex(/^[\w.:-]{1,80}$/);
 const shard = z.int().min(0);

@@ -1,7 +1,6 @@
 /** The backup job against a scripted source and writer, in virtual time. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type BackupEvent, createBackup, retryTimeoutMs } from '../../../runtime/backup/create.ts';
 import { shardsAtOnce } from '../../../runtime/backup/cut-copier.ts';
 import type { BackupSummary, BackupWriter } from '../../../runtime/backup/repository/protocol.ts';
@@ -14,6 +13,7 @@ const shardCount = 40;
 const bodyBytes = 100_000;
 const cluster = { clusterId: 'c', generation: 1, shardCount, replicas: 3, features: [] };
 const row = (key: RowKey): BackupRow => ({ key, value: new Uint8Array(1) });
+const nextTurn = () => new Promise<false>((resolve) => setImmediate(resolve, false));
 const gone = tryLater('nodeWentAway', 'gone');
 
 /** Each shard has two pages of rows, two bodies of its own, and one that all shards share. */
@@ -101,7 +101,7 @@ class World {
       () => true,
       () => true,
     );
-    while (!(await Promise.race([settled, nextTurn(false)]))) this.clock.advance(100);
+    while (!(await Promise.race([settled, nextTurn()]))) this.clock.advance(100);
     equal(this.clock.alarms, 0, 'no timer keeps the process alive');
     return running;
   }
