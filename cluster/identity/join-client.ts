@@ -15,6 +15,7 @@ import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import {
   type DataHeader,
   holdsNode,
+  requireNoUnfinishedRestore,
   makeDirectory,
   openDataDirectory,
   readDataHeader,
@@ -87,6 +88,7 @@ export interface Joined {
 export async function join(options: JoinOptions): Promise<Joined> {
   const { token, node, path } = parseOptions(options);
   const { clock, address, role = 'full' } = options;
+  requireNoUnfinishedRestore(path);
   if (holdsNode(path)) throw await heldBy(path, headerOf(path, clock), node, token.caHash);
   makeDirectory(path);
   const lock = lockDirectory(path);

@@ -91,6 +91,11 @@ export function openDataDirectory(options: DataDirectoryOptions): DataDirectory 
 /** Whether a node was made there, whatever became of it. Locks nothing and makes nothing. */
 export const holdsNode = (path: string): boolean => existsSync(join(path, headerName));
 
+/** @throws {OperationError} if `ringpost restore` began in this directory and did not finish */
+export function requireNoUnfinishedRestore(path: string): void {
+  if (existsSync(join(path, restoreMarkerName))) throw restoreUnfinished(path);
+}
+
 export class DataDirectory {
   readonly path: string;
   /** For `openLmdbStore`. */
@@ -129,7 +134,7 @@ export class DataDirectory {
 function readOrCreate(path: string, { clock, create, expect = {} }: DataDirectoryOptions): DataHeader {
   const headerPath = join(path, headerName);
   const storePath = join(path, storeName);
-  if (existsSync(join(path, restoreMarkerName))) throw restoreUnfinished(path);
+  requireNoUnfinishedRestore(path);
   const hasStore = existsSync(storePath);
   if (!existsSync(headerPath)) {
     if (hasStore) throw dataMissing(path, `${storeName} exists, but ${headerName} is missing`);

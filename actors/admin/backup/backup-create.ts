@@ -29,7 +29,7 @@ export async function runCreate(cli: Cli, input: Input): Promise<void> {
   const { isEncrypted } = repository;
   if (!isEncrypted) cli.note(notEncrypted);
   const progress = startProgress(cli.io, cli.clock, 'MiB read', input.flag('progress'));
-  const summary = await interruptible(cli, (signal) =>
+  const summary = await interruptible(cli, 'backup', (signal) =>
     createBackup({
       source: nodeSource(cli.node),
       repository,

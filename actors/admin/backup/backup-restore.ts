@@ -24,7 +24,7 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   restorer.check(order);
   const { repository, location: target } = await openTarget(cli, input, 'from', { usesNode: false });
   const knownGenerations = (await repository.list()).backups.map(({ cluster }) => cluster.generation);
-  const outcome = await interruptible(cli, async (signal): Promise<Outcome> => {
+  const outcome = await interruptible(cli, 'restore', async (signal): Promise<Outcome> => {
     const reader = await repository.read(input.option('backup'));
     try {
       const restored = await withProgress({ cli, input, signal }, 'restored', (progress) =>

@@ -35,14 +35,17 @@ interface Findings {
 
 export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
   const { repository, location: target } = await openTarget(cli, input, 'from');
-  const findings = await interruptible(cli, async (signal): Promise<Findings> => {
+  const findings = await interruptible(cli, 'verification', async (signal): Promise<Findings> => {
     const run = { cli, input, signal };
     const reader = await repository.read(input.option('backup'));
     const scratch = input.option('scratch') ?? (cli.io.environment.TMPDIR || defaultScratch);
     // The restore is first, so that a scratch directory without space is reported before the whole target is read.
-    const restored = await withScratch(scratch, (path) => testRestore(run, restorer, reader, path)).finally(() =>
-      reader.close(),
-    );
+    let restored: Findings;
+    try {
+      restored = await withScratch(scratch, (path) => testRestore(run, restorer, reader, path));
+    } finally {
+      await reader.close();
+    }
     const checked = await withProgress(run, 'checked at the target', (progress) => repository.check(progress));
     const isNew = ({ object }: ObjectDamage): boolean => !checked.some((each) => each.object === object);
     return { ...restored, damaged: [...checked, ...restored.damaged.filter(isNew)] };

@@ -26,10 +26,18 @@ export const keyFileExists = (path: string): OperationError =>
     fix: 'keep using this key, or choose another file name.',
   });
 
-export const interrupted = (signal: string): OperationError =>
+export type Interruptible = 'backup' | 'restore' | 'verification';
+
+const afterInterruption: Readonly<Record<Interruptible, string>> = {
+  backup: 'It reuses the message bodies that reached the target.',
+  restore: 'The data directory cannot be started until it has finished.',
+  verification: 'The backup is unchanged.',
+};
+
+export const interrupted = (work: Interruptible, signal: string): OperationError =>
   tryLater('backupInterrupted', {
-    problem: `The backup was stopped by ${signal} and does not exist yet.`,
-    fix: 'run the same command again. It reuses the message bodies that reached the target.',
+    problem: `The ${work} was stopped by ${signal} before it finished.`,
+    fix: `run the same command again. ${afterInterruption[work]}`,
   });
 
 export const incomplete = (id: string): OperationError =>

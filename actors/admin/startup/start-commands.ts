@@ -124,5 +124,7 @@ function noticesTo(io: CliIo): (text: string) => void {
 
 /** Imports the store lazily, because every command loads this file and most do not read the data directory. */
 async function holdsNode(dataDirectory: string): Promise<boolean> {
-  return (await import('../../../runtime/store/data-directory.ts')).holdsNode(dataDirectory);
+  const directories = await import('../../../runtime/store/data-directory.ts');
+  directories.requireNoUnfinishedRestore(dataDirectory);
+  return directories.holdsNode(dataDirectory);
 }

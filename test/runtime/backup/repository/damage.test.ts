@@ -15,7 +15,7 @@ const faults: Readonly<Record<string, (world: World, name: string) => unknown>> 
 };
 
 for (const key of [null, testKey]) {
-  test(`a check finds one flipped byte at any position ${key === null ? 'without' : 'with'} a key`, async () => {
+  void test(`a check finds one flipped byte at any position ${key === null ? 'without' : 'with'} a key`, async () => {
     const world = new World(key);
     const data = new Data(1);
     data.addMessage(0, Buffer.alloc(300));
@@ -36,7 +36,7 @@ for (const key of [null, testKey]) {
   });
 }
 
-test('a check also covers notes, locks and packs that no backup uses', async () => {
+void test('a check also covers notes, locks and packs that no backup uses', async () => {
   const world = new World();
   await world.backUp(Data.of(0, 1));
   await writeData(await (await world.open()).write(cluster), Data.of(10, 60));
@@ -52,7 +52,7 @@ test('a check also covers notes, locks and packs that no backup uses', async () 
 });
 
 for (const [fault, inflict] of Object.entries(faults)) {
-  test(`any object that is ${fault} is named, costs only its content, and is healed by the next backup`, async () => {
+  void test(`any object that is ${fault} is named, costs only its content, and is healed by the next backup`, async () => {
     const original = new World(testKey);
     const [older, newer] = [Data.of(0, 8), Data.of(0, 10)];
     const first = await original.backUp(older);
@@ -78,7 +78,7 @@ for (const [fault, inflict] of Object.entries(faults)) {
   });
 }
 
-test('without a check, a backup relies on no pack that is missing or truncated, and on no damaged row', async () => {
+void test('without a check, a backup relies on no pack that is missing or truncated, and on no damaged row', async () => {
   const original = new World();
   const data = Data.of(0, 16);
   await original.backUp(data);
@@ -91,7 +91,7 @@ test('without a check, a backup relies on no pack that is missing or truncated, 
   }
 });
 
-test('a body that a later backup stored again also completes the older backup', async () => {
+void test('a body that a later backup stored again also completes the older backup', async () => {
   const world = new World();
   const data = Data.of(0, 4);
   const { id } = await world.backUp(data);
@@ -102,7 +102,7 @@ test('a body that a later backup stored again also completes the older backup', 
   await world.assertRestores(id, data);
 });
 
-test('a backup is not saved if a pack that it relies on disappears meanwhile', async () => {
+void test('a backup is not saved if a pack that it relies on disappears meanwhile', async () => {
   for (const folder of ['packs/', 'rows/']) {
     const world = new World();
     const { id } = await world.backUp(Data.of(0, 4));
@@ -114,7 +114,7 @@ test('a backup is not saved if a pack that it relies on disappears meanwhile', a
   }
 });
 
-test('a damaged delta hides the rows that it changed, and only those of one base block', async () => {
+void test('a damaged delta hides the rows that it changed, and only those of one base block', async () => {
   const world = new World();
   const data = Data.of(0, 200);
   await world.backUp(data);
@@ -132,7 +132,7 @@ test('a damaged delta hides the rows that it changed, and only those of one base
   assert.ok(lostRows > 0 && lostRows <= 5);
 });
 
-test('a backup whose manifests are both damaged is named, and never replaced silently by an older one', async () => {
+void test('a backup whose manifests are both damaged is named, and never replaced silently by an older one', async () => {
   const world = new World();
   const older = await world.backUp(Data.of(0, 4));
   world.clock.advance(dayMs);
@@ -149,7 +149,7 @@ test('a backup whose manifests are both damaged is named, and never replaced sil
   assert.deepEqual(await world.check(), []);
 });
 
-test('bodies whose pack and index are both gone are reported', async () => {
+void test('bodies whose pack and index are both gone are reported', async () => {
   const world = new World();
   await world.backUp(Data.of(0, 4));
   for (const name of [...world.names('packs/'), ...world.names('index/')]) world.store.objects.delete(name);
@@ -157,7 +157,7 @@ test('bodies whose pack and index are both gone are reported', async () => {
   assert.deepEqual(await world.check(), ['packs/']);
 });
 
-test('an I/O error in one object is damage, but one of the whole target is an error', async () => {
+void test('an I/O error in one object is damage, but one of the whole target is an error', async () => {
   const world = new World();
   const data = Data.of(0, 10);
   await world.backUp(data);

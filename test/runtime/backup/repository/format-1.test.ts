@@ -10,7 +10,7 @@ import { Data, World } from './world.ts';
 const folder = join(import.meta.dirname, '../../../data/backup-format-1');
 
 for (const name of ['plain', 'encrypted']) {
-  test(`the ${name} target of format 1 can be read and continued`, async () => {
+  void test(`the ${name} target of format 1 can be read and continued`, async () => {
     const world = new World(name === 'plain' ? null : parseKeyFile(readFileSync(join(folder, 'test-key.txt')), 'key'));
     const stored = directoryStore(join(folder, name));
     for await (const object of stored.list('')) await world.store.put(object.name, (await stored.get(object.name))!);

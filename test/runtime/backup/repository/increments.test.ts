@@ -21,7 +21,7 @@ function deliver(data: Data, uid: number): void {
   put(['thread', hashOf(`thread ${uid}`).slice(0, 16)], uid);
 }
 
-test('a backup after 1 % new mail adds at most 5 %', async (context) => {
+void test('a backup after 1 % new mail adds at most 5 %', async (context) => {
   const world = new World(testKey, defaultPackSizes);
   const data = new Data(64);
   for (let uid = 0; uid < 2000; uid++) deliver(data, uid);
@@ -35,7 +35,7 @@ test('a backup after 1 % new mail adds at most 5 %', async (context) => {
   await world.assertRestores(null, data);
 });
 
-test('deltas do not grow without limit, because the base is replaced', async () => {
+void test('deltas do not grow without limit, because the base is replaced', async () => {
   const world = new World();
   await world.backUp(Data.of(0, 20));
   const firstBase = world.names('rows/');
@@ -48,7 +48,7 @@ test('deltas do not grow without limit, because the base is replaced', async () 
   assert.ok(firstBase.every((name) => !world.store.objects.has(name)));
 });
 
-test('several packs are uploaded at once, and the writer waits when the target is slow', async () => {
+void test('several packs are uploaded at once, and the writer waits when the target is slow', async () => {
   const world = new World();
   const gate = Promise.withResolvers<void>();
   let waiting = 0;

@@ -24,7 +24,7 @@ async function interruptEverywhere(
 }
 
 for (const isFirst of [true, false]) {
-  test(`${isFirst ? 'the first' : 'a later'} backup can be interrupted at every store call`, async () => {
+  void test(`${isFirst ? 'the first' : 'a later'} backup can be interrupted at every store call`, async () => {
     const original = new World(testKey);
     const [older, newer] = [Data.of(0, 4), Data.of(2, 14)];
     const first = isFirst ? null : await original.backUp(older);
@@ -44,7 +44,7 @@ for (const isFirst of [true, false]) {
   });
 }
 
-test('a prune can be interrupted at every store call', async () => {
+void test('a prune can be interrupted at every store call', async () => {
   const original = new World(testKey);
   const [older, newer] = [Data.of(0, 14), Data.of(10, 16)];
   const first = await original.backUp(older);
@@ -63,7 +63,7 @@ test('a prune can be interrupted at every store call', async () => {
   );
 });
 
-test('an aborted backup keeps its finished packs, and unlocks the target', async () => {
+void test('an aborted backup keeps its finished packs, and unlocks the target', async () => {
   const world = new World();
   const data = Data.of(0, 10);
   const writer = await (await world.open()).write(cluster);

@@ -9,22 +9,22 @@ function kept(times: readonly string[], keep: Partial<KeepPolicy>): string[] {
   return [...selectKept(backups, { ...onlyNewest, ...keep })].sort();
 }
 
-test('the newest backup is always kept', () => {
+void test('the newest backup is always kept', () => {
   assert.deepEqual(kept(['2026-01-02T00:00', '2026-01-01T00:00'], {}), ['2026-01-02T00:00']);
   assert.deepEqual(kept([], { daily: 3 }), []);
 });
 
-test('a day keeps its newest backup, and days without one do not count', () => {
+void test('a day keeps its newest backup, and days without one do not count', () => {
   const times = ['2025-01-01T12:00', '2025-06-01T00:00', '2025-06-01T23:59', '2026-01-01T00:00'];
   assert.deepEqual(kept(times, { daily: 2 }), times.slice(2));
 });
 
-test('a week runs from Monday to Sunday, also across the new year', () => {
+void test('a week runs from Monday to Sunday, also across the new year', () => {
   const times = ['2026-12-27T23:59', '2026-12-28T00:00', '2027-01-03T23:59', '2027-01-04T00:00'];
   assert.deepEqual(kept(times, { weekly: 3 }), [times[0], times[2], times[3]]);
 });
 
-test('pruning after every backup keeps the same backups as pruning once', () => {
+void test('pruning after every backup keeps the same backups as pruning once', () => {
   const keep = { daily: 3, weekly: 2, monthly: 3 };
   const times = Array.from({ length: 100 }, (_, day) =>
     new Date(Date.UTC(2026, 0) + day * dayMs).toISOString().slice(0, 16),

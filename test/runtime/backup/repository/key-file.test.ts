@@ -8,13 +8,13 @@ import { testKey } from './world.ts';
 const file = formatKeyFile(testKey);
 const line = file.split('\n')[1]!;
 
-test('generated keys differ, and survive their file', () => {
+void test('generated keys differ, and survive their file', () => {
   const key = generateKey(systemRandom);
   assert.notDeepEqual(key, generateKey(systemRandom));
   assert.deepEqual(parseKeyFile(Buffer.from(formatKeyFile(key)), 'key'), key);
 });
 
-test('a key file is read however it was saved', () => {
+void test('a key file is read however it was saved', () => {
   const variants = {
     crlf: file.replaceAll('\n', '\r\n'),
     cr: file.replaceAll('\n', '\r'),
@@ -32,7 +32,7 @@ test('a key file is read however it was saved', () => {
     assert.deepEqual(parseKeyFile(Buffer.from(saved), name), testKey);
 });
 
-test('anything else is refused without quoting it', () => {
+void test('anything else is refused without quoting it', () => {
   const others = ['', '# comment\n', 'a passphrase', line.slice(0, -1), line.slice(0, 40), `${line}0`, file + file];
   for (const other of [...others, line.replace('0a0b', '0b0a'), line.replace('0a0b', 'oa0b'), Buffer.from(testKey)]) {
     assert.throws(

@@ -11,16 +11,16 @@ import { cluster, Data, dayMs, intercepted, onlyNewest, readData, World } from '
 const locked = { code: 'backupLocked', transient: true };
 const data = Data.of(0, 4);
 
-test('of backups that start at once, exactly one proceeds', async () => {
+void test('of backups that start at once, exactly one proceeds', async () => {
   const world = new World();
   const repositories = await Promise.all([world.open(), world.open(), world.open()]);
   const results = await Promise.allSettled(repositories.map((repository) => repository.write(cluster)));
   const outcomes = results.map((result) => (result.status === 'fulfilled' ? 'started' : result.reason.code));
-  assert.deepEqual(outcomes.sort(), ['backupLocked', 'backupLocked', 'started']);
+  assert.deepEqual(outcomes.map(String).sort(), ['backupLocked', 'backupLocked', 'started']);
   await assert.rejects(world.backUp(data), locked);
 });
 
-test('a prune waits for a backup and for a reader, which run together', async () => {
+void test('a prune waits for a backup and for a reader, which run together', async () => {
   const world = new World();
   await world.backUp(data);
   const writer = await (await world.open()).write(cluster);
@@ -33,7 +33,7 @@ test('a prune waits for a backup and for a reader, which run together', async ()
   assert.equal((await world.prune()).removed.length, 1);
 });
 
-test('nothing starts during a prune', async () => {
+void test('nothing starts during a prune', async () => {
   const world = new World();
   await world.backUp(data);
   await world.backUp(data);
@@ -49,7 +49,7 @@ test('nothing starts during a prune', async () => {
   assert.equal(attempts, 1);
 });
 
-test('heartbeats keep a lock, whatever the clock of the other process says', async () => {
+void test('heartbeats keep a lock, whatever the clock of the other process says', async () => {
   const world = new World();
   const writer = await (await world.open({ clock: world.clock })).write(cluster);
   for (let step = 0; step < 10; step++) {
@@ -62,7 +62,7 @@ test('heartbeats keep a lock, whatever the clock of the other process says', asy
   assert.equal(world.clock.alarms, 0);
 });
 
-test('a lock is taken over when its heartbeats stop, or at once when its process is gone', async () => {
+void test('a lock is taken over when its heartbeats stop, or at once when its process is gone', async () => {
   const world = new World();
   const first = await (await world.open()).write(cluster);
   world.clock.advance(lockStaleAfterMs + 1);
@@ -75,7 +75,7 @@ test('a lock is taken over when its heartbeats stop, or at once when its process
   assert.deepEqual(await (await world.open()).list(), { backups: [], damaged: [] });
 });
 
-test('a process counts as gone only in the same PID namespace of the same host', () => {
+void test('a process counts as gone only in the same PID namespace of the same host', () => {
   const processes = systemProcesses();
   const ended = { ...processes.self, pid: spawnSync('true').pid };
   assert.equal(processes.isGone(ended), true);
@@ -115,7 +115,7 @@ async function pauseEverywhere(
   }
 }
 
-test('a backup that is paused at any call while a prune runs is complete or does not exist', async () => {
+void test('a backup that is paused at any call while a prune runs is complete or does not exist', async () => {
   const original = new World();
   const { id } = await original.backUp(data);
   const newer = Data.of(10, 20);
@@ -132,7 +132,7 @@ test('a backup that is paused at any call while a prune runs is complete or does
   assert.deepEqual(outcomes, new Set(['done', 'backupLockLost']));
 });
 
-test('a prune that is paused at any call deletes nothing that a later backup relies on', async () => {
+void test('a prune that is paused at any call deletes nothing that a later backup relies on', async () => {
   const original = new World();
   const returning = Data.of(0, 14);
   await original.backUp(returning);
@@ -152,7 +152,7 @@ const readOnly = (world: World, onRead: (name: string) => Promise<void> | void =
     return onRead(name);
   });
 
-test('a reader without write access follows bodies that a prune moves, and notices the removal of its backup', async () => {
+void test('a reader without write access follows bodies that a prune moves, and notices the removal of its backup', async () => {
   const world = new World();
   const [older, newer] = [Data.of(0, 14), Data.of(5, 9)];
   const first = await world.backUp(older);
@@ -165,7 +165,7 @@ test('a reader without write access follows bodies that a prune moves, and notic
   await assert.rejects(readData(removed, older), { code: 'backupNotFound' });
 });
 
-test('a check without write access does not report the work of a prune as damage', async () => {
+void test('a check without write access does not report the work of a prune as damage', async () => {
   const world = new World();
   await world.backUp(Data.of(10, 14));
   await world.backUp(data);

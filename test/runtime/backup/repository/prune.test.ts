@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cluster, Data, dayMs, onlyNewest, tinySizes, World } from './world.ts';
 
-test('a prune removes what the policy does not keep, as its dry run predicts', async () => {
+void test('a prune removes what the policy does not keep, as its dry run predicts', async () => {
   const world = new World();
   const ids: string[] = [];
   const dataOf = (day: number): Data => Data.of(10 * day, 10 * day + 25);
@@ -25,7 +25,7 @@ test('a prune removes what the policy does not keep, as its dry run predicts', a
   assert.ok(![...dataOf(0).bodies.keys()].some((hash) => writer.hasBody(hash)));
 });
 
-test('a prune merges many small packs', async () => {
+void test('a prune merges many small packs', async () => {
   const world = new World(null, { ...tinySizes, bodyPackBytes: 10_000 });
   for (let end = 1; end <= 20; end++) await world.backUp(Data.of(0, end));
   await world.prune();
@@ -33,7 +33,7 @@ test('a prune merges many small packs', async () => {
   await world.assertRestores(null, Data.of(0, 20));
 });
 
-test('a prune keeps the bodies of references that it cannot read', async () => {
+void test('a prune keeps the bodies of references that it cannot read', async () => {
   const original = new World();
   const data = Data.of(0, 30);
   await original.backUp(data);
@@ -45,7 +45,7 @@ test('a prune keeps the bodies of references that it cannot read', async () => {
   }
 });
 
-test('of two copies of a body, a prune keeps the intact one', async () => {
+void test('of two copies of a body, a prune keeps the intact one', async () => {
   const world = new World();
   const data = Data.of(0, 4);
   await world.backUp(data);
@@ -60,7 +60,7 @@ test('of two copies of a body, a prune keeps the intact one', async () => {
   await world.assertRestores(null, data);
 });
 
-test('a prune keeps a damaged pack that holds the only copy of a body', async () => {
+void test('a prune keeps a damaged pack that holds the only copy of a body', async () => {
   const world = new World();
   await world.backUp(Data.of(0, 7));
   await world.backUp(Data.of(5, 7));
@@ -71,7 +71,7 @@ test('a prune keeps a damaged pack that holds the only copy of a body', async ()
   await world.assertRestores(null, Data.of(5, 7));
 });
 
-test('a prune keeps a pack without a readable index while bodies are unaccounted for', async () => {
+void test('a prune keeps a pack without a readable index while bodies are unaccounted for', async () => {
   const world = new World();
   await world.backUp(Data.of(0, 4));
   const names = [...world.names('packs/'), ...world.names('index/')];

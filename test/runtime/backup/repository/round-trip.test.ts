@@ -6,7 +6,7 @@ import { rowKey } from '../../../../runtime/store/keys.ts';
 import { cluster, Data, dayMs, hashOf, noise, pagesOf, testKey, World, writeData } from './world.ts';
 
 for (const key of [null, testKey]) {
-  test(`restores bodies of any size ${key === null ? 'without' : 'with'} a key`, async () => {
+  void test(`restores bodies of any size ${key === null ? 'without' : 'with'} a key`, async () => {
     const world = new World(key);
     const data = new Data();
     const sizes = [0, 1, 255, 256, 257, 100, 512, 699, 5000, 3];
@@ -21,7 +21,7 @@ for (const key of [null, testKey]) {
   });
 }
 
-test('restores a body that is larger than a pack, and a row that is larger than a block', async () => {
+void test('restores a body that is larger than a pack, and a row that is larger than a block', async () => {
   const world = new World(testKey, defaultPackSizes);
   const data = Data.of(0, 3);
   data.addMessage(3, Buffer.alloc(20_000_000, noise('large', 70_001)));
@@ -30,7 +30,7 @@ test('restores a body that is larger than a pack, and a row that is larger than 
   await world.assertRestores(null, data);
 });
 
-test('every backup of a changing set of rows restores exactly', async () => {
+void test('every backup of a changing set of rows restores exactly', async () => {
   const state = fc.dictionary(fc.nat(40).map(String), fc.nat(2), { size: 'medium' });
   await fc.assert(
     fc.asyncProperty(fc.array(state, { minLength: 2, maxLength: 5 }), async (states) => {
@@ -49,7 +49,7 @@ test('every backup of a changing set of rows restores exactly', async () => {
   );
 });
 
-test('shards can be written at the same time, and a section again after a failure', async () => {
+void test('shards can be written at the same time, and a section again after a failure', async () => {
   const world = new World();
   const data = Data.of(0, 40);
   const writer = await (await world.open()).write(cluster);
@@ -63,7 +63,7 @@ test('shards can be written at the same time, and a section again after a failur
   await world.assertRestores(null, data);
 });
 
-test('a body that is requested twice is yielded once', async () => {
+void test('a body that is requested twice is yielded once', async () => {
   const world = new World();
   const data = Data.of(0, 2);
   await world.backUp(data);
@@ -74,13 +74,13 @@ test('a body that is requested twice is yielded once', async () => {
   assert.deepEqual(read, hashes);
 });
 
-test('a body that does not match its hash is refused', async () => {
+void test('a body that does not match its hash is refused', async () => {
   const writer = await (await new World().open()).write(cluster);
   await assert.rejects(writer.writeBody(hashOf('right'), Buffer.from('wrong')), { code: 'backupBodyCorrupt' });
   assert.equal(writer.hasBody(hashOf('right')), false);
 });
 
-test('a body that the cluster could not supply is reported as lost, but is no damage of the target', async () => {
+void test('a body that the cluster could not supply is reported as lost, but is no damage of the target', async () => {
   const world = new World();
   const partial = Data.of(0, 3);
   const [hash] = partial.bodies.keys();
@@ -90,7 +90,7 @@ test('a body that the cluster could not supply is reported as lost, but is no da
   assert.deepEqual(await world.check(), []);
 });
 
-test('IDs keep the order of the backups when the clock is set back', async () => {
+void test('IDs keep the order of the backups when the clock is set back', async () => {
   const world = new World();
   const first = await world.backUp(Data.of(0, 1));
   world.clock.jump(-dayMs);
@@ -98,7 +98,7 @@ test('IDs keep the order of the backups when the clock is set back', async () =>
   assert.deepEqual(await world.ids(), [first.id, second.id]);
 });
 
-test('an encrypted target reveals no address, body or body hash', async () => {
+void test('an encrypted target reveals no address, body or body hash', async () => {
   const data = Data.of(0, 1);
   const [[hash, body]] = [...data.bodies] as [[string, Uint8Array]];
   const secrets = [Buffer.from('example.com'), Buffer.from(hash, 'base64url'), Buffer.from(body)];

@@ -9,7 +9,7 @@ import { cluster, Data, onlyNewest, testKey, World } from './world.ts';
 const data = Data.of(0, 10);
 
 for (const descriptor of ['intact', 'missing', 'damaged']) {
-  test(`the wrong key or cluster is refused when the descriptor is ${descriptor}`, async () => {
+  void test(`the wrong key or cluster is refused when the descriptor is ${descriptor}`, async () => {
     const [encrypted, plain] = [new World(testKey), new World()];
     for (const world of [encrypted, plain]) {
       await world.backUp(data);
@@ -25,7 +25,7 @@ for (const descriptor of ['intact', 'missing', 'damaged']) {
   });
 }
 
-test('of two clusters that claim an empty target at once, one is refused', async () => {
+void test('of two clusters that claim an empty target at once, one is refused', async () => {
   const world = new World();
   const [first, second] = [await world.open(), await world.open()];
   const won = first.write(cluster);
@@ -33,14 +33,14 @@ test('of two clusters that claim an empty target at once, one is refused', async
   await won;
 });
 
-test('a restored cluster continues to use the target', async () => {
+void test('a restored cluster continues to use the target', async () => {
   const world = new World();
   await world.backUp(data);
   const writer = await (await world.open()).write({ ...cluster, generation: 2 });
   assert.ok([...data.bodies.keys()].every((body) => writer.hasBody(body)));
 });
 
-test('a target with other files is refused, but files added to a real target are left alone', async () => {
+void test('a target with other files is refused, but files added to a real target are left alone', async () => {
   const world = new World();
   await world.store.put('backups/photos.tar', Buffer.from('photos'));
   await assert.rejects(world.open(), { code: 'backupTargetForeign' });
@@ -53,7 +53,7 @@ test('a target with other files is refused, but files added to a real target are
   assert.ok(world.store.objects.has('packs/README'));
 });
 
-test('an empty target is refused by everything but a backup, and stays empty', async () => {
+void test('an empty target is refused by everything but a backup, and stays empty', async () => {
   const world = new World();
   const repository = await world.open();
   const code = 'backupTargetEmpty';
@@ -64,14 +64,14 @@ test('an empty target is refused by everything but a backup, and stays empty', a
   assert.deepEqual(world.names(''), []);
 });
 
-test('a newer format is refused', async () => {
+void test('a newer format is refused', async () => {
   const world = new World();
   const line = JSON.stringify({ format: 2 });
   await world.store.put('ringpost-backup', Buffer.from(`${line}\n${hash('sha256', line, 'hex')}\n`));
   await assert.rejects(world.open(), { code: 'backupFormatNewer' });
 });
 
-test('an unknown backup ID is refused', async () => {
+void test('an unknown backup ID is refused', async () => {
   const world = new World();
   await world.backUp(data);
   for (const id of ['20260101-000000-aaaaaa', '', '../ringpost-backup']) {
@@ -80,7 +80,7 @@ test('an unknown backup ID is refused', async () => {
   assert.deepEqual(world.names('locks/'), []);
 });
 
-test('a read-only target can be listed, read and checked', async () => {
+void test('a read-only target can be listed, read and checked', async () => {
   const world = new World(testKey);
   const { id } = await world.backUp(data);
   world.store.before = (operation) => {
@@ -97,7 +97,7 @@ test('a read-only target can be listed, read and checked', async () => {
   assert.match(damage!.problem, /write access/);
 });
 
-test('a full target fails the backup, keeps the older ones, and can be pruned', async () => {
+void test('a full target fails the backup, keeps the older ones, and can be pruned', async () => {
   const world = new World();
   const old = await world.backUp(Data.of(100, 130));
   const kept = await world.backUp(data);
