@@ -63,6 +63,18 @@ void test('a prune can be interrupted at every store call', async () => {
   );
 });
 
+void test('a prune keeps a pack whose replacement could not be written', async () => {
+  const world = new World(testKey);
+  const newer = Data.of(10, 16);
+  await world.backUp(Data.of(0, 14));
+  const { id } = await world.backUp(newer);
+  world.store.before = (operation, name) => {
+    if (operation === 'put' && name.startsWith('packs/')) throw directoryMissing('memory', 'memory');
+  };
+  await assert.rejects(world.prune(), { code: 'targetMissing' });
+  await world.assertRestores(id, newer);
+});
+
 void test('an aborted backup keeps its finished packs, and unlocks the target', async () => {
   const world = new World();
   const data = Data.of(0, 10);
