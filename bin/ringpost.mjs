@@ -67,7 +67,9 @@ async function runHere() {
   // The options only apply at startup, so the process replaces itself, keeping its PID and streams. Without `execve` the node
   // runs with the defaults.
   if (flags.some((flag) => !process.execArgv.includes(flag)) && typeof process.execve === 'function') {
-    const line = [process.execPath, ...process.execArgv, ...flags, here, ...words];
+    // A scheduled job must start through its own launcher again, or it would outlive a killed node.
+    const script = process.argv[1] === join(dirname(here), 'scheduled-job.mjs') ? process.argv[1] : here;
+    const line = [process.execPath, ...process.execArgv, ...flags, script, ...words];
     process.execve(process.execPath, line, environment());
   }
   enableCompileCache();

@@ -95,7 +95,8 @@ async function expectKeptOverItsEnd(t: TestContext, node: RingpostNode): Promise
   const client = await helloTo(node);
   const accepted: number[] = [];
   let outcome = 'accepted';
-  for (let n = 1; outcome === 'accepted' && n < 500; n++) {
+  // strace counts per thread, and the syncs are spread over the 16 threads of the pool.
+  for (let n = 1; outcome === 'accepted' && n < 1_000; n++) {
     const delivery = await deliver(client, { from: '', to: [ann] }, numbered(n));
     outcome = delivery.outcome;
     if (outcome === 'accepted') accepted.push(n);
