@@ -258,7 +258,7 @@ export class MessageSender {
 
   /** A connection that carried mail before was closed in between, as servers do; a new one failed: another place. */
   #goElsewhere(session: Session, results: readonly RecipientResult[]): void {
-    // Others may have been refused before it ended, each for a reason of his own.
+    // Some recipients may have been deferred for other reasons before the session ended.
     const { code, enhanced, text } = results.filter(isDeferred).find((each) => each.code === 0 || each.code === 421)!;
     if (session.mailsEnded === 0) this.#dialer?.dialer.pass({ code, enhanced, text });
     session.end({ code: 0, enhanced, text });

@@ -8,12 +8,13 @@ import { expectReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ImapClient } from '../load/imap/client.ts';
-import { benchAddress, benchAddresses, benchPassword } from '../load/recipients.ts';
+import { benchAddress, benchPassword } from '../load/recipients.ts';
 import { median } from '../measure/medians.ts';
 import type { RunningServer } from '../peers/server.ts';
 import type { Report } from '../report.ts';
 import type { Settings } from '../settings.ts';
 import { targets } from '../targets.ts';
+import { clusterLoad } from './cluster-load.ts';
 import { alternate, medianRound, type Round, runRound } from './round.ts';
 import type { Scenario } from './scenario.ts';
 import { serverLabel, withServer } from './servers.ts';
@@ -52,13 +53,8 @@ async function roundWith(clientCount: number, server: RunningServer, settings: S
   const sending = runRound(
     { ...server, settle: () => Promise.resolve(0) },
     {
+      ...clusterLoad(settings),
       sessions: settings.sessions[0] ?? 4,
-      sizeBytes: (settings.sizesKib[0] ?? 10) * 1024,
-      mode: settings.modes[0] ?? 'open',
-      seconds: settings.seconds,
-      warmupSeconds: settings.warmupSeconds,
-      recipients: benchAddresses(settings.recipients),
-      pick: settings.pick,
       perSecond: messagesPerSecond,
     },
   ).finally(() => {

@@ -22,6 +22,7 @@ let lastJob: Promise<unknown> = Promise.resolve();
 function compressInTurn(piece: Buffer, dictionary: Buffer): Promise<Buffer> {
   const options = { windowBits, memLevel: 5, dictionary, finishFlush: constants.Z_SYNC_FLUSH };
   const job = lastJob.then(() => deflate(piece, options));
+  // The caller receives a failure through `job`. It must not fail the jobs of other connections.
   lastJob = job.catch(() => undefined);
   return job;
 }
