@@ -9,6 +9,7 @@ import { acmeSettings } from './certificates/settings.ts';
 import { relaySettings } from './courier/settings.ts';
 import { domainSettings, queueSettings } from './delivery-domain/settings.ts';
 import { ownStsSettings } from './dns/own-sts-policy.ts';
+import { selfServiceSettings } from './edge/http/self-service/settings.ts';
 import { smtpSettings } from './edge/smtp/settings.ts';
 import { authenticationSettings } from './inspect/authentication/settings.ts';
 import { scannerSettings } from './inspect/scanners/settings.ts';
@@ -31,6 +32,7 @@ export const settingsTable: SettingTable = {
   ...scannerSettings,
   ...filterSettings,
   ...accountSettings,
+  ...selfServiceSettings,
   ...sendLimitSettings,
   ...forwardSettings,
   ...relaySettings,

@@ -1,0 +1,37 @@
+/** Cluster-wide settings of the self-service pages. */
+import { choice, domainOrNone, permission, type SettingKind, type SettingTable } from '../../../setting-kinds.ts';
+
+const domainsMax = 100;
+
+/** Stored as domain names separated by spaces. */
+const domainList: SettingKind = {
+  what: `up to ${domainsMax} domain names, separated by spaces or commas, or none`,
+  canonical(text) {
+    const domains = text.split(/[\s,]+/).map((word) => domainOrNone.canonical(word));
+    const distinct = new Set(domains.filter((domain) => domain !== ''));
+    return distinct.has(null) || distinct.size > domainsMax ? null : [...distinct].join(' ');
+  },
+};
+
+export const selfServiceSettings: SettingTable = {
+  'selfService.enabled': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does: 'Whether users can manage their own accounts at /account. Turning it off keeps what they have set up.',
+    permission,
+  },
+  'selfService.forwards': {
+    is: choice('anywhere', 'internal', 'none'),
+    byDefault: 'anywhere',
+    does:
+      'Where users may forward mail from /account, also in filters. With internal, only to hosted domains and those in ' +
+      'selfService.forwardDomains. Existing forwards, and scripts that are uploaded with ManageSieve, are not affected.',
+    permission,
+  },
+  'selfService.forwardDomains': {
+    is: domainList,
+    byDefault: '',
+    does: 'Outside domains to which users may still forward when selfService.forwards is internal. Subdomains are not included.',
+    permission,
+  },
+};
