@@ -80,6 +80,8 @@ export interface MailboxSummary {
   /** 0: no limit. */
   readonly quotaBytes: number;
   readonly highestModSeq: ModSeq;
+  /** The addresses that deliver to the mailbox. Present for `withAddresses`, unless an older node leads the shard. */
+  readonly addresses?: readonly string[];
 }
 
 /** An entry of the change feed: the last change of a message, or its removal. */
@@ -243,7 +245,7 @@ interface Progress {
 export type MailboxQuery =
   | SyncQuery
   | FilterQuery
-  | { readonly kind: 'summary' }
+  | { readonly kind: 'summary'; readonly withAddresses?: true }
   | { readonly kind: 'folders' }
   /** Messages of a folder in UID order, behind `afterUid`; however large their rows are: `messagesBehind` asks better. */
   | { readonly kind: 'messages'; readonly folderId: FolderId; readonly afterUid: Uid; readonly limit: number }

@@ -3,6 +3,7 @@ import type { ActorRow, View } from '../../runtime/actor/actor.ts';
 import { rowBytes, rowsAsked } from './bulk.ts';
 import { findFolder, fullNames } from './folder-names.ts';
 import type { Folder, FolderId, MailboxAnswers, MailboxQuery, Message, Uid } from './protocol.ts';
+import { addressesMax } from './quota.ts';
 import {
   type FeedRow,
   type FolderRow,
@@ -23,13 +24,15 @@ const foldersMax = 10_000;
 const messagesAnsweredMax = 500;
 const bytesAnsweredMax = 1024 * 1024;
 
-export function summary(view: View): MailboxAnswers['summary'] {
+export function summary(view: View, { withAddresses }: Query<'summary'>): MailboxAnswers['summary'] {
   const head = view.get<HeadRow>(headKey);
   if (head === undefined || head.isPurging) {
     return { exists: false, accountId: null, messages: 0, usedBytes: 0, quotaBytes: 0, highestModSeq: 0 };
   }
   const { accountId, messages, usedBytes, quotaBytes, modSeq } = head;
-  return { exists: true, accountId, messages, usedBytes, quotaBytes, highestModSeq: modSeq };
+  const facts = { exists: true, accountId, messages, usedBytes, quotaBytes, highestModSeq: modSeq };
+  if (withAddresses !== true) return facts;
+  return { ...facts, addresses: view.range({ prefix: ['a'], limit: addressesMax }).map(({ key }) => String(key[1])) };
 }
 
 /** INBOX first, the others by name. */

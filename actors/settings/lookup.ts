@@ -69,10 +69,33 @@ export function settingWarning(key: string, typed: string): string | null {
   return warning === null ? null : `${key.trim()}: ${warning}`;
 }
 
+export interface SettingDescription {
+  readonly does: string;
+  /** The allowed values, as in "an integer from 1 to 100". */
+  readonly allowed: string;
+  /** The default with its unit. Null for a per-domain setting, which has none. */
+  readonly defaultText: string | null;
+  readonly isSecret: boolean;
+}
+
+/** Returns null for a setting that this version does not know. */
+export function describeSetting(key: string): SettingDescription | null {
+  const known = knownOrNull(key);
+  if (known === null) return null;
+  return {
+    does: (known.pattern ?? settingsTable[known.key])?.does ?? '',
+    allowed: known.is.what,
+    defaultText: known.pattern === null ? formatSetting(key, known.byDefault) : null,
+    isSecret: known.is.isSecret === true,
+  };
+}
+
+const kindOf = (key: string): SettingKind | null => knownOrNull(key)?.is ?? null;
+
 /** A node of a later version may report settings that this version does not know. */
-function kindOf(key: string): SettingKind | null {
+function knownOrNull(key: string): KnownSetting | null {
   try {
-    return settingOf(key).is;
+    return settingOf(key);
   } catch (error) {
     if (error instanceof OperationError) return null;
     throw error;
