@@ -1,16 +1,20 @@
 /** The context of the admin endpoints for mail: what every endpoint gets, plus passwords, keys and facts about this node. */
-import type { ZodType, input as InputOf } from 'zod';
+import type { ZodType, input as InputOf, output as OutputOf } from 'zod';
 import {
   type AdminRow,
   adminRow as endpoint,
   type EndpointContext,
   type EndpointDefinition,
 } from '../../runtime/cli/admin-row.ts';
+import type { Access } from '../access/access.ts';
+import type { Caller } from '../access/caller.ts';
 import type { AlertService } from '../alerts/service.ts';
 import type { KeyPair, KeyPairKind } from '../dkim/key-pair.ts';
 import type { ClientService } from '../edge/client-services.ts';
 
 export interface AdminContext extends EndpointContext {
+  /** The party that sent the request, with its rights. */
+  readonly caller: Caller;
   /** The name of this node in messages. */
   readonly hostname: string;
   /** Returns an argon2id hash in PHC string form. Only a few run at a time. */
@@ -29,9 +33,11 @@ export interface AdminContext extends EndpointContext {
   readonly alerts?: AlertService;
 }
 
-/** Declares an admin endpoint that runs with an `AdminContext`. */
+/** Declares an admin endpoint that runs with an `AdminContext`. Without `access`, here or in `access/rules/`, only the socket reaches it. */
 export function adminRow<Schema extends ZodType, Answer>(
-  definition: EndpointDefinition<Schema, Answer, AdminContext>,
+  definition: EndpointDefinition<Schema, Answer, AdminContext> & {
+    readonly access?: Access<NoInfer<OutputOf<Schema>>, NoInfer<Answer>>;
+  },
 ): AdminRow<InputOf<Schema>, Answer, AdminContext> {
-  return endpoint(definition);
+  return Object.assign(endpoint(definition), { access: definition.access });
 }

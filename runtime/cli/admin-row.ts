@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import { badArguments } from './codes.ts';
 
-/** noun.right: a role will be a list of these. `run` is for what happens on the machine itself. */
+/** noun.right. The catalogue is `actors/access/permissions.ts`. `run` is for what happens on the machine itself. */
 export type Permission = `${string}.${'read' | 'write' | 'run'}`;
 
 /** What every endpoint may use. A subsystem can extend it. Endpoints get nothing else, so tests can fake each part. */
@@ -33,9 +33,15 @@ export interface AdminRow<Input = unknown, Answer = unknown, Context extends End
   readonly transfer: Transfer;
   /** For the compiler only. */
   readonly input?: Input;
+  /** The schema of the arguments. */
+  readonly schema: ZodType;
+  /** Validates the arguments. @throws {OperationError} `badArguments` */
+  parse(args: unknown): unknown;
+  /** Runs the endpoint with the result of `parse`. */
+  run(context: Context, parsed: unknown, upload: Uint8Array): Promise<Answer>;
   /**
-   * Checks the arguments, then does it.
-   * @throws {OperationError} `badArguments`, or what the row refuses with
+   * Calls `parse`, then `run`. It checks no permission: a request from outside goes through `actors/access/invoke.ts`.
+   * @throws {OperationError} `badArguments`, or the errors of the endpoint
    */
   handle(context: Context, args: unknown, upload: Uint8Array): Promise<Answer>;
 }
@@ -53,20 +59,22 @@ export function adminRow<Schema extends ZodType, Answer, Context extends Endpoin
   definition: EndpointDefinition<Schema, Answer, Context>,
 ): AdminRow<InputOf<Schema>, Answer, Context> {
   const { name, permission, summary, transfer = 'json', args: schema } = definition;
+  const parse = (args: unknown): OutputOf<Schema> => {
+    const parsed = schema.safeParse(args);
+    if (parsed.success) return parsed.data;
+    const [issue] = parsed.error.issues;
+    const where = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `;
+    throw badArguments(name.replaceAll('-', ' '), `${where}${issue?.message ?? 'arguments are missing'}`);
+  };
   return {
     name,
     permission,
     summary,
     transfer,
-    // `async`, so that a refusal of the arguments is a rejection like any other.
-    async handle(context, args, upload) {
-      const parsed = schema.safeParse(args);
-      if (!parsed.success) {
-        const [issue] = parsed.error.issues;
-        const where = issue === undefined || issue.path.length === 0 ? '' : `${issue.path.join('.')}: `;
-        throw badArguments(name.replaceAll('-', ' '), `${where}${issue?.message ?? 'arguments are missing'}`);
-      }
-      return await definition.run(context, parsed.data, upload);
-    },
+    schema,
+    parse,
+    run: (context, parsed, upload) => definition.run(context, parsed as OutputOf<Schema>, upload),
+    // `async`, so that invalid arguments cause a rejection like any other error.
+    handle: async (context, args, upload) => await definition.run(context, parse(args), upload),
   };
 }

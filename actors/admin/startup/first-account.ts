@@ -1,4 +1,5 @@
 /** Runs admin steps on the core thread. Only `quickstart` and `setup` load this file and its cryptography. */
+import { localCaller } from '../../access/caller.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { clientServicesOf } from '../../edge/client-services.ts';
@@ -31,6 +32,7 @@ export async function createFirstAccount(
 export function localContext(core: CoreApi, config: MailConfig, command: string): AdminContext {
   return {
     core,
+    caller: localCaller,
     principal: { kind: 'operator', id: command },
     clock: systemClock,
     random: systemRandom,

@@ -8,15 +8,16 @@
 import type { Server } from 'node:http';
 import { createAdaptorServer } from '@hono/node-server';
 import { type Context, Hono } from 'hono';
-import type { Principal } from '../../../runtime/actor/actor.ts';
 import { errorData, type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { listenPrivately } from './private-socket.ts';
 import { readBody } from './request-body.ts';
 import { closeServer } from './server-close.ts';
+import { localCaller } from '../../access/caller.ts';
+import { invoke, type NodeContext } from '../../access/invoke.ts';
 import type { AdminContext } from '../../admin/admin-context.ts';
-import type { AdminRow, Permission } from '../../../runtime/cli/admin-row.ts';
+import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 
-export interface AdminCommands extends Omit<AdminContext, 'principal'> {
+export interface AdminCommands extends NodeContext {
   readonly rows: readonly AdminRow[];
 }
 
@@ -57,26 +58,16 @@ export async function startAdminApi(options: AdminApiOptions): Promise<AdminApi>
   };
 }
 
-/** Whoever can open the socket owns the data; later doors (TLS) will name others, with roles. */
-const localOperator: Principal = { kind: 'operator', id: 'local' };
-
-/** The one place where a permission is looked at. */
-function mayUse(principal: Principal, _permission: Permission): boolean {
-  return principal.kind === 'operator' && principal.id === localOperator.id;
-}
-
 type Bug = AdminApiOptions['bug'];
 
 async function answer(c: Context, { rows, ...context }: AdminCommands, bug: Bug): Promise<Response> {
-  const principal = localOperator;
   const row = rows.find(({ name }) => name === c.req.param('name'));
   if (row === undefined) return errorResponse(c, unknownCommand(c.req.path));
-  if (!mayUse(principal, row.permission)) return errorResponse(c, notAllowed(row));
   try {
     const isUpload = row.transfer === 'upload';
     const body = await readBody(c.req.raw, isUpload ? uploadBytesMax : argumentBytesMax);
     const text = isUpload ? (c.req.query('arguments') ?? '{}') : Buffer.from(body).toString('utf8');
-    const result = await row.handle({ ...context, principal }, parseJson(text), isUpload ? body : new Uint8Array(0));
+    const result = await invoke(row, localCaller, context, parseJson(text), isUpload ? body : new Uint8Array(0));
     if (row.transfer !== 'download') return c.json(result ?? null);
     const pieces = (result as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
     // What fails before the first piece is an error like any other.
@@ -119,12 +110,6 @@ const unknownCommand = (path: string): OperationError =>
   refused('unknownCommand', {
     problem: `This node has no admin endpoint ${path}.`,
     fix: 'use a ringpost command of the same version as the node.',
-  });
-
-const notAllowed = (row: AdminRow): OperationError =>
-  refused('notAllowed', {
-    problem: `${row.name} requires the permission ${row.permission}.`,
-    fix: 'ask an operator who has that permission.',
   });
 
 function errorResponse(c: Context, error: unknown): Response {

@@ -6,6 +6,7 @@ import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { localCaller } from '../../../actors/access/caller.ts';
 import { adminRows } from '../../../actors/admin/admin-rows.ts';
 import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
@@ -96,6 +97,7 @@ export async function adminWorld(
   });
   const context: AdminContext = {
     core: failing,
+    caller: localCaller,
     principal: { kind: 'operator', id: 'test' },
     clock: systemClock,
     random: systemRandom,

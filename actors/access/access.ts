@@ -1,0 +1,40 @@
+/** The access declaration of an admin endpoint: what `invoke` must know about it beyond its permission. */
+import type { AdminContext } from '../admin/admin-context.ts';
+import type { KnownPermission } from './permissions.ts';
+
+/** A permission that applies to some arguments only. */
+export interface ConditionalPermission<Args> {
+  readonly permission: KnownPermission;
+  when(args: Args): boolean;
+}
+
+/** A message to the user whose mail an operator could reach through the request. */
+export interface UserNotice {
+  /** Any address of the account. An address without a mailbox gets no notice. */
+  readonly address: string;
+  /** Completes "The operator NAME asked to …". */
+  readonly act: string;
+}
+
+export interface Access<Args = unknown, Answer = unknown> {
+  /**
+   * How the endpoint treats a caller that is limited to domains.
+   * - `cluster`: it is closed to that caller.
+   * - `named`: `domains` must return at least one domain, and all of them must be the caller's.
+   * - `filtered`: the endpoint or `limit` leaves out what belongs to other domains. What `domains` returns must be the caller's.
+   */
+  readonly scope: 'cluster' | 'named' | 'filtered';
+  /** Returns the normalised domains that the request concerns. The audit record carries them too. */
+  domains?(args: Args, context: AdminContext): readonly string[] | Promise<readonly string[]>;
+  /** Replaces the endpoint's permission, as for a setter that only shows a value when it gets none. */
+  readonly instead?: ConditionalPermission<Args>;
+  /** Needed in addition. */
+  readonly also?: readonly ConditionalPermission<Args>[];
+  /** Returns the notices that are delivered before the request runs. */
+  notices?(args: Args, context: AdminContext): readonly UserNotice[] | Promise<readonly UserNotice[]>;
+  /** Removes from the answer what `context.caller` may not see. It is not called for the local socket. */
+  limit?(answer: Answer, context: AdminContext, args: Args): Answer | Promise<Answer>;
+}
+
+/** For an endpoint that concerns the whole cluster. */
+export const clusterWide = { scope: 'cluster' } as const;
