@@ -9,6 +9,7 @@ import { addresses } from './address/protocol.ts';
 import { deliveryDomains } from './delivery-domain/protocol.ts';
 import { localDomains } from './local-domain/protocol.ts';
 import { mailboxes } from './mailbox/protocol.ts';
+import { clusterOperators } from './operators/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 
 type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
@@ -41,5 +42,7 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
       'setRetention',
     ),
   ],
+  // Access must be revocable at any time.
+  [clusterOperators.kind, only('update', 'remove', 'revokeTokens', 'removeRole')],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
 ]);

@@ -11,6 +11,7 @@ import { greylist } from './greylist/greylist.ts';
 import { localDomain } from './local-domain/local-domain.ts';
 import { loginFailuresKind } from './login-failures/login-failures.ts';
 import { mailbox } from './mailbox/mailbox.ts';
+import { operatorsKind } from './operators/operators.ts';
 import { refusalLog } from './refusal-log/refusal-log.ts';
 import { reportArchive } from './report-archive/report-archive.ts';
 import { reportOutboxKind } from './report-outbox/report-outbox.ts';
@@ -32,6 +33,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     localDomain,
     loginFailuresKind,
     mailbox,
+    operatorsKind,
     refusalLog,
     reportArchive,
     reportOutboxKind,

@@ -49,6 +49,8 @@ export const feature = {
   srs: 'srs',
   /** Actors that older nodes lack keep what the spam filter learns (`actors/spam-lessons/`, `spam-model/`, `correspondents/`). */
   spamLearning: 'spamLearning',
+  /** Operators, sessions and the audit log are kept by actors (`actors/operators/` and others) that older nodes lack. */
+  accessControl: 'accessControl',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];
