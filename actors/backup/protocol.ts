@@ -82,6 +82,18 @@ export interface ScheduleState {
   readonly progress: Progress | null;
 }
 
+/** A finished job, manual or scheduled. Only the schedule reports failures and prunes. */
+export interface Run {
+  readonly job: Job;
+  readonly target: string;
+  /** The backup that was created or verified. */
+  readonly backupId: string | null;
+  /** Null if the command did not report its start. */
+  readonly startedMs: number | null;
+  readonly finishedMs: number;
+  readonly error: ErrorData | null;
+}
+
 export type JobOutcome =
   /** `backupId` is the backup that the job created or verified. */
   | { readonly kind: 'done'; readonly backupId: string }
@@ -107,7 +119,8 @@ export interface ScheduleAnswers {
   claim: Lease | null;
   renew: boolean;
   finish: null;
-  state: { readonly state: ScheduleState; readonly nowMs: number };
+  /** `runs` has the latest runs, newest first. An older leader neither records nor returns them. */
+  state: { readonly state: ScheduleState; readonly nowMs: number; readonly runs?: readonly Run[] };
 }
 
 export interface ScheduleProtocol {

@@ -13,6 +13,7 @@ import {
   type Lease,
   leaseMs,
   type Progress,
+  type Run,
   type ScheduleAnswers,
   type ScheduleCommand,
   type ScheduleProtocol,
@@ -22,21 +23,31 @@ import {
 import { dueMs, jobs, progressUnder, recordFor } from './timetable.ts';
 
 const stateKey = ['state'];
+const runsKey = ['runs'];
 const targetsMax = 8;
+const runsMax = 30;
 
 const stateOf = (view: View): ScheduleState =>
   view.get<ScheduleState>(stateKey) ?? { backups: [], verifies: [], progress: null };
+
+const runsOf = (view: View): readonly Run[] => view.get<readonly Run[]>(runsKey) ?? [];
+
+function addRun(turn: Turn, run: Omit<Run, 'finishedMs'>): void {
+  turn.put(runsKey, [{ ...run, finishedMs: turn.nowMs }, ...runsOf(turn)].slice(0, runsMax));
+}
 
 const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
   // A time in the future, from a machine with a wrong clock, would suspend the schedule.
   recordBackup(turn, { backup }) {
     const startedMs = Math.min(backup.startedMs, turn.nowMs);
     turn.put(stateKey, withBackup(stateOf(turn), { ...backup, startedMs, finishedMs: turn.nowMs }));
+    addRun(turn, { job: 'create', target: backup.target, backupId: backup.id, startedMs, error: null });
     return null;
   },
 
   recordVerify(turn, { verify }) {
     turn.put(stateKey, withVerify(stateOf(turn), { ...verify, finishedMs: turn.nowMs }));
+    addRun(turn, { job: 'verify', target: verify.target, backupId: verify.id, startedMs: null, error: null });
     return null;
   },
 
@@ -70,7 +81,10 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
     if (state.progress?.lease?.id !== id) return null;
     const { lease } = state.progress;
     const progress = { ...state.progress, lease: null };
+    const run = { job: lease.job, target: progress.target, startedMs: lease.startedMs };
+    if (outcome.kind === 'failed') addRun(turn, { ...run, backupId: null, error: outcome.error });
     if (outcome.kind === 'done') {
+      if (!hasRecorded(state, progress, lease)) addRun(turn, { ...run, backupId: outcome.backupId || null, error: null });
       turn.put(stateKey, withSuccess(state, progress, lease, outcome.backupId, turn.nowMs));
     } else {
       const next = outcome.kind === 'failed' ? withFailure(progress, lease, outcome.error, turn.nowMs) : progress;
@@ -81,7 +95,7 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 };
 
 const queries: CommandTable<View, ScheduleProtocol['query'], ScheduleAnswers> = {
-  state: (view) => ({ state: stateOf(view), nowMs: view.nowMs }),
+  state: (view) => ({ state: stateOf(view), nowMs: view.nowMs, runs: runsOf(view) }),
 };
 
 export const schedule: ActorKind<ScheduleProtocol> = {
