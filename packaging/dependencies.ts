@@ -2,30 +2,27 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { refused } from '../runtime/base/errors.ts';
-import { filesIn, readSource, repositoryRoot } from './tree.ts';
+import { licenceOf } from './licence-policy.ts';
+import { type LockEntry, lockedPackages } from './lock-file.ts';
+import { filesIn, repositoryRoot } from './tree.ts';
 
 export interface Dependency {
   /** Relative to the repository, such as `node_modules/lmdb`. */
   readonly path: string;
   readonly name: string;
   readonly version: string;
-  /** As the package declares it. Null if it declares none. */
+  /** An SPDX expression. Null if the licence is unknown. */
   readonly licence: string | null;
+  /** The digest of the package's archive, as the lock file has it. */
+  readonly integrity: string | null;
   readonly author: string | null;
   /** Relative to `path`, without nested packages. */
   readonly files: readonly string[];
 }
 
-interface LockEntry {
-  readonly version: string;
-  readonly dev?: boolean;
-  readonly optional?: boolean;
-}
-
 interface Manifest {
   readonly name: string;
   readonly version: string;
-  readonly license?: string;
   readonly author?: string | { readonly name: string };
 }
 
@@ -34,9 +31,8 @@ export const nodePackage = `node-${process.platform}-${process.arch}`;
 
 /** @throws {OperationError} `dependenciesOutdated` */
 export function productionDependencies(): Dependency[] {
-  const lock = JSON.parse(readSource('package-lock.json')) as { packages: Record<string, LockEntry> };
-  const dependencies = Object.entries(lock.packages)
-    .filter(([path, entry]) => path !== '' && entry.dev !== true)
+  const dependencies = lockedPackages()
+    .filter(([, entry]) => entry.dev !== true)
     // Most optional packages are binaries for other platforms.
     .filter(([path, entry]) => entry.optional !== true || existsSync(join(repositoryRoot, path, 'package.json')))
     .map(([path, entry]) => readDependency(path, entry));
@@ -47,16 +43,15 @@ export function productionDependencies(): Dependency[] {
 function readDependency(path: string, locked: LockEntry): Dependency {
   const directory = join(repositoryRoot, path);
   if (!existsSync(join(directory, 'package.json'))) throw outdated(`${path} is not installed`);
-  const { name, version, license, author } = JSON.parse(
-    readFileSync(join(directory, 'package.json'), 'utf8'),
-  ) as Manifest;
+  const { name, version, author } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
   if (version.replace(/^v/, '') !== locked.version)
     throw outdated(`${path} has version ${version}, and package-lock.json has ${locked.version}`);
   return {
     path,
     name,
     version: locked.version,
-    licence: license ?? null,
+    licence: licenceOf(path, locked),
+    integrity: locked.integrity ?? null,
     author: (typeof author === 'string' ? author : author?.name) || null,
     files: filesIn(directory).filter((file) => !file.startsWith('node_modules/')),
   };

@@ -9,6 +9,7 @@ import { delimiter, join } from 'node:path';
 /** Tool -> Debian package. `.ci/run` installs all of these. */
 const packageOf = {
   'bsd-mailx': 'bsd-mailx',
+  chromium: 'chromium',
   clamd: 'clamav-daemon',
   curl: 'curl',
   doveadm: 'dovecot-core',
@@ -23,6 +24,7 @@ const packageOf = {
   man: 'man-db',
   mbsync: 'isync',
   mutt: 'mutt',
+  oathtool: 'oathtool',
   opendkim: 'opendkim',
   'opendkim-testmsg': 'opendkim-tools',
   pebble: 'pebble',

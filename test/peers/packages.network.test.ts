@@ -116,6 +116,7 @@ async function documentsCommands(system: Container): Promise<void> {
   for (const part of [/^lmdb \d/m, /OpenLDAP Public License/, /Copyright Node\.js contributors/])
     assert.match(copyright, part);
   await system.run('test ! -e /usr/lib/ringpost/node_modules/typescript; test -e /etc/fail2ban/filter.d/ringpost.conf');
+  assert.match(await system.run('cat /usr/share/ringpost/sbom.cdx.json'), /"purl": "pkg:npm\/lmdb@\d/);
   await system.run('cd /usr/share/ringpost/monitoring; ls ringpost.rules.yml prometheus.yml grafana-dashboard.json');
 }
 
