@@ -54,7 +54,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,5 for cluster-scaling)
   --recipients 100          distinct recipients; --pick round-robin|uniform
   --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox
-  --accounts 100000         accounts-scale, restart, rebalance (1000): accounts
+  --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts
   --connections 10000       idle-connections, imap-idle (2000)
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes

@@ -2,11 +2,13 @@
 import type { AdminRow } from '../../runtime/cli/admin-row.ts';
 import { accountAdmin } from './account/account-admin.ts';
 import { accountLimitAdmin } from './account/account-limit.ts';
+import { accountSearchAdmin } from './account/account-search.ts';
 import { accountSetAdmin } from './account/account-set.ts';
 import { addressAdmin } from './address/address-admin.ts';
 import { alertsAdmin } from './alerts/alerts-admin.ts';
 import { scheduleAdmin } from './backup/schedule-admin.ts';
 import { backupAdmin } from './backup/backup-admin.ts';
+import { backupStatus } from './backup/backup-status.ts';
 import { certificateAdmin } from './certificate/certificate-admin.ts';
 import { reportsAdmin } from './reports/reports-admin.ts';
 import { deadLettersAdmin } from './status/dead-letters.ts';
@@ -23,6 +25,7 @@ import { queueAdmin } from './queue/queue-admin.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
 import { settingsAdmin } from './settings/settings.ts';
+import { settingsDescribe } from './settings/settings-describe.ts';
 import { setupAdmin } from './setup/setup-admin.ts';
 import { spamAdmin } from './spam/spam-admin.ts';
 import { accountVacationAdmin } from './sieve/account-vacation.ts';
@@ -41,6 +44,7 @@ export const adminRows: readonly AdminRow[] = [
   ...alertsAdmin,
   ...statsAdmin,
   ...settingsAdmin,
+  settingsDescribe,
   ...setupAdmin,
   ...domainAdmin,
   ...dkimAdmin,
@@ -48,6 +52,7 @@ export const adminRows: readonly AdminRow[] = [
   ...dnsAdmin,
   ...doctorAdmin,
   ...accountAdmin,
+  ...accountSearchAdmin,
   ...accountSetAdmin,
   ...accountLimitAdmin,
   ...accountVacationAdmin,
@@ -71,6 +76,7 @@ export const adminRows: readonly AdminRow[] = [
   ...reportsAdmin,
   ...deadLettersAdmin,
   ...backupAdmin,
+  backupStatus,
   ...storeAdmin,
   ...scheduleAdmin,
 ];

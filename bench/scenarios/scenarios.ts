@@ -1,4 +1,5 @@
 /** The table of scenarios. To add one: a file here, and a row. */
+import { accountLists } from './account-lists.ts';
 import { accountsScale } from './accounts-scale.ts';
 import { backup } from './backup.ts';
 import { clusterIdle } from './cluster-idle.ts';
@@ -25,6 +26,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['smtp-out', smtpOut],
   ['mailbox-scale', mailboxScale],
   ['accounts-scale', accountsScale],
+  ['account-lists', accountLists],
   ['imap', imap],
   ['imap-large', imapLarge],
   ['imap-idle', imapIdle],

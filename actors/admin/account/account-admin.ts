@@ -97,7 +97,7 @@ interface AccountEntry {
   readonly mailboxId: string | null;
 }
 
-async function listedAccount(context: AdminContext, entry: AccountEntry): Promise<ListedAccount> {
+export async function listedAccount(context: AdminContext, entry: AccountEntry): Promise<ListedAccount> {
   const accountId = entry.accountId ?? '';
   const [facts, credentials, summary, target] = await Promise.all([
     query(context, accounts.ref(accountId), { kind: 'facts' }),

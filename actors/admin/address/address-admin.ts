@@ -146,7 +146,7 @@ export const addressList = adminRow({
   },
 });
 
-async function listedAddress(context: AdminContext, text: string): Promise<ListedAddress> {
+export async function listedAddress(context: AdminContext, text: string): Promise<ListedAddress> {
   const target = await targetOf(context, parseAddress(text));
   const row = { address: text, targets: [], keptBy: null };
   if (target === null) return { ...row, type: 'unfinished' };

@@ -206,3 +206,22 @@ void test('backup settings are stored in one spelling, and mistakes are refused'
     throws(() => parseSetting(`backup.${name}`, text), { code: 'badSetting' }, `${name} ${text}`);
   }
 });
+
+void test('the latest runs are listed once each, with manual backups and failures', async () => {
+  const world = new ScheduleWorld();
+  const runs = () => world.bench.query({ kind: 'state' }).runs ?? [];
+  world.outcomes.verify = failed;
+  await world.pass(5_000);
+  // The command of a scheduled job records its own success before the job ends.
+  recordManual(world, target);
+  await world.pass(40_000);
+  deepEqual(
+    runs().map(({ job, error }) => [job, error?.code]),
+    [
+      ['verify', failed.error.code],
+      ['create', undefined],
+    ],
+  );
+  for (let count = 0; count < 40; count++) recordManual(world, '/elsewhere');
+  equal(runs().length, 30);
+});

@@ -1,0 +1,21 @@
+/** The endpoint behind the backup page of the console: the state of the schedule, and the latest runs. */
+import { z } from 'zod';
+import { backupPort } from '../../../runtime/node/backup-port.ts';
+import { clusterWide } from '../../access/access.ts';
+import { backupSchedule } from '../../backup/protocol.ts';
+import { adminRow } from '../admin-context.ts';
+import { ifUnknown, query } from '../directory.ts';
+
+export const backupStatus = adminRow({
+  name: 'backup-status',
+  permission: 'backup.read',
+  summary: 'Show the backup schedule and its latest runs',
+  args: z.strictObject({}),
+  access: clusterWide,
+  async run(context) {
+    const status = (await backupPort.status.call(context.core).catch(ifUnknown)) ?? null;
+    // Without a summary the schedule is unreachable, or some node does not know its actor.
+    const runs = status?.summary == null ? [] : (await query(context, backupSchedule, { kind: 'state' })).runs;
+    return { status, runs: runs ?? [] };
+  },
+});

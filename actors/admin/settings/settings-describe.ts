@@ -1,0 +1,38 @@
+/** The endpoint behind the settings page of the console: every setting with its value, help text and default. */
+import { z } from 'zod';
+import { clusterWide } from '../../access/access.ts';
+import { clusterSettings, describeSetting, formatSetting, type SettingDescription } from '../../settings/protocol.ts';
+import { adminRow } from '../admin-context.ts';
+import { query } from '../directory.ts';
+
+export interface DescribedSetting extends SettingDescription {
+  readonly key: string;
+  /** The value with its unit, in a form that `settings-set` accepts. A secret is `set` or empty. */
+  readonly text: string;
+  readonly isDefault: boolean;
+}
+
+const ofLaterVersion: SettingDescription = {
+  does: 'This setting belongs to a later version of Ringpost.',
+  allowed: 'a value that the later version accepts',
+  defaultText: null,
+  isSecret: false,
+};
+
+export const settingsDescribe = adminRow({
+  name: 'settings-describe',
+  permission: 'settings.read',
+  summary: 'List the cluster settings with their help texts',
+  args: z.strictObject({}),
+  access: clusterWide,
+  async run(context) {
+    const [all, patterns] = await Promise.all([
+      query(context, clusterSettings, { kind: 'all' }),
+      query(context, clusterSettings, { kind: 'patterns' }),
+    ]);
+    const settings = Object.entries(all).map(([key, { value, isDefault }]): DescribedSetting => {
+      return { key, text: formatSetting(key, value), isDefault, ...(describeSetting(key) ?? ofLaterVersion) };
+    });
+    return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns };
+  },
+});
