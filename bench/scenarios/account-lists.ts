@@ -35,7 +35,7 @@ async function timeMs(socketPath: string, endpoint: string, args: unknown): Prom
 
 export const accountLists: Scenario = {
   what: 'time to page through and search --accounts accounts on one node',
-  defaults: {},
+  defaults: { sessions: [], sizesKib: [], modes: [] },
   run(settings, progress) {
     progress(`creating ${settings.accounts} accounts`);
     return withServer({ ...settings, nodes: [1] }, 'ringpost', settings.accounts, async (server) => {
