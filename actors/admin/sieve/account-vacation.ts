@@ -18,7 +18,7 @@ const time = z
   .max(Date.UTC(10_000, 0, 1))
   .nullable();
 
-const notice = z.strictObject({
+export const vacationNotice = z.strictObject({
   subject: z.string().trim().min(1).max(300).nullable(),
   text: z.string().trim().min(1).max(textCharactersMax),
   fromMs: time,
@@ -26,7 +26,7 @@ const notice = z.strictObject({
   days: z.int().min(1).max(365),
 });
 
-interface VacationState {
+export interface VacationState {
   readonly address: string;
   readonly state: 'off' | 'scheduled' | 'on' | 'ended';
   readonly vacation:
@@ -34,12 +34,12 @@ interface VacationState {
     | null;
 }
 
-const accountVacation = adminRow({
+export const accountVacation = adminRow({
   name: 'account-vacation',
   permission: 'account.write',
   summary: 'Show, set or end the vacation reply of an account',
   /** Null ends it. Without `vacation`, nothing changes. */
-  args: z.strictObject({ address: z.string(), vacation: notice.nullable().optional() }),
+  args: z.strictObject({ address: z.string(), vacation: vacationNotice.nullable().optional() }),
   async run(context, { address: text, vacation }): Promise<VacationState> {
     const { address, store } = await storeOf(context, text);
     const nowMs = context.clock.nowMs();
