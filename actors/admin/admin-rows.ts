@@ -22,6 +22,7 @@ import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
 import { mailboxRecoveryAdmin } from './mailbox/recovery/recovery-cli.ts';
 import { mailboxSyncAdmin } from './mailbox/sync/sync-admin.ts';
 import { queueAdmin } from './queue/queue-admin.ts';
+import { queueChange } from './queue/queue-change.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
 import { settingsAdmin } from './settings/settings.ts';
@@ -68,6 +69,7 @@ export const adminRows: readonly AdminRow[] = [
   ...sendAdmin,
   ...queueAdmin,
   ...queueControlAdmin,
+  queueChange,
   ...spamAdmin,
   ...traceAdmin,
   ...mailSearchAdmin,

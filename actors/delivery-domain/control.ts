@@ -33,7 +33,8 @@ const actions: Readonly<Record<Control['action'], Changes>> = {
     rests(item) || (item.state.state === 'held' && !isDropped(item))
       ? { state: 'held', dueMs: null, droppedUntilMs: queue.turn.nowMs + dropHoldMs }
       : null,
-  undrop: (queue, item) => (isDropped(item) ? { ...dueNow(queue), droppedUntilMs: null } : null),
+  undrop: (queue, item, { staysHeld = false }) =>
+    isDropped(item) ? { ...(staysHeld ? {} : dueNow(queue)), droppedUntilMs: null } : null,
   reroute: (_, item, { route = null }) => (item.state.route === route ? null : { route }),
 };
 

@@ -214,6 +214,8 @@ export type DeliveryDomainCommand =
       readonly preview: boolean;
       /** For `reroute`: `host:port`, or null for back to the domain's own. */
       readonly route?: string | null;
+      /** For `undrop`: the item is held instead of due. An older leader ignores this. */
+      readonly staysHeld?: boolean;
       readonly progress?: { readonly after: ItemId; readonly count: number };
     };
 

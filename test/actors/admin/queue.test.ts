@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
+import type { Caller } from '../../../actors/access/caller.ts';
+import { queueList } from '../../../actors/admin/queue/queue-admin.ts';
+import { queueChange } from '../../../actors/admin/queue/queue-change.ts';
 import { deliveryDomains, type DeliveryPolicy } from '../../../actors/delivery-domain/protocol.ts';
 import type { OutgoingMessage } from '../../../actors/mail/outgoing.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
@@ -352,4 +355,42 @@ void test('queue drop: of a mail whose story is known in part, nothing is droppe
   } finally {
     await world.stop();
   }
+});
+
+void test('queue-change touches only the listed entries of the caller, and restores a held entry as held', async (t) => {
+  const world = await adminWorld();
+  t.after(() => world.stop());
+  for (const sender of ['a@one.example', 'b@one.example', 'c@two.example'])
+    await enqueue(world, { domain: 'far.example', sender });
+  await world.json(['queue', 'hold', '--sender', 'a@one.example', '--yes']);
+  const all = { domain: null, id: null, sender: null, olderThanMs: null, state: null, dropped: false, after: null };
+  const list = async () => {
+    const { rows } = await queueList.handle(world.context, all, new Uint8Array());
+    return rows.toSorted((a, b) => a.sender.localeCompare(b.sender));
+  };
+  const entries = (await list()).map(({ domain, itemId }) => ({ domain, itemId }));
+  const caller: Caller = { ...world.context.caller, kind: 'operator', domains: ['one.example'] };
+  const change = (args: unknown) => queueChange.handle({ ...world.context, caller }, args, new Uint8Array());
+
+  const { changed } = await change({
+    action: 'drop',
+    entries: [...entries, { domain: 'far.example', itemId: 'gone' }],
+  });
+  assert.deepEqual(changed, [
+    { ...entries[0], wasHeld: true },
+    { ...entries[1], wasHeld: false },
+  ]);
+  assert.deepEqual(
+    (await list()).map(({ sender }) => sender),
+    ['c@two.example'],
+  );
+
+  await change({
+    action: 'undrop',
+    entries: changed.map(({ wasHeld, ...entry }) => ({ ...entry, staysHeld: wasHeld })),
+  });
+  assert.deepEqual(
+    (await list()).map(({ state }) => state),
+    ['held', 'queued', 'queued'],
+  );
 });
