@@ -6,6 +6,7 @@
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import { accounts } from './account/protocol.ts';
 import { addresses } from './address/protocol.ts';
+import { auditLogs } from './audit-log/protocol.ts';
 import { deliveryDomains } from './delivery-domain/protocol.ts';
 import { localDomains } from './local-domain/protocol.ts';
 import { mailboxes } from './mailbox/protocol.ts';
@@ -23,6 +24,8 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   [accounts.kind, only('setEnabled', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest')],
   // Removing an account retargets the aliases that include it.
   [addresses.kind, only('release', 'retarget')],
+  // A remote operator's deletion is recorded before it runs.
+  [auditLogs.kind, only('store')],
   // Every step of a delivery leads to the removal of the message from its queue.
   [deliveryDomains.kind, (command) => command !== 'enqueue'],
   [localDomains.kind, only('forget', 'remove', 'removeKey', 'clearRelayRecipients')],

@@ -2,6 +2,7 @@
 import type { ActorKind } from '../runtime/actor/actor.ts';
 import { account } from './account/account.ts';
 import { address } from './address/address.ts';
+import { auditLogKind } from './audit-log/audit-log.ts';
 import { schedule } from './backup/schedule.ts';
 import { certificates } from './certificates/certificates.ts';
 import { correspondentsKind } from './correspondents/correspondents.ts';
@@ -26,6 +27,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
   [
     account,
     address,
+    auditLogKind,
     certificates,
     correspondentsKind,
     deliveryDomain,

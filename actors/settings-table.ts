@@ -4,6 +4,7 @@
  */
 import { accountSettings } from './account/settings.ts';
 import { alertSettings } from './alerts/settings.ts';
+import { auditSettings } from './audit-log/settings.ts';
 import { backupSettings } from './backup/settings.ts';
 import { acmeSettings } from './certificates/settings.ts';
 import { relaySettings } from './courier/settings.ts';
@@ -43,6 +44,7 @@ export const settingsTable: SettingTable = {
   ...backupSettings,
   ...acmeSettings,
   ...alertSettings,
+  ...auditSettings,
 };
 
 export const settingPatterns: readonly SettingPattern[] = [...domainSettings];

@@ -59,7 +59,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     if (others.length - replaced.length >= credentialsMax) {
       throw refused('tooManyCredentials', {
         problem: `An account can have at most ${credentialsMax} credentials.`,
-        fix: 'revoke a token first.',
+        fix: 'revoke a token or an app password first.',
       });
     }
     for (const { id } of replaced) turn.delete(credentialKey(id));
@@ -87,6 +87,12 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 
   setEnabled(turn, { enabled }) {
     turn.put(accountKey, { ...accountOf(turn), enabled } satisfies AccountRow);
+    return {};
+  },
+
+  setAppPasswordsOnly(turn, { isOn }) {
+    const { appPasswordsOnly: _replaced, ...rest } = accountOf(turn);
+    turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
     return {};
   },
 
@@ -161,18 +167,24 @@ const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
     return { exists: row !== undefined, accountId, savesSent: false, ...(row ?? none) };
   },
 
-  credentials(view, { scope }) {
-    if (!view.get<AccountRow>(accountKey)?.enabled) return [];
+  credentials(view, { scope, isBrowser = false }) {
+    const row = view.get<AccountRow>(accountKey);
+    if (!row?.enabled) return [];
     return credentialsOf(view).filter(
       (credential) =>
-        hasScope(credential, scope) && !isExpired(credential, view.nowMs) && !isTokenHash(credential.hash),
+        hasScope(credential, scope) &&
+        !isExpired(credential, view.nowMs) &&
+        !(credential.kind === 'token' && isTokenHash(credential.hash)) &&
+        (isBrowser || isForMailClients(credential, row)),
     );
   },
 
   credential(view, { credentialId }) {
-    if (!isKeyText(credentialId) || !view.get<AccountRow>(accountKey)?.enabled) return null;
+    const row = view.get<AccountRow>(accountKey);
+    if (!isKeyText(credentialId) || !row?.enabled) return null;
     const credential = view.get<Credential>(credentialKey(credentialId));
-    return credential === undefined || isExpired(credential, view.nowMs) ? null : credential;
+    if (credential === undefined || isExpired(credential, view.nowMs)) return null;
+    return isForMailClients(credential, row) ? credential : null;
   },
 
   credentialList: (view) => credentialsOf(view).map(({ hash: _kept, ...listed }) => listed),
@@ -201,7 +213,7 @@ function keep(turn: Turn, credential: NewCredential): string {
   const { kind, label, scopes, hash, expiresMs } = credential;
   const isImported = credential.isImported === true && (isArgon2(hash) || foreignHashProblem(hash) === null);
   // A plain password must never be stored. A hash that is quick to guess against is stored only until the next login.
-  if (!isArgon2id(hash) && !isImported && !(kind === 'token' && isTokenHash(hash))) throw badHash();
+  if (!isArgon2id(hash) && !isImported && !(kind !== 'password' && isTokenHash(hash))) throw badHash();
   if (scopes.length === 0) throw refused('badCredential', 'A credential must have at least one scope.');
   if (label.length > labelCharactersMax)
     throw refused('badCredential', `A label can have at most ${labelCharactersMax} characters.`);
@@ -213,5 +225,9 @@ function keep(turn: Turn, credential: NewCredential): string {
 
 const hasScope = ({ scopes }: Credential, wanted: Scope | null): boolean =>
   wanted === null || scopes.includes(wanted) || scopes.includes('all');
+
+/** The actor decides this, so it holds for every listener and for the sessions that are already open. */
+const isForMailClients = ({ kind }: Credential, row: AccountRow): boolean =>
+  kind !== 'password' || row.appPasswordsOnly !== true;
 
 const isExpired = ({ expiresMs }: Credential, nowMs: number): boolean => expiresMs !== null && expiresMs <= nowMs;

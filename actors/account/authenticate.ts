@@ -11,12 +11,13 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { addresses } from '../address/protocol.ts';
 import { parseAddress } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
+import { isAppPassword } from './app-password.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
 import { rehashIfImported } from './rehash.ts';
 import { type SharedAttempt, sharedThrottleOf } from './shared-throttle.ts';
-import { parseToken, type Token } from './token.ts';
+import { isTokenHash, parseToken, type Token } from './token.ts';
 import { matchToken } from './token-match.ts';
 
 export interface Login {
@@ -27,6 +28,8 @@ export interface Login {
   readonly scope: Scope | null;
   /** IP address. */
   readonly clientAddress: string;
+  /** A sign-in to the web pages accepts only the main password. The caller then asks for the second factor. */
+  readonly isBrowser?: boolean;
 }
 
 export type Authentication =
@@ -91,17 +94,28 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
 async function match(
   core: CoreApi,
   accountId: string | null,
-  { password, scope, clientAddress }: Login,
+  { password, scope, clientAddress, isBrowser = false }: Login,
 ): Promise<Extract<Authentication, { kind: 'authenticated' }> | null> {
-  const token = parseToken(password);
+  const token = isBrowser ? null : parseToken(password);
   if (token !== null) return await matchTokenOf(core, token, accountId, scope);
-  const { facts, credentials } = accountId === null ? none : await accountOf(core, accountId, scope);
-  // One comparison at least, so that an account that is not there costs what one with a password does.
-  if (credentials.length === 0) await verifyPassword(null, password, clientAddress);
-  for (const credential of credentials) {
-    if (facts === null || !(await verifyPassword(credential.hash, password, clientAddress))) continue;
-    return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
-  }
+  const { facts, credentials } = accountId === null ? none : await accountOf(core, accountId, scope, isBrowser);
+  const usable = credentials.filter(({ kind }) => !isBrowser || kind === 'password');
+  const credential = await findCredential(usable, password, clientAddress);
+  if (facts === null || credential === null) return null;
+  return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
+}
+
+async function findCredential(
+  credentials: readonly Credential[],
+  password: string,
+  clientAddress: string,
+): Promise<Credential | null> {
+  const appPassword = credentials.find(({ hash }) => isTokenHash(hash) && isAppPassword(hash, password));
+  if (appPassword !== undefined) return appPassword;
+  const slow = credentials.filter(({ hash }) => !isTokenHash(hash));
+  // At least one comparison, so that a missing account takes as long as one with a password.
+  if (slow.length === 0) await verifyPassword(null, password, clientAddress);
+  for (const credential of slow) if (await verifyPassword(credential.hash, password, clientAddress)) return credential;
   return null;
 }
 
@@ -154,12 +168,13 @@ async function accountOf(
   core: CoreApi,
   accountId: string,
   scope: Scope | null,
+  isBrowser: boolean,
 ): Promise<{ readonly facts: AccountFacts | null; readonly credentials: readonly Credential[] }> {
   const options = { principal: asker, timeoutMs: askMsMax };
   const ref = accounts.ref(accountId);
   const [facts, credentials] = await Promise.all([
     core.query(ref, { kind: 'facts' } as const, options),
-    core.query(ref, { kind: 'credentials', scope } as const, options),
+    core.query(ref, { kind: 'credentials', scope, isBrowser } as const, options),
   ]);
   return facts.enabled ? { facts, credentials } : none;
 }

@@ -10,7 +10,7 @@ export interface Credential {
   readonly kind: 'password' | 'appPassword' | 'token';
   readonly label: string;
   readonly scopes: readonly Scope[];
-  /** argon2id in PHC string form, `$sha256$…` for a token (`token.ts`), or an imported hash (`hash-formats.ts`). */
+  /** argon2id in PHC string form, `$sha256$…` for a token (`token.ts`) or an app password, or an imported hash (`hash-formats.ts`). */
   readonly hash: string;
   /** Set while the hash is that of another server. The next login replaces it. */
   readonly isImported?: true;
@@ -53,6 +53,8 @@ export interface AccountFacts {
   readonly sendLimits?: Partial<PerPeriod>;
   /** The previous address, while a rename is unfinished. */
   readonly renamedFrom?: string;
+  /** Set while the account has a second factor. Its main password is then valid only in the browser. */
+  readonly appPasswordsOnly?: true;
 }
 
 export const sendAsMax = 200;
@@ -82,6 +84,8 @@ export type AccountCommand =
   | { readonly kind: 'rehash'; readonly credentialId: string; readonly hash: string }
   | { readonly kind: 'removeCredential'; readonly credentialId: string }
   | { readonly kind: 'setEnabled'; readonly enabled: boolean }
+  /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
+  | { readonly kind: 'setAppPasswordsOnly'; readonly isOn: boolean }
   | { readonly kind: 'setSavesSent'; readonly savesSent: boolean }
   /** A null limit returns to the setting of the cluster. */
   | { readonly kind: 'setSendLimit'; readonly period: Period; readonly limit: number | null }
@@ -102,11 +106,11 @@ export type AccountCommand =
 export type AccountQuery =
   | { readonly kind: 'facts' }
   /**
-   * For `authenticate`: enabled, unexpired credentials that have the scope (null: any) and a password hash. Never leaves
-   * the server.
+   * For `authenticate`: enabled, unexpired credentials that have the scope (null: any) and are not tokens. Never leaves
+   * the server. With `isBrowser`, the answer has the main password even if the account has `appPasswordsOnly`.
    */
-  | { readonly kind: 'credentials'; readonly scope: Scope | null }
-  /** The one that a token names, enabled and unexpired; null else. Never leaves the server. */
+  | { readonly kind: 'credentials'; readonly scope: Scope | null; readonly isBrowser?: boolean }
+  /** Returns null unless the credential is valid for mail clients now. Never leaves the server. */
   | { readonly kind: 'credential'; readonly credentialId: string }
   /** All of them, also those that are expired or of a disabled account. */
   | { readonly kind: 'credentialList' };
@@ -117,6 +121,7 @@ export interface AccountAnswers {
   rehash: { readonly replaced: boolean };
   removeCredential: { readonly removed: boolean };
   setEnabled: Record<string, never>;
+  setAppPasswordsOnly: Record<string, never>;
   setSavesSent: Record<string, never>;
   setSendLimit: Record<string, never>;
   setDisplayName: Record<string, never>;

@@ -4,8 +4,10 @@ import { accountAdmin } from './account/account-admin.ts';
 import { accountLimitAdmin } from './account/account-limit.ts';
 import { accountSearchAdmin } from './account/account-search.ts';
 import { accountSetAdmin } from './account/account-set.ts';
+import { appPasswordAdmin } from './account/app-password-admin.ts';
 import { addressAdmin } from './address/address-admin.ts';
 import { alertsAdmin } from './alerts/alerts-admin.ts';
+import { auditSearch } from './audit/audit-admin.ts';
 import { scheduleAdmin } from './backup/schedule-admin.ts';
 import { backupAdmin } from './backup/backup-admin.ts';
 import { backupStatus } from './backup/backup-status.ts';
@@ -60,6 +62,7 @@ export const adminRows: readonly AdminRow[] = [
   ...sieveAdmin,
   ...addressAdmin,
   ...tokenAdmin,
+  ...appPasswordAdmin,
   ...mailboxAdmin,
   mailboxImport,
   mailboxImportFolders,
@@ -74,6 +77,7 @@ export const adminRows: readonly AdminRow[] = [
   ...traceAdmin,
   ...mailSearchAdmin,
   ...logsAdmin,
+  auditSearch,
   ...logShippingAdmin,
   ...reportsAdmin,
   ...deadLettersAdmin,

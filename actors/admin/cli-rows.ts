@@ -4,8 +4,10 @@ import { accountCli } from './account/account-cli.ts';
 import { accountImportCli } from './account/account-import.ts';
 import { accountLimitCli } from './account/account-limit.ts';
 import { accountSetCli } from './account/account-set.ts';
+import { appPasswordCli } from './account/app-password-cli.ts';
 import { addressCli } from './address/address-cli.ts';
 import { alertsCli } from './alerts/alerts-cli.ts';
+import { auditCli } from './audit/audit-cli.ts';
 import { backupCli } from './backup/backup-cli.ts';
 import { certificateCli } from './certificate/certificate-cli.ts';
 import { reportsCli } from './reports/reports-cli.ts';
@@ -51,6 +53,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...addressCli,
   ...sieveCli,
   ...tokenCli,
+  ...appPasswordCli,
   ...mailboxCli,
   ...mailboxImportCli,
   ...mailboxExportCli,
@@ -63,6 +66,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...spamCli,
   ...traceCli,
   ...logsCli,
+  ...auditCli,
   ...logShippingCli,
   ...reportsCli,
   ...deadLettersCli,
@@ -81,6 +85,7 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ],
   ['sieve', 'Manage Sieve scripts: put, get, list, activate, deactivate, remove, test'],
   ['token', 'Manage access tokens: create, list, revoke'],
+  ['app-password', 'Manage the passwords of single mail clients: create, list, revoke'],
   ['address', 'Manage aliases and forwards: add, list, remove, import'],
   ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export, sync, undelete, purge-deleted, restore'],
   [

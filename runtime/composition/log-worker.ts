@@ -1,5 +1,6 @@
 /** Entry point of the log thread. Connects the feeds of all threads to the local store and the other consumers. */
 import { join, resolve } from 'node:path';
+import { abandonedRecords, auditEntry, type AuditFeedItem } from '../../actors/audit/log-line.ts';
 import { MailEventLines, type TurnEvents } from '../../actors/mail-log/events.ts';
 import type { EdgeMailEvent } from '../../actors/mail-log/fields.ts';
 import { systemClock as clock } from '../base/clock.ts';
@@ -38,8 +39,12 @@ await runLogThread<LogWorkerSeed>(async ({ config, shipping }, count) => {
       const entries: LogEntry[] = [];
       for (const item of items) {
         if (typeof item === 'string') entries.push(entryOfLine(item, node));
-        else if ('events' in item) mailEvents.ofTurn(item as TurnEvents, entries);
-        else entries.push(mailEvents.ofEdge(item as EdgeMailEvent, thread));
+        else if ('audit' in item) entries.push(auditEntry((item as AuditFeedItem).audit, node, clock.nowMs()));
+        else if ('events' in item) {
+          mailEvents.ofTurn(item as TurnEvents, entries);
+          for (const record of abandonedRecords(item as TurnEvents))
+            entries.push(auditEntry(record, node, clock.nowMs()));
+        } else entries.push(mailEvents.ofEdge(item as EdgeMailEvent, thread));
       }
       for (const consumer of consumers) consumer.take(entries);
     },

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accounts } from '../../actors/account/protocol.ts';
 import { addresses } from '../../actors/address/protocol.ts';
+import { auditLogs } from '../../actors/audit-log/protocol.ts';
 import { backupSchedule } from '../../actors/backup/protocol.ts';
 import { clusterCertificates } from '../../actors/certificates/protocol.ts';
 import { correspondents } from '../../actors/correspondents/protocol.ts';
@@ -26,6 +27,7 @@ void test('every kind that a protocol names is in the table, under that name', (
   const named = [
     accounts,
     addresses,
+    auditLogs,
     greylists,
     refusalLogs,
     deliveryDomains,

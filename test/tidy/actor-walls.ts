@@ -8,6 +8,7 @@ import { importsOf } from './syntax.ts';
 const notAnActor: ReadonlyMap<string, string> = new Map([
   ['mail', 'shared mail types and parsers'],
   ['mail-log', 'the log lines of mail events, which the log thread builds'],
+  ['audit', 'writes audit records, in the thread that handles the request'],
   ['edge', 'the protocol servers'],
   ['admin', 'the admin API and CLI commands'],
   ['alerts', 'the built-in alerts and the canary, which run in the HTTP thread'],
@@ -36,6 +37,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/account/authenticate-token.ts', 'API token authentication'],
+  ['actors/account/app-password.ts', 'the text format of an app password'],
   ['actors/account/token.ts', 'the text format of a token'],
   ['actors/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],
 ]);

@@ -6,6 +6,9 @@ export const recordLevels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal']
 
 export type RecordLevel = (typeof recordLevels)[number];
 
+/** The `event` of an audit record. No log level filters it. */
+export const auditEvent = 'audit';
+
 export interface LogRecord {
   /** ISO 8601 in UTC, with milliseconds. */
   readonly time: string;
@@ -14,7 +17,7 @@ export interface LogRecord {
   /** Absent for the core thread. */
   readonly thread?: string;
   readonly text: string;
-  /** Present only in mail events (`actors/mail-log/events.ts`). */
+  /** Present only in mail events (`actors/mail-log/events.ts`) and audit records. */
   readonly event?: string;
   /** Any JSON value. */
   readonly [field: string]: unknown;

@@ -28,7 +28,7 @@ const commonKeys = (receiver: string) => ({
   level: oneOf({
     default: 'info',
     values: recordLevels,
-    does: `Minimum level of the records that are sent to ${receiver}. Lines other than mail events must also pass log.level.`,
+    does: `Minimum level of the records that are sent to ${receiver}. Lines other than mail events must also pass log.level. Audit records are always sent.`,
   }),
   caFile: path(`PEM file with the certificate authorities to trust for ${receiver}, instead of the built-in ones.`),
 });

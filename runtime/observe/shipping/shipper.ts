@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { ErrorData } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
 import type { Logger } from '../logger.ts';
-import { type LogEntry, type RecordLevel, recordLevels } from '../logs/record.ts';
+import { auditEvent, type LogEntry, type RecordLevel, recordLevels } from '../logs/record.ts';
 import type { Destination, Outcome } from './destination.ts';
 import { Link } from './link.ts';
 import type { DestinationName } from './options.ts';
@@ -64,7 +64,8 @@ export class Shipper {
   }
 
   add(entry: LogEntry): void {
-    if (this.#isStopping || !this.#levels.has(entry.record.level)) return;
+    const { level, event } = entry.record;
+    if (this.#isStopping || !(this.#levels.has(level) || event === auditEvent)) return;
     if (this.#isFull) return this.#drop('bufferFull', 1);
     const { destination, bufferBytesMax } = this.#options;
     const encoded = destination.encode(entry);

@@ -1,0 +1,70 @@
+/** The endpoints for app passwords, which the self-service pages also use. */
+import { z } from 'zod';
+import { refused } from '../../../runtime/base/errors.ts';
+import { byAccount } from '../../access/scope.ts';
+import { hashAppPassword, newAppPassword } from '../../account/app-password.ts';
+import { accounts } from '../../account/protocol.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { accountOf, ask, query } from '../directory.ts';
+import { requireFeature } from '../require-feature.ts';
+
+export interface ListedAppPassword {
+  readonly id: string;
+  readonly label: string;
+  readonly createdAtMs: number;
+}
+
+async function appPasswordsOf(context: AdminContext, accountId: string): Promise<ListedAppPassword[]> {
+  const credentials = await query(context, accounts.ref(accountId), { kind: 'credentialList' });
+  return credentials
+    .filter(({ kind }) => kind === 'appPassword')
+    .map(({ id, label, createdMs }) => ({ id, label, createdAtMs: createdMs }));
+}
+
+export const appPasswordCreate = adminRow({
+  name: 'app-password-create',
+  permission: 'account.write',
+  summary: 'Create a password for one mail client',
+  args: z.strictObject({ address: z.string(), label: z.string().trim().min(1).max(200) }),
+  access: { ...byAccount, notices: ({ address }) => [{ address, act: 'create an app password for your account' }] },
+  async run(context, { address: text, label }) {
+    await requireFeature(context, 'accessControl');
+    const { accountId, address } = await accountOf(context, text);
+    const password = newAppPassword(context.random);
+    const hash = hashAppPassword(password);
+    const credential = { kind: 'appPassword', label, scopes: ['mail', 'submit'], hash, expiresMs: null } as const;
+    const add = { kind: 'addCredential', credential, replaceKind: false } as const;
+    const { credentialId } = await ask(context, accounts.ref(accountId), add);
+    return { address: address.normalised, id: credentialId, label, password };
+  },
+});
+
+export const appPasswordList = adminRow({
+  name: 'app-password-list',
+  permission: 'account.read',
+  summary: 'List the app passwords of an account',
+  args: z.strictObject({ address: z.string() }),
+  access: byAccount,
+  run: async (context, { address }) => await appPasswordsOf(context, (await accountOf(context, address)).accountId),
+});
+
+export const appPasswordRevoke = adminRow({
+  name: 'app-password-revoke',
+  permission: 'account.write',
+  summary: 'Revoke an app password and end its sessions',
+  args: z.strictObject({ address: z.string(), id: z.string().min(1).max(100) }),
+  access: byAccount,
+  async run(context, { address: text, id }) {
+    const { accountId, address } = await accountOf(context, text);
+    if (!(await appPasswordsOf(context, accountId)).some((each) => each.id === id)) {
+      throw refused('noSuchAppPassword', {
+        problem: `${address.normalised} has no app password with this id.`,
+        fix: `run "ringpost app-password list ${address.normalised}" to see the ids.`,
+      });
+    }
+    await ask(context, accounts.ref(accountId), { kind: 'removeCredential', credentialId: id });
+    return { address: address.normalised, id };
+  },
+});
+
+export const appPasswordAdmin = [appPasswordCreate, appPasswordList, appPasswordRevoke];
