@@ -31,6 +31,8 @@ export interface AdminContext extends EndpointContext {
   readonly isOpenToMail: boolean;
   /** Absent when a command opens the data directory without a running node. */
   readonly alerts?: AlertService;
+  /** All endpoints of this node. Absent without a running node. */
+  readonly rows?: readonly AdminRow[];
 }
 
 /** Declares an admin endpoint that runs with an `AdminContext`. Without `access`, here or in `access/rules/`, only the socket reaches it. */

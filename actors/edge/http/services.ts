@@ -20,6 +20,7 @@ import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
+import { adminApp } from './admin-v1/app.ts';
 import { setupApp } from './client-setup/setup-app.ts';
 import { mtaStsApp } from './mta-sts-app.ts';
 import { apiApp } from './v1/api.ts';
@@ -43,12 +44,14 @@ export async function makeServices(
     endpointModules.map((url) => import(url) as Promise<{ endpoints: readonly AdminRow[] }>),
   );
   const common = { core, clock: systemClock, random: systemRandom, hostname };
+  const throttle = new LoginThrottle(systemClock);
+  const logins = new LoginLog('http', log, systemClock);
   const api = apiApp(
     {
       ...common,
       messageBytesMax: limits.messageBytesMax,
-      throttle: new LoginThrottle(systemClock),
-      logins: new LoginLog('http', log, systemClock),
+      throttle,
+      logins,
       mailEvents: mailEventLogOf('http'),
       sendLimiter: new SendLimiter(core, systemClock, log),
       correspondents: new CorrespondentRecorder(core, systemClock, log),
@@ -61,19 +64,21 @@ export async function makeServices(
   const mtaSts = mtaStsApp({ ...common, lookUp: (type, name) => dnsLookup(dnsServers)(type, name), bug });
   const alerts = new AlertService({ ...common, ...config.alerts, dnsServers, log });
   await alerts.start();
+  const commands: AdminCommands = {
+    ...common,
+    rows: [...adminRows, ...modules.flatMap(({ endpoints }) => endpoints)],
+    hashPassword,
+    checkPasswordHash: requirePasswordHash,
+    makeKeyPair,
+    dnsServers,
+    clientServices,
+    isOpenToMail,
+    alerts,
+  };
+  const admin = adminApp({ commands, throttle, logins, bug });
   return {
     alerts,
-    pages: new Hono().route('/', setup).route('/', mtaSts).route('/', api),
-    commands: {
-      ...common,
-      rows: [...adminRows, ...modules.flatMap(({ endpoints }) => endpoints)],
-      hashPassword,
-      checkPasswordHash: requirePasswordHash,
-      makeKeyPair,
-      dnsServers,
-      clientServices,
-      isOpenToMail,
-      alerts,
-    },
+    pages: new Hono().route('/', setup).route('/', mtaSts).route('/', admin).route('/', api),
+    commands,
   };
 }

@@ -1,0 +1,136 @@
+/** The endpoints for custom roles, and the catalogue of permissions that they are made of. */
+import { z } from 'zod';
+import { clusterWide } from '../../access/access.ts';
+import { knownPermissions, type PermissionFacts, permissionCatalogue } from '../../access/permissions.ts';
+import { builtInRoles, covers, rightsOf } from '../../access/roles.ts';
+import { type CustomRole, clusterOperators } from '../../operators/protocol.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { ask } from '../directory.ts';
+import { beyondOwnRights, builtInRole, unknownRole } from './codes.ts';
+import { customRolesOf, expandPermissions } from './rights.ts';
+
+/** Without a dot, a role cannot be mistaken for a permission. */
+const roleName = z
+  .string()
+  .regex(/^[a-z][a-z0-9_-]{0,63}$/, 'use up to 64 lower-case letters, digits, - and _, and begin with a letter');
+const permissionNames = z
+  .array(z.string().max(256))
+  .max(200)
+  .describe('Permissions, or roles whose permissions are copied');
+const description = z
+  .string()
+  .max(200)
+  .regex(/^\P{Cc}*$/u, 'must not contain control characters');
+
+export interface ListedRole extends CustomRole {
+  readonly isBuiltIn: boolean;
+  /** True when an operator with this role must be limited to domains. */
+  readonly needsDomains: boolean;
+}
+
+const listed = (role: CustomRole): ListedRole => ({ ...role, isBuiltIn: false, needsDomains: false });
+
+function requireCustomName(name: string): void {
+  if (builtInRoles.some((role) => role.name === name)) throw builtInRole(name);
+}
+
+function requireCovered({ caller }: AdminContext, role: CustomRole): void {
+  if (!covers(caller, { permissions: rightsOf([role.name], [role]), domains: null }))
+    throw beyondOwnRights(`The role ${role.name}`);
+}
+
+/** Returns a custom role that the caller may change. */
+function managedRole(context: AdminContext, name: string, roles: readonly CustomRole[]): CustomRole {
+  requireCustomName(name);
+  const role = roles.find((one) => one.name === name);
+  if (role === undefined)
+    throw unknownRole(
+      name,
+      roles.map((one) => one.name),
+    );
+  requireCovered(context, role);
+  return role;
+}
+
+async function put(context: AdminContext, role: CustomRole, isNew: boolean): Promise<ListedRole> {
+  requireCovered(context, role);
+  return listed(await ask(context, clusterOperators, { kind: 'putRole', role, isNew }));
+}
+
+export const roleList = adminRow({
+  name: 'role-list',
+  permission: 'operator.read',
+  summary: 'List the built-in and custom roles',
+  args: z.strictObject({}),
+  access: clusterWide,
+  async run(context): Promise<readonly ListedRole[]> {
+    const builtIn = builtInRoles.map(({ name, summary, needsDomains }) => ({
+      name,
+      permissions: expandPermissions([name], []),
+      description: summary,
+      isBuiltIn: true,
+      needsDomains,
+    }));
+    return [...builtIn, ...(await customRolesOf(context)).map(listed)];
+  },
+});
+
+export const permissionList = adminRow({
+  name: 'permission-list',
+  permission: 'operator.read',
+  summary: 'List the permissions that a role or a token can have',
+  args: z.strictObject({}),
+  access: clusterWide,
+  run: async () =>
+    knownPermissions.map((name) => {
+      const { summary, exposes }: PermissionFacts = permissionCatalogue[name];
+      return { name, summary, exposes: exposes ?? null };
+    }),
+});
+
+export const roleAdd = adminRow({
+  name: 'role-add',
+  permission: 'operator.write',
+  summary: 'Add a custom role',
+  args: z.strictObject({ name: roleName, permissions: permissionNames.min(1), description: description.default('') }),
+  access: clusterWide,
+  async run(context, args) {
+    requireCustomName(args.name);
+    const permissions = expandPermissions(args.permissions, await customRolesOf(context));
+    return await put(context, { ...args, permissions }, true);
+  },
+});
+
+export const roleSet = adminRow({
+  name: 'role-set',
+  permission: 'operator.write',
+  summary: 'Change a custom role for all operators that have it',
+  args: z.strictObject({
+    name: roleName,
+    permissions: permissionNames.min(1).optional(),
+    grant: permissionNames.default([]),
+    revoke: permissionNames.default([]),
+    description: description.optional(),
+  }),
+  access: clusterWide,
+  async run(context, args) {
+    const roles = await customRolesOf(context);
+    const before = managedRole(context, args.name, roles);
+    const granted = expandPermissions([...(args.permissions ?? [before.name]), ...args.grant], roles);
+    const revoked = expandPermissions(args.revoke, roles);
+    const permissions = granted.filter((permission) => !revoked.includes(permission));
+    return await put(context, { ...before, permissions, description: args.description ?? before.description }, false);
+  },
+});
+
+export const roleRemove = adminRow({
+  name: 'role-remove',
+  permission: 'operator.write',
+  summary: 'Remove a custom role that no operator has',
+  args: z.strictObject({ name: roleName }),
+  access: clusterWide,
+  async run(context, { name }): Promise<ListedRole> {
+    managedRole(context, name, await customRolesOf(context));
+    return listed(await ask(context, clusterOperators, { kind: 'removeRole', name }));
+  },
+});

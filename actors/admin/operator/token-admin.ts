@@ -1,0 +1,109 @@
+/** The endpoints that create, list and revoke operator tokens. Only the hash of a token's secret is stored. */
+import { z } from 'zod';
+import { clusterWide } from '../../access/access.ts';
+import { isKnownPermission } from '../../access/permissions.ts';
+import { holds, rightsOf } from '../../access/roles.ts';
+import { hashTokenSecret, newTokenSecret } from '../../account/token.ts';
+import {
+  clusterOperators,
+  formatOperatorToken,
+  type OperatorAccess,
+  type OperatorToken,
+} from '../../operators/protocol.ts';
+import { type AdminContext, adminRow } from '../admin-context.ts';
+import { ask, query } from '../directory.ts';
+import { scopeNotHeld, tokenMustExpire } from './codes.ts';
+import { operatorName } from './operator-admin.ts';
+import { customRolesOf, expandPermissions, managedOperator, operatorNamed, unchanged } from './rights.ts';
+
+const dayMs = 24 * 3_600_000;
+export const tokenDaysDefault = 90;
+const tokenDaysMax = 3_653;
+
+export interface ListedOperatorToken extends Omit<OperatorToken, 'operatorId'> {
+  readonly isExpired: boolean;
+}
+
+/** A role stands for those of its permissions that the operator has. A permission that is named must be held. */
+async function scopesOf(context: AdminContext, access: OperatorAccess, names: readonly string[]): Promise<string[]> {
+  const { operator, customRoles } = access;
+  const held = { permissions: rightsOf(operator.roles, customRoles) };
+  const isHeld = (name: string): boolean => name === 'self.read' || holds(held, name);
+  const missing = names.find((name) => isKnownPermission(name) && !isHeld(name));
+  if (missing !== undefined) throw scopeNotHeld(operator.name, missing);
+  return expandPermissions(names, await customRolesOf(context)).filter(isHeld);
+}
+
+export const operatorTokenCreate = adminRow({
+  name: 'operator-token-create',
+  permission: 'operator.write',
+  summary: 'Create a token for the remote admin API',
+  args: z.strictObject({
+    name: operatorName,
+    scopes: z
+      .array(z.string().max(256))
+      .min(1)
+      .max(200)
+      .nullable()
+      .default(null)
+      .describe('Permissions or roles that limit the token. Null means all rights of the operator'),
+    label: z
+      .string()
+      .max(200)
+      .regex(/^\P{Cc}*$/u, 'must not contain control characters')
+      .default(''),
+    expiresInMs: z
+      .int()
+      .min(1)
+      .max(tokenDaysMax * dayMs, 'must be at most ten years')
+      .nullable()
+      .default(tokenDaysDefault * dayMs)
+      .describe('Null means never'),
+  }),
+  access: clusterWide,
+  async run(context, args) {
+    const access = await managedOperator(context, args.name);
+    const { operator } = access;
+    const { label, expiresInMs } = args;
+    if (operator.source === 'oidc' && (expiresInMs ?? Infinity) > tokenDaysDefault * dayMs)
+      throw tokenMustExpire(operator.name, tokenDaysDefault);
+    const scopes = args.scopes === null ? null : await scopesOf(context, access, args.scopes);
+    const expiresAtMs = expiresInMs === null ? null : context.clock.nowMs() + expiresInMs;
+    const secret = newTokenSecret(context.random);
+    const facts = { label, scopes, expiresAtMs };
+    const add = { kind: 'addToken', ...unchanged(operator), ...facts, hash: hashTokenSecret(secret) } as const;
+    const { id } = await ask(context, clusterOperators, add);
+    const token = formatOperatorToken({ operatorId: operator.id, tokenId: id, secret });
+    return { name: operator.name, id, ...facts, token };
+  },
+});
+
+export const operatorTokenList = adminRow({
+  name: 'operator-token-list',
+  permission: 'operator.read',
+  summary: 'List the tokens of an operator',
+  args: z.strictObject({ name: operatorName }),
+  access: clusterWide,
+  async run(context, { name }): Promise<readonly ListedOperatorToken[]> {
+    const { operator } = await operatorNamed(context, name);
+    const tokens = await query(context, clusterOperators, { kind: 'tokens', operatorId: operator.id });
+    const nowMs = context.clock.nowMs();
+    return tokens.map(({ operatorId: _id, ...token }) => ({
+      ...token,
+      isExpired: token.expiresAtMs !== null && token.expiresAtMs <= nowMs,
+    }));
+  },
+});
+
+export const operatorTokenRevoke = adminRow({
+  name: 'operator-token-revoke',
+  permission: 'operator.write',
+  summary: 'Revoke one or all tokens of an operator',
+  args: z.strictObject({ name: operatorName, id: z.string().min(1).max(100).nullable().describe('Null revokes all') }),
+  access: clusterWide,
+  async run(context, { name, id }) {
+    const { operator } = await managedOperator(context, name);
+    const { ids } = await ask(context, clusterOperators, { kind: 'revokeTokens', ...unchanged(operator), tokenId: id });
+    return { name: operator.name, ids };
+  },
+});

@@ -1,0 +1,49 @@
+/** `ringpost whoami`: the caller's identity and rights. The console uses it to hide what the operator may not do. */
+import { z } from 'zod';
+import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import type { Caller } from '../../access/caller.ts';
+import { adminRow } from '../admin-context.ts';
+
+export interface Identity extends Caller {
+  /** The host name of the node that answered. */
+  readonly hostname: string;
+  /** The endpoints that the caller may use with at least some arguments. */
+  readonly endpoints: readonly string[];
+}
+
+export const whoami = adminRow({
+  name: 'whoami',
+  permission: 'self.read',
+  summary: 'Show your operator name, roles and permissions',
+  args: z.strictObject({}),
+  access: { scope: 'filtered' },
+  async run({ caller, hostname, rows = [] }): Promise<Identity> {
+    // Imported here, because the command line loads this file too and does not need the access rules.
+    const { mayCall } = await import('../../access/invoke.ts');
+    const endpoints = rows.filter((row) => mayCall(row, caller)).map(({ name }) => name);
+    return { ...caller, hostname, endpoints };
+  },
+});
+
+export const whoamiCli: CliRow = {
+  name: 'whoami',
+  permission: whoami.permission,
+  summary: whoami.summary,
+  details:
+    'With --url, it checks the connection and the token. On the local socket you are "local" and have every right.',
+  examples: ['ringpost whoami', 'ringpost whoami --url https://mail.example.org'],
+  needs: 'node',
+  async run(cli) {
+    await cli.print(
+      await cli.node.call(whoami, {}),
+      ({ name, hostname, via, credentialId, roles, domains, permissions }) =>
+        [
+          `Operator     ${name} (${[via, credentialId ?? ''].join(' ').trim()})`,
+          `Node         ${hostname}`,
+          `Roles        ${roles.join(', ')}`,
+          `Domains      ${domains?.join(', ') ?? 'all'}`,
+          `Permissions  ${permissions === 'all' ? 'all' : permissions.join(', ') || 'none'}`,
+        ].join('\n'),
+    );
+  },
+};

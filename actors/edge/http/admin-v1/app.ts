@@ -1,0 +1,99 @@
+/**
+ * The remote admin API: POST /admin/v1/<endpoint> for operators, with a bearer token or the session cookie of the console.
+ *
+ * Guarantees:
+ * - Credentials that another host sent unencrypted are not evaluated.
+ * - No body is read until the caller is authenticated and may use the endpoint.
+ * - Without a quorum every request is refused, because rights are read from the cluster each time.
+ *
+ * `actors/access/invoke.ts` authorises and audits. Errors are `ErrorData`, as on the socket.
+ */
+import { type Context, Hono } from 'hono';
+import type { ContentfulStatusCode } from 'hono/utils/http-status';
+import { errorData, OperationError } from '../../../../runtime/base/errors.ts';
+import type { Caller } from '../../../access/caller.ts';
+import { invoke, mayCall } from '../../../access/invoke.ts';
+import type { AdminCommands } from '../admin-api.ts';
+import { answerCall, bodyBytesMaxOf, type ReportBug, statusOf, unknownCommand, uploadBytesMax } from '../admin-call.ts';
+import type { HttpEnv } from '../http-app.ts';
+import { ByteBudget } from '../v1/byte-budget.ts';
+import { tlsRequired } from '../v1/codes.ts';
+import { received } from '../v1/receive.ts';
+import { accessUnavailable, badToken, noSuchAdminRoute, tooManyBadTokens } from './codes.ts';
+import { describeAdminApi } from './openapi.ts';
+import { authenticateOperatorToken, type TokenContext } from './token-caller.ts';
+
+export interface AdminAppOptions extends Omit<TokenContext, 'core'> {
+  readonly commands: AdminCommands;
+  readonly bug: ReportBug;
+}
+
+/** Replaces the listener's shorter limit, because an endpoint such as the removal of a large account can take minutes. */
+const silenceMsMax = 300_000;
+/** The largest upload fits beside the small requests of other operators. */
+const receivingBytesMax = uploadBytesMax + 64 * 1024 * 1024;
+
+const statusByCode: ReadonlyMap<string, ContentfulStatusCode> = new Map([
+  ['notAuthenticated', 401],
+  ['notSignedIn', 401],
+  ['notAllowed', 403],
+  ['tlsRequired', 403],
+  ['badCsrfToken', 403],
+  ['recentSignInRequired', 403],
+  ['tooSlow', 408],
+  ['requestTooLarge', 413],
+  ['tooManyFailures', 429],
+]);
+
+export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
+  const { commands: node, bug } = options;
+  const { rows } = node;
+  const receiving = { budget: new ByteBudget(receivingBytesMax), clock: node.clock };
+  let described: object | undefined;
+  const app = new Hono<HttpEnv>();
+  app.onError((error, c) => {
+    if (!(error instanceof OperationError)) bug(`remote admin API, ${c.req.path}`, error);
+    return errorResponse(c, error);
+  });
+  app.get('/admin/v1/openapi.json', (c) => c.json((described ??= describeAdminApi(rows))));
+  app.post('/admin/v1/:name', async (c) => {
+    const caller = await authenticate(c, options);
+    const row = rows.find(({ name }) => name === c.req.param('name'));
+    if (row === undefined) throw unknownCommand(c.req.path);
+    const run = (args: unknown, upload?: Uint8Array): Promise<unknown> => invoke(row, caller, node, args, upload);
+    // `invoke` then throws and audits the refusal, and the body stays unread.
+    if (!mayCall(row, caller)) await run({});
+    const { incoming } = c.env;
+    incoming.socket.setTimeout(silenceMsMax);
+    const request = { request: c.req.raw, incoming, bytesMax: bodyBytesMaxOf(row), memoryFactor: 1 };
+    return await received(receiving, request, (body) => answerCall(c, { row, body, run, bug }));
+  });
+  app.all('/admin/v1/*', (c) => errorResponse(c, noSuchAdminRoute()));
+  return app;
+}
+
+async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }: AdminAppOptions): Promise<Caller> {
+  const { address, isEncrypted, isLocal } = c.env.client;
+  if (!isEncrypted && !isLocal) throw tlsRequired();
+  const { core } = commands;
+  const header = c.req.header('authorization');
+  if (header === undefined) throw badToken();
+  const token = /^bearer +(\S+) *$/i.exec(header)?.[1] ?? '';
+  const outcome = await authenticateOperatorToken({ core, throttle, logins }, token, address).catch(
+    (error: unknown) => {
+      throw error instanceof OperationError ? accessUnavailable(error) : error;
+    },
+  );
+  if (outcome.kind === 'authenticated') return outcome.caller;
+  if (outcome.kind === 'refused') throw badToken();
+  c.header('retry-after', String(Math.ceil(outcome.retryAfterMs / 1_000)));
+  throw tooManyBadTokens();
+}
+
+function errorResponse(c: Context, error: unknown): Response {
+  const data = errorData(error);
+  const status = statusByCode.get(data.code) ?? statusOf(data);
+  if (status === 401) c.header('www-authenticate', 'Bearer realm="Ringpost admin"');
+  if (status === 503) c.header('retry-after', '5');
+  return c.json(data, status);
+}
