@@ -23,6 +23,7 @@ import { mailboxImportFolders } from './mailbox/mailbox-import-folders.ts';
 import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
 import { mailboxRecoveryAdmin } from './mailbox/recovery/recovery-cli.ts';
 import { mailboxSyncAdmin } from './mailbox/sync/sync-admin.ts';
+import { operatorAdmin } from './operator/endpoints.ts';
 import { queueAdmin } from './queue/queue-admin.ts';
 import { queueChange } from './queue/queue-change.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
@@ -62,6 +63,7 @@ export const adminRows: readonly AdminRow[] = [
   ...sieveAdmin,
   ...addressAdmin,
   ...tokenAdmin,
+  ...operatorAdmin,
   ...appPasswordAdmin,
   ...mailboxAdmin,
   mailboxImport,
