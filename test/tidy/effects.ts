@@ -189,6 +189,7 @@ export const allowances: readonly Allowance[] = [
   { place: 'actors/alerts/local-copy.ts', effects: ['files'], because: 'it keeps the alerts and their settings' },
   { place: 'actors/alerts/http-request.ts', effects: ['network'], because: 'it calls webhooks and Alertmanager' },
   { place: 'actors/alerts/canary-probe.ts', effects: ['network'], because: "it connects to this node's SMTP listener" },
+  { place: 'actors/edge/http/web/assets.ts', effects: ['files'], because: 'it reads the files of the web pages' },
   { place: 'actors/dns/resolver.ts', effects: ['network'], because: 'it queries DNS' },
   { place: 'actors/dns/wire-query.ts', effects: ['network'], because: 'it queries DNS with the AD bit' },
   { place: 'actors/courier/policy/sts-fetch.ts', effects: ['network'], because: 'it fetches MTA-STS policies' },

@@ -12,6 +12,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   actors: ['runtime'],
   cluster: ['runtime'],
   bin: ['runtime'],
+  web: [],
   drill: ['runtime', 'actors', 'cluster'],
   bench: ['runtime', 'actors', 'cluster', 'drill'],
 };
@@ -25,7 +26,9 @@ export const importDirections: Rule = {
   fix: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in runtime/main.ts',
   find(repository) {
     return codeFiles(repository).flatMap((file) =>
-      importsOf(file).flatMap(({ target, line }): Finding[] => {
+      importsOf(file).flatMap(({ target, line, isTypeOnly }): Finding[] => {
+        // Browsers receive only the files of web/, and types are gone by then.
+        if (isTypeOnly && file.path.startsWith('web/')) return [];
         const what = target === null ? null : wrongDirection(file.path, target);
         return what === null ? [] : [{ path: file.path, line, what }];
       }),

@@ -20,7 +20,7 @@ export interface Repository {
 }
 
 /** The folders that hold code of ours. */
-const rooms = ['runtime', 'actors', 'cluster', 'drill', 'bench', 'test', 'bin'];
+const rooms = ['runtime', 'actors', 'cluster', 'drill', 'bench', 'test', 'bin', 'web'];
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 export function readRepository(): Repository {
@@ -59,9 +59,9 @@ export function codeFiles(repository: Repository): SourceFile[] {
   return filesOfRooms(repository).filter((file) => /\.(ts|mjs)$/.test(file.path));
 }
 
-/** Code that runs in a node or in the command line. The drill is shipped, but only drives nodes from outside. */
+/** Code that runs in a node or in the command line. The drill only drives nodes from outside, and web/ runs in a browser. */
 export function productFiles(repository: Repository): SourceFile[] {
-  return codeFiles(repository).filter((file) => !/^(test|bench|drill)\//.test(file.path));
+  return codeFiles(repository).filter((file) => !/^(test|bench|drill|web)\//.test(file.path));
 }
 
 /** Whether `path` is the file `place`, or lies in it when it is a folder (it then ends with `/`). */

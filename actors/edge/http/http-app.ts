@@ -44,7 +44,8 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
     inTime(clock, answerMsMax, core.inspect(topic) as Promise<Value>, noAnswer);
   app.use(async (c, next) => {
     await next();
-    c.header('cache-control', 'no-store');
+    // The files of the web pages contain no data, and set their own caching.
+    if (!c.req.path.startsWith('/web/')) c.header('cache-control', 'no-store');
     c.header('x-content-type-options', 'nosniff');
   });
   app.get('/healthz', (c) => c.json({ status: 'alive' }));
@@ -74,7 +75,7 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
 }
 
 function notFound(c: Context<HttpEnv>): Response {
-  const hint = c.env.isPublic ? '' : ' Available: /healthz, /readyz, /metrics and /openapi.json.';
+  const hint = c.env.isPublic ? '' : ' Available: /console, /healthz, /readyz, /metrics and /openapi.json.';
   return problem(404, 'not found', `No such endpoint.${hint}`);
 }
 

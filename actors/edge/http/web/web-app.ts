@@ -1,0 +1,79 @@
+/**
+ * Serves the web pages: `/console`, `/account`, and their files below `/web/`.
+ *
+ * These responses are the same for everyone and contain no data. The pages get their data from `/auth` and the APIs.
+ */
+import { type Context, Hono } from 'hono';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { clusterSettings } from '../../../settings/protocol.ts';
+
+/** The pages may load only this node's files, and may not turn a string into markup or code. */
+const contentSecurityPolicy = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "form-action 'none'",
+  "base-uri 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+  "trusted-types 'none'",
+].join('; ');
+
+const securityHeaders = {
+  'content-security-policy': contentSecurityPolicy,
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  // URLs of the console contain addresses. `no-referrer` would also blank the Origin header that the CSRF check reads.
+  'referrer-policy': 'same-origin',
+};
+
+const queryOptions = { principal: { kind: 'node', id: 'web' }, timeoutMs: 2_000 } as const;
+
+export function webApp(core: Pick<CoreApi, 'query'>): Hono {
+  const page = (c: Context, name: string): Response => c.html(documentOf(name), 200, securityHeaders);
+  return new Hono()
+    .get('/console/*', (c) => page(c, 'console'))
+    .get('/account/*', async (c) => {
+      // Without a quorum the page loads and reports the outage. Its API checks the setting too.
+      const settings = await core.query(clusterSettings, { kind: 'all' }, queryOptions).catch(() => null);
+      if (settings?.['selfService.enabled']?.value !== 'false') return page(c, 'account');
+      return c.text('Self-service is turned off on this server. Ask your administrator.', 404);
+    })
+    .get('/web/*', serveAsset);
+}
+
+const documentOf = (name: string): string => `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="robots" content="noindex">
+<title>Ringpost</title>
+<link rel="icon" href="/web/logo.svg">
+<link rel="stylesheet" href="/web/styles.css">
+<script type="module" src="/web/${name}/main.js"></script>
+</head>
+<body><noscript>This page needs JavaScript.</noscript><div id="app"></div></body>
+</html>
+`;
+
+async function serveAsset(c: Context): Promise<Response> {
+  const { assetAt } = await import('./assets.ts');
+  const asset = await assetAt(c.req.path.slice('/web/'.length));
+  if (asset === null) return c.text('No such file.', 404);
+  // Browsers revalidate each time, so that an upgrade takes effect at the next page load.
+  const headers = { ...securityHeaders, etag: asset.etag, 'cache-control': 'no-cache', vary: 'accept-encoding' };
+  if (c.req.header('if-none-match')?.includes(asset.etag)) return c.body(null, 304, headers);
+  const accepted = (c.req.header('accept-encoding') ?? '')
+    .split(',')
+    .filter((part) => !/;\s*q=0(?:\.0*)?\s*$/.test(part))
+    .map((part) => part.split(';')[0]?.trim());
+  const encoding = (['br', 'gzip'] as const).find((name) => accepted.includes(name));
+  return c.body(asset.bodies[encoding ?? 'identity'], 200, {
+    ...headers,
+    'content-type': asset.contentType,
+    ...(encoding === undefined ? {} : { 'content-encoding': encoding }),
+  });
+}

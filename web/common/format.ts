@@ -1,0 +1,42 @@
+/** Formats numbers, sizes and times for people. Times are shown in the time zone of the browser. */
+import { h, type VNode } from 'preact';
+
+const numbers = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const times = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' });
+
+export const formatNumber = (value: number): string => numbers.format(value);
+
+/** `1 message`, `1,200 messages`. */
+export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
+  `${formatNumber(count)} ${count === 1 ? singular : plural}`;
+
+export function formatBytes(bytes: number): string {
+  const units = ['B', 'KB', 'MB', 'GB', 'TB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${formatNumber(bytes / 1024 ** power)} ${units[power]}`;
+}
+
+export function formatDuration(ms: number): string {
+  if (ms < 1000) return `${formatNumber(ms < 10 ? ms : Math.round(ms))} ms`;
+  if (ms < 60_000) return `${formatNumber(ms < 10_000 ? ms / 1000 : Math.round(ms / 1000))} s`;
+  if (ms < 3_600_000) return `${Math.round(ms / 60_000)} min`;
+  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
+  return `${Math.round(ms / 86_400_000)} days`;
+}
+
+/** @param at milliseconds since 1970, or ISO 8601 */
+export const formatTime = (at: number | string): string => times.format(new Date(at));
+
+/** `5 min ago`, `in 2 h`. */
+export function formatRelative(at: number | string): string {
+  const agoMs = Date.now() - new Date(at).getTime();
+  if (Math.abs(agoMs) < 10_000) return agoMs >= -1000 ? 'just now' : 'in a few seconds';
+  return agoMs > 0 ? `${formatDuration(agoMs)} ago` : `in ${formatDuration(-agoMs)}`;
+}
+
+/** A relative time, with the exact one as its tooltip. */
+export function Time({ at }: { readonly at: number | string }): VNode<any> {
+  return h('time', { dateTime: new Date(at).toISOString(), title: formatTime(at) }, formatRelative(at));
+}
+
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);

@@ -1,0 +1,108 @@
+/** The frame around the pages of the console and of self-service: navigation, the signed-in user, and the current page. */
+import { type ComponentChildren, type ComponentType, h, type VNode } from 'preact';
+import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
+import { Button } from './button.ts';
+import { Icon, type IconName } from './icons.ts';
+import { Page } from './layout.ts';
+import { Link, useLocation } from './router.ts';
+import { Empty, ErrorNotice, Loading } from './states.ts';
+import { asError, useLoad } from './use-load.ts';
+
+export interface PageProps {
+  /** The decoded path segments after the page's own: `['a@example.org']` for `/console/accounts/a%40example.org`. */
+  readonly rest: readonly string[];
+}
+
+export interface PageRow {
+  /** The segment after the base path. The base path itself shows the first page of the list. */
+  readonly path: string;
+  readonly title: string;
+  readonly icon: IconName;
+  /** The heading in the navigation. */
+  readonly group?: string;
+  /** Imports the page when it is first shown. */
+  readonly load: () => Promise<ComponentType<PageProps>>;
+}
+
+interface ShellProps {
+  /** `/console` or `/account`. */
+  readonly base: string;
+  readonly pages: readonly PageRow[];
+  readonly user: { readonly name: string; readonly detail?: string };
+  readonly signOut: () => Promise<void>;
+}
+
+export function Brand(): VNode<any> {
+  return h('span', { class: 'brand' }, h('img', { src: '/web/logo.svg', alt: '', width: 26, height: 26 }), 'Ringpost');
+}
+
+export function Shell({ base, pages, user, signOut }: ShellProps): VNode<any> {
+  const { pathname } = useLocation();
+  const [segment, ...rest] = pathname.slice(base.length).split('/').filter(Boolean).map(decoded);
+  const page = segment === undefined ? pages[0] : pages.find(({ path }) => path === segment);
+  const [isMenuOpen, setMenuOpen] = useState(false);
+  const main = useRef<HTMLElement>(null);
+  const shownPath = useRef(pathname);
+  useEffect(() => {
+    if (shownPath.current === pathname) return;
+    shownPath.current = pathname;
+    setMenuOpen(false);
+    // Keyboard and screen reader users continue at the new page, as after a page load.
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [pathname]);
+  const links = pages.flatMap((row, index) => [
+    row.group !== undefined && row.group !== pages[index - 1]?.group && h('span', { class: 'nav-group' }, row.group),
+    h(Link, { href: `${base}/${row.path}`, isCurrent: row === page }, h(Icon, { name: row.icon }), row.title),
+  ]);
+  const toggle = { 'aria-label': 'Menu', 'aria-expanded': isMenuOpen, onClick: () => setMenuOpen(!isMenuOpen) };
+  return h(
+    'div',
+    { class: 'shell' },
+    h(
+      'header',
+      { class: isMenuOpen ? 'sidebar open' : 'sidebar' },
+      h('a', { class: 'skip button', href: '#main' }, 'Skip to content'),
+      h(
+        'div',
+        { class: 'sidebar-top' },
+        h(Brand, null),
+        h('button', { type: 'button', class: 'button quiet menu', ...toggle }, h(Icon, { name: 'menu' })),
+      ),
+      h('nav', { 'aria-label': 'Pages' }, links),
+      h(
+        'div',
+        { class: 'user' },
+        h('div', null, h('strong', null, user.name), h('small', { class: 'muted' }, user.detail)),
+        h(Button, { isSmall: true, onClick: signOut }, 'Sign out'),
+      ),
+    ),
+    h('main', { id: 'main', ref: main, tabIndex: -1 }, page ? h(LazyPage, { key: page.path, page, rest }) : notFound()),
+  );
+}
+
+function decoded(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    // A stray percent sign in a typed URL stands for itself.
+    return segment;
+  }
+}
+
+function LazyPage({ page, rest }: PageProps & { readonly page: PageRow }): ComponentChildren {
+  const { value: view, error } = useLoad(page.load, []);
+  const [thrown] = useErrorBoundary((cause) => reportError(cause));
+  const failure = thrown ? asError(thrown) : error;
+  // Browsers remember a failed import until the document is loaded again.
+  const retry = (): void => location.reload();
+  if (failure !== null) return h(Page, { title: page.title }, h(ErrorNotice, { error: failure, retry }));
+  return view === undefined ? h(Loading, null) : h(view, { rest });
+}
+
+const notFound = (): VNode<any> =>
+  h(
+    Page,
+    { title: 'Page not found' },
+    h(Empty, { title: 'There is no such page', icon: 'search' }, 'The address is wrong, or your role cannot open it.'),
+  );

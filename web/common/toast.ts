@@ -1,0 +1,59 @@
+/** Short messages about the outcome of an action, in a corner of the page. */
+import { h, type VNode } from 'preact';
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { ApiError } from './api.ts';
+import { capitalized } from './format.ts';
+import { Icon } from './icons.ts';
+
+interface Toast {
+  readonly text: string;
+  readonly tone?: 'good' | 'bad';
+  /** A button in the toast, such as Undo. */
+  readonly action?: { readonly label: string; readonly run: () => unknown };
+}
+
+const shownMs = 6_000;
+/** Errors and buttons need time to be read and reached by keyboard. */
+const shownLongMs = 30_000;
+const toastsMax = 4;
+
+let show: ((toast: Toast) => void) | undefined;
+
+export function toast(text: string, options: Omit<Toast, 'text'> = {}): void {
+  show?.({ text, ...options });
+}
+
+export function toastError(error: unknown): void {
+  const fix = error instanceof ApiError && error.fix !== undefined ? ` ${capitalized(error.fix)}` : '';
+  toast(`${error instanceof Error ? error.message : String(error)}${fix}`, { tone: 'bad' });
+}
+
+export function Toasts(): VNode<any> {
+  const [toasts, setToasts] = useState<readonly Toast[]>([]);
+  const remove = (gone: Toast): void => setToasts((all) => all.filter((each) => each !== gone));
+  useLayoutEffect(() => {
+    show = (added) => {
+      setToasts((all) => [...all, added].slice(-toastsMax));
+      setTimeout(() => remove(added), added.action || added.tone === 'bad' ? shownLongMs : shownMs);
+    };
+  }, []);
+  const view = (each: Toast): VNode<any> => {
+    const act = (): void => {
+      remove(each);
+      Promise.resolve().then(each.action?.run).catch(toastError);
+    };
+    return h(
+      'div',
+      { key: each, class: `toast ${each.tone ?? 'good'}` },
+      h(Icon, { name: each.tone === 'bad' ? 'alert' : 'check' }),
+      h('span', null, each.text),
+      each.action && h('button', { type: 'button', class: 'button small', onClick: act }, each.action.label),
+      h(
+        'button',
+        { type: 'button', class: 'button quiet small', 'aria-label': 'Dismiss', onClick: () => remove(each) },
+        h(Icon, { name: 'close' }),
+      ),
+    );
+  };
+  return h('div', { class: 'toasts', role: 'status' }, toasts.map(view));
+}

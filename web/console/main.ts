@@ -1,0 +1,29 @@
+/** Entry point of the admin console. */
+import { h, type VNode } from 'preact';
+import { admin } from '../common/api.ts';
+import { Shell } from '../common/shell.ts';
+import { loaded } from '../common/states.ts';
+import { useLoad } from '../common/use-load.ts';
+import { startApp } from '../sign-in/gate.ts';
+import type { Session } from '../sign-in/session.ts';
+import { consolePages } from './page-table.ts';
+import { type Whoami, WhoamiContext } from './whoami.ts';
+
+/** A change of role appears in the navigation within this time. */
+const whoamiEveryMs = 30_000;
+
+function Console({ signOut }: Session): VNode<any> {
+  const load = useLoad(() => admin<Whoami>('whoami'), [], { everyMs: whoamiEveryMs });
+  const whoami = load.value;
+  if (whoami === undefined)
+    return h(
+      'main',
+      { class: 'sign-in' },
+      loaded(load, () => null),
+    );
+  const pages = consolePages.filter(({ needs }) => needs === null || whoami.endpoints.includes(needs));
+  const user = { name: whoami.name, detail: whoami.roles.join(', ') };
+  return h(WhoamiContext.Provider, { value: whoami }, h(Shell, { base: '/console', pages, user, signOut }));
+}
+
+startApp('operator', Console);

@@ -1,0 +1,18 @@
+/** The signed-in operator. Pages hide what the operator may not do; the node checks each request regardless. */
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+
+export interface Whoami {
+  readonly name: string;
+  readonly roles: readonly string[];
+  /** Null means all domains. */
+  readonly domains: readonly string[] | null;
+  readonly endpoints: readonly string[];
+}
+
+export const WhoamiContext = createContext<Whoami>({ name: '', roles: [], domains: [], endpoints: [] });
+
+export function useWhoami(): Whoami & { readonly may: (endpoint: string) => boolean } {
+  const whoami = useContext(WhoamiContext);
+  return { ...whoami, may: (endpoint) => whoami.endpoints.includes(endpoint) };
+}

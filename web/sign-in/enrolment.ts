@@ -1,0 +1,107 @@
+/** The dialogs that add a second factor, and the one that shows recovery codes. */
+import { h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { encode } from 'uqr';
+import type { Enrolled, Realm, SignedIn } from '../../actors/edge/http/auth/shapes.ts';
+import { Button, Copyable, copyText } from '../common/button.ts';
+import { Dialog, FormDialog, showDialog } from '../common/dialog.ts';
+import { TextField } from '../common/form.ts';
+import { toast } from '../common/toast.ts';
+import { addPasskey, authPost } from './auth-client.ts';
+
+type Update = (state: SignedIn) => void;
+
+export async function enrolTotp(realm: Realm, update: Update): Promise<void> {
+  const { secret, uri } = await authPost(realm, 'totp/begin', {});
+  const view = (code: string, setCode: (code: string) => void): VNode<any>[] => [
+    h('p', { class: 'muted' }, 'Scan this code with your authenticator app, or type the key into it.'),
+    qrCode(uri),
+    h(Copyable, { text: secret.replaceAll(/.{4}(?!$)/g, '$& '), label: 'the key' }),
+    h(TextField, {
+      label: 'Code',
+      hint: 'The six digits that the app shows now.',
+      value: code,
+      onChange: setCode,
+      input: { required: true, inputMode: 'numeric', autocomplete: 'one-time-code', autofocus: true },
+    }),
+  ];
+  const confirm = (code: string): Promise<Enrolled> =>
+    authPost(realm, 'totp/confirm', { code: code.replaceAll(' ', '') });
+  await enrol({ title: 'Set up an authenticator app', submitLabel: 'Verify', view, confirm }, update);
+}
+
+export async function enrolPasskey(realm: Realm, update: Update): Promise<void> {
+  const view = (label: string, setLabel: (label: string) => void): VNode<any>[] => [
+    h(
+      'p',
+      { class: 'muted' },
+      `A passkey lives on your device or security key. It works only on ${location.hostname}.`,
+    ),
+    h(TextField, {
+      label: 'Name of the passkey',
+      value: label,
+      onChange: setLabel,
+      input: { required: true, maxLength: 60, placeholder: 'Work laptop' },
+    }),
+  ];
+  const confirm = (label: string): Promise<Enrolled> => addPasskey(realm, label.trim());
+  await enrol({ title: 'Add a passkey', submitLabel: 'Create passkey', view, confirm }, update);
+}
+
+/** A dialog that asks for one text and then adds a factor. */
+interface Enrolment {
+  readonly title: string;
+  readonly submitLabel: string;
+  view(text: string, setText: (text: string) => void): VNode<any>[];
+  confirm(text: string): Promise<Enrolled>;
+}
+
+async function enrol({ view, confirm, ...labels }: Enrolment, update: Update): Promise<void> {
+  let enrolled: Enrolled | undefined;
+  function EnrolmentDialog({ onClose }: { readonly onClose: () => void }): VNode<any> {
+    const [text, setText] = useState('');
+    const onSubmit = async (): Promise<void> => {
+      enrolled = await confirm(text);
+      update(enrolled.session);
+    };
+    return h(FormDialog, { ...labels, onSubmit, onClose }, view(text, setText));
+  }
+  await showDialog((onClose) => h(EnrolmentDialog, { onClose }));
+  if (enrolled?.recoveryCodes) await showRecoveryCodes(enrolled.recoveryCodes);
+  else if (enrolled !== undefined) toast('Second factor added.');
+}
+
+export function showRecoveryCodes(codes: readonly string[]): Promise<void> {
+  const text = `${codes.join('\n')}\n`;
+  const file = `data:text/plain,${encodeURIComponent(text)}`;
+  return showDialog((onClose) =>
+    h(
+      Dialog,
+      { title: 'Save your recovery codes', onClose },
+      h('p', { class: 'muted' }, 'Each code replaces your second factor for one sign-in. They are shown only now.'),
+      h(
+        'ul',
+        { class: 'recovery-codes mono' },
+        codes.map((code) => h('li', null, code)),
+      ),
+      h(
+        'div',
+        { class: 'row' },
+        h(Button, { onClick: () => copyText(text) }, 'Copy'),
+        h('a', { class: 'button', href: file, download: 'ringpost-recovery-codes.txt' }, 'Download'),
+        h(Button, { kind: 'primary', onClick: onClose }, 'I have saved them'),
+      ),
+    ),
+  );
+}
+
+/** Black on white in both colour schemes, because some scanners cannot read an inverted code. */
+function qrCode(text: string): VNode<any> {
+  const { data, size } = encode(text, { ecc: 'M', border: 4 });
+  const squares = data.flatMap((row, y) => row.map((isDark, x) => (isDark ? `M${x} ${y}h1v1h-1z` : '')));
+  return h(
+    'svg',
+    { class: 'qr-code', viewBox: `0 0 ${size} ${size}`, role: 'img', 'aria-label': 'QR code of the key' },
+    h('path', { d: squares.join('') }),
+  );
+}

@@ -1,0 +1,67 @@
+/** The page of each stage before a session is complete. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import type { Realm, SessionState } from '../../actors/edge/http/auth/shapes.ts';
+import { Button } from '../common/button.ts';
+import { Brand } from '../common/shell.ts';
+import { ErrorNotice } from '../common/states.ts';
+import { canUsePasskeys } from './auth-client.ts';
+import { FirstStep, SecondStep } from './steps.ts';
+
+interface PanelProps {
+  readonly title: string;
+  readonly footer?: ComponentChildren;
+  readonly children?: ComponentChildren;
+}
+
+export function Panel({ title, footer, children }: PanelProps): VNode<any> {
+  const main = useRef<HTMLElement>(null);
+  useEffect(() => {
+    document.title = `${title} · Ringpost`;
+    // Browsers honour autofocus only once per document.
+    main.current?.querySelector<HTMLElement>('[autofocus]')?.focus();
+  }, [title]);
+  return h(
+    'main',
+    { class: 'sign-in', ref: main },
+    h(Brand, null),
+    h('div', { class: 'card' }, h('h1', null, title), children),
+    footer,
+  );
+}
+
+interface SignInPageProps {
+  readonly realm: Realm;
+  readonly state: SessionState;
+  readonly problem: Error | null;
+  readonly update: (state: SessionState) => void;
+  readonly signOut: () => Promise<void>;
+}
+
+export function SignInPage({ realm, state, problem, update, signOut }: SignInPageProps): VNode<any> {
+  const notice = h(ErrorNotice, { error: problem });
+  if (state.stage === 'signedOut') {
+    const title = realm === 'operator' ? 'Sign in to the console' : 'Sign in to your mail account';
+    const footer = h('p', { class: 'muted' }, lockedOutHints[realm]);
+    return h(Panel, { title, footer }, notice, h(FirstStep, { realm, oidcLabel: state.oidcLabel, update }));
+  }
+  const footer = h(Button, { kind: 'quiet', onClick: signOut }, `Not ${state.name}? Start again`);
+  if (state.stage === 'secondFactor') {
+    return h(Panel, { title: 'Confirm that it is you', footer }, notice, h(SecondStep, { realm, state, update }));
+  }
+  const enrol = (how: 'enrolTotp' | 'enrolPasskey') => async (): Promise<void> => {
+    await (await import('./enrolment.ts'))[how](realm, update);
+  };
+  return h(
+    Panel,
+    { title: 'Add a second factor', footer },
+    h('p', { class: 'muted' }, 'The console needs more than a password. You can add further factors later.'),
+    h(Button, { kind: 'primary', onClick: enrol('enrolTotp') }, 'Set up an authenticator app'),
+    canUsePasskeys && h(Button, { onClick: enrol('enrolPasskey') }, 'Add a passkey'),
+  );
+}
+
+const lockedOutHints: Readonly<Record<Realm, ComponentChildren>> = {
+  operator: ['Locked out? Run ', h('code', null, 'ringpost sign-in link'), ' on a node.'],
+  account: 'Forgot your password? Ask your administrator.',
+};

@@ -1,0 +1,93 @@
+/** The two steps of a sign-in. They appear on the sign-in page, and in the dialog that confirms a sensitive change. */
+import { Fragment, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Realm, SignedIn } from '../../actors/edge/http/auth/shapes.ts';
+import { Button } from '../common/button.ts';
+import { Form, TextField } from '../common/form.ts';
+import { Icon } from '../common/icons.ts';
+import { ErrorNotice } from '../common/states.ts';
+import { useAction } from '../common/use-load.ts';
+import { authPost, canUsePasskeys, signInWithPasskey } from './auth-client.ts';
+
+interface StepProps {
+  readonly realm: Realm;
+  readonly update: (state: SignedIn) => void;
+}
+
+interface FirstStepProps extends StepProps {
+  /** Set if the user is already known. */
+  readonly name?: string;
+  readonly oidcLabel: string | null;
+}
+
+export function FirstStep({ realm, name: knownName, oidcLabel, update }: FirstStepProps): VNode<any> {
+  const [name, setName] = useState(knownName ?? '');
+  const [password, setPassword] = useState('');
+  const other = useAction();
+  const submit = async (): Promise<void> => update(await authPost(realm, 'password', { name: name.trim(), password }));
+  const passkey = (): void => other.run(async () => update(await signInWithPasskey(realm)));
+  const provider = (): void => other.run(async () => location.assign((await authPost(realm, 'oidc', {})).url));
+  const isKnown = knownName !== undefined;
+  return h(
+    'div',
+    { class: 'stack step' },
+    h(
+      Form,
+      { onSubmit: submit, submitLabel: 'Sign in' },
+      h(TextField, {
+        label: realm === 'operator' ? 'Name' : 'Email address',
+        value: name,
+        onChange: setName,
+        input: {
+          required: true,
+          autocomplete: 'username',
+          autocapitalize: 'none',
+          readOnly: isKnown,
+          autofocus: !isKnown,
+        },
+      }),
+      h(TextField, {
+        label: 'Password',
+        value: password,
+        onChange: setPassword,
+        input: { type: 'password', required: true, autocomplete: 'current-password', autofocus: isKnown },
+      }),
+    ),
+    (canUsePasskeys || oidcLabel !== null) && h('span', { class: 'divider muted' }, 'or'),
+    canUsePasskeys && h(Button, { onClick: passkey }, h(Icon, { name: 'key' }), 'Use a passkey'),
+    oidcLabel !== null && h(Button, { onClick: provider }, h(Icon, { name: 'globe' }), `Continue with ${oidcLabel}`),
+    h(ErrorNotice, { error: other.error }),
+  );
+}
+
+export function SecondStep({ realm, state, update }: StepProps & { readonly state: SignedIn }): VNode<any> {
+  const [code, setCode] = useState('');
+  const other = useAction();
+  const submit = async (): Promise<void> => update(await authPost(realm, 'code', { code: code.trim() }));
+  const passkey = (): void => other.run(async () => update(await signInWithPasskey(realm)));
+  const hasTotp = state.factors.includes('totp');
+  return h(
+    'div',
+    { class: 'stack step' },
+    canUsePasskeys &&
+      state.factors.includes('passkey') &&
+      h(
+        Fragment,
+        null,
+        h(Button, { onClick: passkey }, h(Icon, { name: 'key' }), 'Use a passkey'),
+        h(ErrorNotice, { error: other.error }),
+        h('span', { class: 'divider muted' }, 'or'),
+      ),
+    h(
+      Form,
+      { onSubmit: submit, submitLabel: 'Verify' },
+      h(TextField, {
+        label: hasTotp ? 'Code' : 'Recovery code',
+        hint: hasTotp ? 'The six digits from your authenticator app, or a recovery code.' : null,
+        value: code,
+        onChange: setCode,
+        input: { required: true, autocomplete: 'one-time-code', autocapitalize: 'none', autofocus: true },
+      }),
+    ),
+  );
+}
