@@ -14,6 +14,7 @@ import { hashPassword, requirePasswordHash } from '../../account/password.ts';
 import { adminRows } from '../../admin/admin-rows.ts';
 import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
 import { AlertService } from '../../alerts/service.ts';
+import { startAudit } from '../../audit/record.ts';
 import { makeKeyPair } from '../../dkim/key-pair.ts';
 import { mailEventLogOf } from '../../mail-log/edge-log.ts';
 import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
@@ -31,6 +32,8 @@ export interface Services {
   readonly pages: Hono<any>;
   readonly commands: AdminCommands;
   readonly alerts: AlertService;
+  /** Writes the audit records that still wait. */
+  stopAudit(): Promise<void>;
 }
 
 export async function makeServices(
@@ -78,6 +81,7 @@ export async function makeServices(
   const admin = adminApp({ commands, throttle, logins, bug });
   return {
     alerts,
+    stopAudit: startAudit(common, log),
     pages: new Hono().route('/', setup).route('/', mtaSts).route('/', admin).route('/', api),
     commands,
   };

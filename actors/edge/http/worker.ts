@@ -74,6 +74,7 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
   return {
     async stop(graceMs) {
       await Promise.all([http.stop(graceMs), admin.stop(graceMs), loaded?.alerts.stop(graceMs / 2)]);
+      await loaded?.stopAudit();
     },
     stats: () => Promise.resolve({}),
     reloadCertificate: async (pem) => http.reloadCertificate(pem),
