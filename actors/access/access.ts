@@ -2,18 +2,20 @@
 import type { AdminContext } from '../admin/admin-context.ts';
 import type { KnownPermission } from './permissions.ts';
 
-/** A permission that applies to some arguments only. */
+/** A permission that applies when the arguments meet a condition, or always if it has none. */
 export interface ConditionalPermission<Args> {
   readonly permission: KnownPermission;
-  when(args: Args): boolean;
+  when?(args: Args): boolean;
 }
 
 /** A message to the user whose mail an operator could reach through the request. */
 export interface UserNotice {
-  /** Any address of the account. An address without a mailbox gets no notice. */
+  /** The notice goes to each mailbox that receives the mail of this address. */
   readonly address: string;
   /** Completes "The operator NAME asked to …". */
   readonly act: string;
+  /** True if the request creates the address. It then does nothing to an address that exists, and that one gets no notice. */
+  readonly isNewAddress?: boolean;
 }
 
 export interface Access<Args = unknown, Answer = unknown> {
@@ -32,6 +34,8 @@ export interface Access<Args = unknown, Answer = unknown> {
   readonly also?: readonly ConditionalPermission<Args>[];
   /** Returns the notices that are delivered before the request runs. */
   notices?(args: Args, context: AdminContext): readonly UserNotice[] | Promise<readonly UserNotice[]>;
+  /** Keeps the names of other hosted domains in the answer. Otherwise they are masked, except in message content. */
+  readonly isUnmasked?: boolean;
   /** Removes from the answer what `context.caller` may not see. It is not called for the local socket. */
   limit?(answer: Answer, context: AdminContext, args: Args): Answer | Promise<Answer>;
 }

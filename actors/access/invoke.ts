@@ -1,25 +1,22 @@
 /**
  * The one check of the admin API. The socket, the remote API and the console run every endpoint through `invoke`.
  *
- * It denies by default: an operator reaches only an endpoint that has an access declaration and a permission of the catalogue.
+ *     authorise > record in the audit log > notify the users concerned > run > limit the answer
  */
 import type { Principal } from '../../runtime/actor/actor.ts';
-import { type OperationError, refused } from '../../runtime/base/errors.ts';
-import type { AdminRow, Permission } from '../../runtime/cli/admin-row.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
+import type { AdminRow } from '../../runtime/cli/admin-row.ts';
 import type { AdminContext } from '../admin/admin-context.ts';
-import type { Access } from './access.ts';
+import { type AuditedAct, audited, recordAudit } from '../audit/record.ts';
+import { authorise, permissionsFor } from './authorise.ts';
 import type { Caller } from './caller.ts';
-import { builtInRoles, holds } from './roles.ts';
-import { accessOf } from './rules/table.ts';
-import { seesDomain } from './scope.ts';
+import { DomainView } from './domain-view.ts';
+import { isAudited, readsContent } from './permissions.ts';
 
 /** What a node provides to every request. */
 export type NodeContext = Omit<AdminContext, 'principal' | 'caller'>;
 
-/**
- * Authorises a request, runs it, and limits the answer to what the caller may see.
- * @throws {OperationError} `notAllowed`, `badArguments`, or the errors of the endpoint
- */
+/** @throws {OperationError} `notAllowed`, `badArguments`, `auditUnavailable`, or the errors of the endpoint */
 export async function invoke(
   row: AdminRow,
   caller: Caller,
@@ -28,70 +25,50 @@ export async function invoke(
   upload: Uint8Array = new Uint8Array(0),
 ): Promise<unknown> {
   const context: AdminContext = { ...node, caller, principal: principalOf(caller) };
-  if (caller.kind === 'local') return await row.handle(context, args, upload);
-  const access = admitted(row, caller);
-  const parsed = row.parse(args);
-  const missing = permissionsFor(row, access, parsed).find((permission) => !isGranted(caller, permission));
-  if (missing !== undefined) throw lacksPermission(row, missing);
-  const domains = (await access.domains?.(parsed, context)) ?? [];
-  const isUnnamed = access.scope === 'named' && caller.domains !== null && domains.length === 0;
-  if (isUnnamed || !domains.every((domain) => seesDomain(caller, domain))) throw outsideDomains(row, caller);
-  const answer = await row.run(context, parsed, upload);
-  return access.limit === undefined ? answer : await access.limit(answer, context, parsed);
+  // Unless a request names its domains, its record belongs to those of the caller.
+  const act = { actor: caller, action: row.name, args, domains: caller.domains ?? [] };
+  if (caller.kind === 'local') {
+    // The socket makes no lookup here, because it must work without a quorum.
+    const parsed = row.parse(args);
+    const run = (): Promise<unknown> => row.run(context, parsed, upload);
+    return await (permissionsFor(row, parsed).some(isAudited) ? audited(context, act, run) : run());
+  }
+  try {
+    return await invokeRemotely(row, context, act, upload);
+  } catch (error) {
+    if (caller.domains === null || !(error instanceof OperationError) || error.code === 'notAllowed') throw error;
+    throw new OperationError((await DomainView.of(context)).masked(error.data), error);
+  }
 }
 
-/** Returns true when the caller may use the endpoint with at least some arguments. */
-export function mayCall(row: AdminRow, caller: Caller): boolean {
-  return caller.kind === 'local' || refusalOf(row, caller, accessOf(row)) === null;
-}
-
-/** Returns the declaration of an endpoint that the caller may use. @throws {OperationError} `notAllowed` */
-function admitted(row: AdminRow, caller: Caller): Access {
-  const access = accessOf(row);
-  const refusal = refusalOf(row, caller, access);
-  if (refusal !== null || access === undefined) throw refusal ?? localOnly(row);
-  return access;
-}
-
-function refusalOf(row: AdminRow, caller: Caller, access: Access | undefined): OperationError | null {
-  if (access === undefined) return localOnly(row);
-  const hasAlternative = access.instead !== undefined && isGranted(caller, access.instead.permission);
-  if (!isGranted(caller, row.permission) && !hasAlternative) return lacksPermission(row, row.permission);
-  return caller.domains !== null && access.scope === 'cluster' ? outsideDomains(row, caller) : null;
-}
-
-function isGranted(caller: Caller, permission: Permission): boolean {
-  if (caller.kind !== 'operator') return false;
-  if (permission === 'self.read') return true;
-  // A domain admin whose record lacks its domains must not become an admin of all domains.
-  const needsDomains = builtInRoles.some((role) => role.needsDomains && caller.roles.includes(role.name));
-  return holds(caller, permission) && !(needsDomains && caller.domains === null);
-}
-
-function permissionsFor(row: AdminRow, { instead, also = [] }: Access, args: unknown): readonly Permission[] {
-  const further = also.filter((one) => one.when(args)).map(({ permission }) => permission);
-  return [instead?.when(args) === true ? instead.permission : row.permission, ...further];
+async function invokeRemotely(row: AdminRow, context: AdminContext, act: AuditedAct, upload: Uint8Array) {
+  const recordIfDenied = async (error: unknown): Promise<never> => {
+    if (error instanceof OperationError && error.code === 'notAllowed') {
+      await recordAudit(context, act, 'denied', error.code);
+    }
+    throw error;
+  };
+  const { access, parsed, domains } = await authorise(row, context, act.args).catch(recordIfDenied);
+  // Read first, so that nothing can fail between a change and its answer, which may hold a new password.
+  const view = await DomainView.of(context);
+  const run = async (): Promise<unknown> => {
+    const notices = (await access.notices?.(parsed, context)) ?? [];
+    if (notices.length > 0) {
+      const { notifyUsers } = await import('./user-notice.ts');
+      await notifyUsers(context, notices);
+    }
+    return await row.run(context, parsed, upload);
+  };
+  const permissions = permissionsFor(row, parsed);
+  const answer = permissions.some(isAudited)
+    ? await audited(context, domains.length === 0 ? act : { ...act, domains }, run)
+    : await run().catch(recordIfDenied);
+  const limited = access.limit === undefined ? answer : await access.limit(answer, context, parsed);
+  return access.isUnmasked === true || permissions.some(readsContent) ? limited : view.masked(limited);
 }
 
 function principalOf({ kind, name }: Caller): Principal {
   return { kind: kind === 'account' ? 'account' : 'operator', id: name };
 }
 
-const localOnly = (row: AdminRow): OperationError =>
-  refused('notAllowed', {
-    problem: `${row.name} is available only on the local admin socket.`,
-    fix: 'run the command on a node, without --url.',
-  });
-
-const lacksPermission = (row: AdminRow, permission: Permission): OperationError =>
-  refused('notAllowed', {
-    problem: `${row.name} requires the permission ${permission}.`,
-    fix: 'ask an operator who has that permission.',
-  });
-
-/** Names only the caller's own domains, so that the text reveals nothing about another one. */
-const outsideDomains = (row: AdminRow, { domains }: Caller): OperationError =>
-  refused('notAllowed', {
-    problem: `This ${row.name} request reaches beyond your domains (${domains?.join(', ') || 'none'}).`,
-    fix: 'name only your own domains and their accounts, or ask an operator who is not limited to domains.',
-  });
+export { mayCall } from './authorise.ts';

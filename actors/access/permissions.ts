@@ -12,6 +12,7 @@ export interface PermissionFacts {
 
 export const permissionCatalogue = {
   'self.read': { summary: 'See your own name and rights; every operator has it' },
+  'self.write': { summary: 'Change your own password; every operator has it' },
   'status.read': { summary: 'See node health, alerts and KPIs' },
   'alerts.write': { summary: 'Silence and test alerts' },
   'cluster.read': { summary: 'See nodes, shards and leaders' },
@@ -21,6 +22,10 @@ export const permissionCatalogue = {
   'store.write': { summary: 'Compact the store' },
   'settings.read': { summary: 'See the cluster settings, without secrets' },
   'settings.write': { summary: 'Change cluster settings, including relays, filters and backups', exposes: 'content' },
+  'signIn.write': {
+    summary: 'Change the settings of sign-in and OpenID Connect; only admin has it',
+    exposes: 'content',
+  },
   'certificate.read': { summary: 'See ACME certificates' },
   'certificate.write': { summary: 'Order ACME certificates' },
   'backup.read': { summary: 'See the state of backups' },
@@ -34,25 +39,29 @@ export const permissionCatalogue = {
   'deadLetters.write': { summary: 'Retry or discard dead letters' },
   'domain.read': { summary: 'See domains and their DMARC and TLS reports' },
   'domain.write': { summary: 'Add, change and remove domains', exposes: 'accounts' },
-  'relay.write': { summary: 'Send the mail of a domain or an account to a relay host', exposes: 'content' },
+  'relay.write': { summary: 'Change the relay host or the detail separator of a domain', exposes: 'content' },
   'reports.write': { summary: 'Import DMARC and TLS reports' },
   'dkim.read': { summary: 'See public DKIM keys' },
   'dkim.write': { summary: 'Rotate DKIM keys' },
   'dns.read': { summary: 'See and check DNS records' },
   'account.read': { summary: 'See accounts, their quota, limits and tokens' },
-  'account.write': { summary: 'Add, change and remove accounts, with forwards and tokens', exposes: 'accounts' },
+  'account.write': {
+    summary: 'Add, change and remove accounts, with forwards and vacation replies',
+    exposes: 'accounts',
+  },
   'password.write': { summary: 'Reset the password of an account', exposes: 'accounts' },
+  'token.write': { summary: 'Create access tokens and app passwords for accounts', exposes: 'content' },
   'limit.write': { summary: 'Change the sending limits of an account' },
   'address.read': { summary: 'See aliases and forwards' },
   'address.write': { summary: 'Add and remove aliases and forwards', exposes: 'accounts' },
-  'sieve.read': { summary: 'Read the Sieve scripts and vacation replies of accounts', exposes: 'content' },
+  'sieve.read': { summary: 'Read the Sieve scripts of accounts', exposes: 'content' },
   'sieve.write': { summary: 'Change the Sieve scripts of accounts', exposes: 'accounts' },
   'trace.read': { summary: 'Trace messages by their envelope, without subjects' },
   'queue.read': { summary: 'See the envelopes of queued messages' },
-  'queue.write': { summary: 'Retry, hold, release, bounce and delete queued messages' },
+  'queue.write': { summary: 'Retry, hold, release and drop queued messages, and pause queues' },
   'reroute.write': { summary: 'Send queued messages to another host', exposes: 'content' },
   'spam.read': { summary: 'See the state of the spam classifier' },
-  'spam.write': { summary: 'Train and reset the spam classifier' },
+  'spam.write': { summary: 'Train, test and reset the spam classifier' },
   'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },
   'mail.write': { summary: 'Import, restore, delete and send messages', exposes: 'content' },
 } as const satisfies Record<Permission, PermissionFacts>;
@@ -63,4 +72,16 @@ export const knownPermissions = Object.keys(permissionCatalogue) as readonly Kno
 
 export function isKnownPermission(name: string): name is KnownPermission {
   return Object.hasOwn(permissionCatalogue, name);
+}
+
+export function readsContent(permission: Permission): boolean {
+  const facts: PermissionFacts | undefined = isKnownPermission(permission)
+    ? permissionCatalogue[permission]
+    : undefined;
+  return permission.endsWith('.read') && facts?.exposes === 'content';
+}
+
+/** The audit log records all changes, and all reads of content. */
+export function isAudited(permission: Permission): boolean {
+  return !permission.endsWith('.read') || readsContent(permission);
 }

@@ -84,7 +84,8 @@ export function rightsOf(
 
 export function holds({ permissions }: Pick<Rights, 'permissions'>, permission: string): boolean {
   if (!isKnownPermission(permission)) return false;
-  return permissions === 'all' || permissions.includes(permission);
+  // Its holder could sign in as an admin, so no list of permissions may stand for less.
+  return permissions === 'all' || (permission !== 'signIn.write' && permissions.includes(permission));
 }
 
 /** Returns true when `giver` has every permission and every domain of `given`. No operator may give out more than that. */

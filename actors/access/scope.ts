@@ -1,7 +1,7 @@
 /** Tests of what lies within a caller's domains, and the declarations that many endpoints share. */
 import { errorData } from '../../runtime/base/errors.ts';
 import type { AdminContext } from '../admin/admin-context.ts';
-import { query, targetOf } from '../admin/directory.ts';
+import { namedTarget, query, targetOf } from '../admin/directory.ts';
 import { accounts } from '../account/protocol.ts';
 import { parseAddress, parseDomain } from '../mail/address.ts';
 import type { Access } from './access.ts';
@@ -38,6 +38,14 @@ export async function accountDomains(context: AdminContext, text: string): Promi
   if (target?.type !== 'mailbox') return [address.domain];
   const facts = await query(context, accounts.ref(target.accountId), { kind: 'facts' });
   return facts.exists ? [address.domain, domainOfAddress(facts.address)] : [address.domain];
+}
+
+/** Returns the hosted domains that the targets of an alias or a forward lead to. A target elsewhere concerns no domain. */
+export async function targetDomains(context: AdminContext, targets: readonly string[]): Promise<readonly string[]> {
+  const each = targets.map(async (text) =>
+    (await namedTarget(context, text)).isHere ? await accountDomains(context, text) : [],
+  );
+  return (await Promise.all(each)).flat();
 }
 
 /** For an endpoint that works on the account of `args.address`. */

@@ -55,12 +55,16 @@ export async function requireDomain(context: AdminContext, domain: string): Prom
   return policy;
 }
 
-/** All domains, or the one that is named. @throws {OperationError} `noSuchDomain` */
+/** Lists every hosted domain, whoever asks. It is for work that must cover them all, such as removing references. */
+export async function allDomains(context: AdminContext): Promise<readonly string[]> {
+  return (await query(context, clusterSettings, { kind: 'domains' })).toSorted();
+}
+
+/** Lists the hosted domains that the caller may see, or the one that is named. @throws {OperationError} `noSuchDomain` */
 export async function domainsOf(context: AdminContext, domain: string | null): Promise<readonly string[]> {
-  if (domain === null) {
-    const domains = await query(context, clusterSettings, { kind: 'domains' });
-    return [...domains].sort();
-  }
+  const isVisible = (name: string): boolean => context.caller.domains?.includes(name) ?? true;
+  if (domain === null) return (await allDomains(context)).filter(isVisible);
+  if (!isVisible(domain)) throw noSuchDomain(domain);
   await requireDomain(context, domain);
   return [domain];
 }

@@ -18,7 +18,7 @@ export const clusterReport = adminRow({
 
 export const joinTokenCreate = adminRow({
   name: 'join-token-create',
-  permission: 'cluster.write',
+  permission: 'join.write',
   summary: 'Create a join token for a new node',
   args: z.strictObject({ expiresInMs: z.int().min(1).max(expiresMsMax) }),
   run: ({ core }, { expiresInMs }) => clusterApi.createJoinToken.call(core, { expiresInMs }),
@@ -45,7 +45,7 @@ export const memberOrder = adminRow({
 
 export const drainStatus = adminRow({
   name: 'drain-status',
-  permission: 'cluster.write',
+  permission: 'cluster.read',
   summary: 'Count the sent messages that remote servers have not confirmed to this node yet',
   args: z.strictObject({}),
   run: ({ core }) => drainProgress.call(core, undefined),

@@ -126,7 +126,7 @@ export async function listedAccount(context: AdminContext, entry: AccountEntry):
 
 export const accountPasswd = adminRow({
   name: 'account-passwd',
-  permission: 'account.write',
+  permission: 'password.write',
   summary: 'Change the password of an account',
   args: z.strictObject({ address: z.string(), password }),
   async run(context, args) {

@@ -21,7 +21,7 @@ import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
-import { ask, query, domainPolicy, domainsOf, findEntry, targetOf } from '../directory.ts';
+import { ask, query, domainPolicy, allDomains, findEntry, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type RelayMark, relayMarkOfNew } from '../domain/relayed-accounts.ts';
 import { changeGrantsOf } from './account-send-as.ts';
@@ -186,7 +186,7 @@ async function domainsThatName(
   gone: readonly string[],
   primary: Address,
 ): Promise<readonly string[]> {
-  const named = await mapBounded(await domainsOf(context, null), addressesAtOnceMax, async (domain) => {
+  const named = await mapBounded(await allDomains(context), addressesAtOnceMax, async (domain) => {
     const { catchAll = null, postmaster = null } = (await domainPolicy(context, domain)) ?? {};
     const isReassigned = domain === primary.domain && postmaster === primary.normalised;
     return gone.some((one) => one === catchAll || (one === postmaster && !isReassigned)) ? [domain] : [];

@@ -15,7 +15,7 @@ const limit = z.int().min(0).max(recipientsMax).nullable().optional();
 
 const accountLimit = adminRow({
   name: 'account-limit',
-  permission: 'account.write',
+  permission: 'limit.write',
   summary: 'Show or change the sending limits of an account',
   args: z.strictObject({ address: z.string(), perHour: limit, perDay: limit, resets: z.boolean().optional() }),
   async run(context, { address: text, perHour, perDay, resets }) {

@@ -20,7 +20,7 @@ import { mailboxes } from '../../mailbox/protocol.ts';
 import { createAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressTaken, noSuchAccount } from '../codes.ts';
-import { ask, domainPolicy, domainsOf, findEntry, query, requireDomain, targetOf } from '../directory.ts';
+import { ask, domainPolicy, allDomains, findEntry, query, requireDomain, targetOf } from '../directory.ts';
 import { refuseIfRelayed } from '../domain/relayed-accounts.ts';
 import { requireFeature } from '../require-feature.ts';
 import { changeGrantsOf } from './account-send-as.ts';
@@ -125,7 +125,7 @@ async function repointAddresses(context: AdminContext, from: string, to: string)
 
 async function repointDomains(context: AdminContext, from: string, to: string): Promise<string[]> {
   const updated: string[] = [];
-  for (const domain of await domainsOf(context, null)) {
+  for (const domain of await allDomains(context)) {
     const { catchAll, postmaster } = (await domainPolicy(context, domain)) ?? {};
     if (catchAll !== from && postmaster !== from) continue;
     const policy = {

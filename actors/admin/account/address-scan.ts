@@ -3,7 +3,7 @@ import type { AddressTarget } from '../../address/protocol.ts';
 import type { DomainAddress } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { domainEntries, domainsOf, targetOf } from '../directory.ts';
+import { domainEntries, allDomains, targetOf } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 
 export const addressesAtOnceMax = 32;
@@ -20,7 +20,7 @@ export async function scanAddresses(
   isWanted: (entry: DomainAddress) => boolean = () => true,
 ): Promise<readonly ScannedAddress[]> {
   const entries: DomainAddress[] = [];
-  for (const domain of await domainsOf(context, null)) {
+  for (const domain of await allDomains(context)) {
     for await (const entry of domainEntries(context, domain)) if (isWanted(entry)) entries.push(entry);
   }
   return await mapBounded(entries, addressesAtOnceMax, async (entry) => {

@@ -23,7 +23,7 @@ async function appPasswordsOf(context: AdminContext, accountId: string): Promise
 
 export const appPasswordCreate = adminRow({
   name: 'app-password-create',
-  permission: 'account.write',
+  permission: 'token.write',
   summary: 'Create a password for one mail client',
   args: z.strictObject({ address: z.string(), label: z.string().trim().min(1).max(200) }),
   access: { ...byAccount, notices: ({ address }) => [{ address, act: 'create an app password for your account' }] },

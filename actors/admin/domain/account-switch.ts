@@ -11,7 +11,7 @@ import { switchAccounts } from './relayed-accounts.ts';
 
 export const accountSwitch = adminRow({
   name: 'account-switch',
-  permission: 'account.write',
+  permission: 'relay.write',
   summary: 'Deliver the mail of an account here, or to the relay host of its domain',
   args: z.strictObject({ address: z.string(), to: z.enum(['local', 'relay']) }),
   async run(context, args) {

@@ -7,7 +7,7 @@ import { addresses, mailboxBehind } from '../../address/protocol.ts';
 import type { DomainAddress } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
-import { ask, domainEntries, domainPolicy, domainsOf, query, targetOf } from '../directory.ts';
+import { ask, domainEntries, domainPolicy, allDomains, query, targetOf } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { accountRelayed } from './relay-codes.ts';
 
@@ -70,7 +70,7 @@ export async function switchAccounts(
   };
   // Primary addresses first: an address that is added meanwhile copies their mark.
   const changes = [await mapBounded(accounts, lookupsAtOnceMax, ({ address, mailboxId }) => mark(address, mailboxId))];
-  for (const domain of await domainsOf(context, null)) {
+  for (const domain of await allDomains(context)) {
     const others = (await allEntries(context, domain)).filter(({ type }) => type !== 'account');
     changes.push(
       await mapBounded(others, lookupsAtOnceMax, async ({ address }) => {

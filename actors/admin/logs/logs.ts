@@ -7,7 +7,7 @@ import { formatCount, formatTime, safeText } from '../../../runtime/cli/units.ts
 import { logLinesMax } from '../../../runtime/observe/logs/api.ts';
 import { type LogRecord, recordLevels } from '../../../runtime/observe/logs/record.ts';
 import { adminRow } from '../admin-context.ts';
-import { type FoundLines, findLines } from './cluster-search.ts';
+import type { FoundLines } from './cluster-search.ts';
 import {
   periodArgs,
   periodFilter,
@@ -17,6 +17,7 @@ import {
   safeJson,
   warnOfMissing,
 } from './search-options.ts';
+import { findVisibleLines } from './visible-lines.ts';
 
 const idFields = ['mailId', 'id', 'messageId', 'traceId', 'trace'];
 const limitDefault = 100;
@@ -41,8 +42,8 @@ const logs = adminRow({
   permission: 'logs.read',
   summary: 'Search or follow the logs of all nodes',
   args: logsArgs,
-  run: ({ core }, { level, grep, id, nodes, limit, after, ...period }): Promise<FoundLines> =>
-    findLines(core, {
+  run: (context, { level, grep, id, nodes, limit, after, ...period }): Promise<FoundLines> =>
+    findVisibleLines(context, {
       filter: {
         ...periodFilter(period),
         level,

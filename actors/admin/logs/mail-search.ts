@@ -9,7 +9,7 @@ import type { FieldCondition } from '../../../runtime/observe/logs/api.ts';
 import type { LogRecord } from '../../../runtime/observe/logs/record.ts';
 import { mailEventNames } from '../../mail-log/fields.ts';
 import { adminRow } from '../admin-context.ts';
-import { findLines, type MissingNode } from './cluster-search.ts';
+import type { MissingNode } from './cluster-search.ts';
 import {
   periodArgs,
   periodFilter,
@@ -19,6 +19,7 @@ import {
   safeJson,
   warnOfMissing,
 } from './search-options.ts';
+import { findVisibleLines } from './visible-lines.ts';
 
 interface FoundMail {
   /** The newest matching event of each message and recipient, oldest first. */
@@ -42,7 +43,7 @@ const traceSearch = adminRow({
     outcome: z.enum(mailEventNames).nullable().default(null),
     limit: z.int().min(1).max(hitsMax),
   }),
-  async run({ core }, { from, to, outcome, limit, ...period }): Promise<FoundMail> {
+  async run(context, { from, to, outcome, limit, ...period }): Promise<FoundMail> {
     // An `accepted` line names no recipient, but every later event shows that the message was accepted.
     const events = mailEventNames.filter((event) =>
       outcome === 'accepted' ? event !== 'refused' : outcome === null || event === outcome,
@@ -54,7 +55,7 @@ const traceSearch = adminRow({
     ];
     // Up to half of the lines are `accepted` lines, which a later event replaces.
     const search = { filter: { ...periodFilter(period), fields }, limit: 2 * limit, distinctBy: ['mailId', 'to'] };
-    const { lines, hasMore, missingNodes } = await findLines(core, search);
+    const { lines, hasMore, missingNodes } = await findVisibleLines(context, search);
     const hits = newestEvents(lines);
     return { hits: hits.slice(-limit), hasMore: hasMore || hits.length > limit, missingNodes };
   },

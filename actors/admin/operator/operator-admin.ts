@@ -142,7 +142,7 @@ export const operatorRemove = adminRow({
 /** A token must not be able to turn itself into a password. The remote API requires a recent sign-in of the session. */
 export const ownPassword = adminRow({
   name: 'own-password-set',
-  permission: 'self.read',
+  permission: 'self.write',
   summary: 'Change your own password in the console, which ends your sessions',
   args: z.strictObject({ password: z.string() }),
   access: { scope: 'filtered' },

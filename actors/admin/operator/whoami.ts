@@ -16,7 +16,7 @@ export const whoami = adminRow({
   permission: 'self.read',
   summary: 'Show your operator name, roles and permissions',
   args: z.strictObject({}),
-  access: { scope: 'filtered' },
+  access: { scope: 'filtered', isUnmasked: true },
   async run({ caller, hostname, rows = [] }): Promise<Identity> {
     // Imported here, because the command line loads this file too and does not need the access rules.
     const { mayCall } = await import('../../access/invoke.ts');

@@ -10,19 +10,18 @@ import {
 import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
+import { itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';
 import {
   domainsAtOnceMax,
   isSelected,
   itemOf,
   locate,
-  type QueueCursor,
   queueCursor,
   queueDomains,
   queueOf,
   type QueuePage,
   queueSelection,
   queuesOf,
-  readPage,
 } from './queue-pages.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 
@@ -43,22 +42,13 @@ export const queueList = adminRow({
     const isWanted = (item: QueueItem): boolean =>
       args.dropped === (item.droppedUntilMs !== null) && isSelected(item, args, nowMs);
     // An id that nobody knows (yet: a mail may be on its way into its queue) is no error, but an empty list.
-    const page = args.id === null ? await pageOf(context, args) : await pageById(context, args.id, args.domain);
+    const page =
+      args.id === null
+        ? await visiblePage(context, args, itemReader(context), ({ itemId }) => itemId)
+        : await pageById(context, args.id, args.domain);
     return { rows: page.rows.filter(isWanted), next: page.next };
   },
 });
-
-interface Place {
-  readonly domain: string | null;
-  readonly after: QueueCursor | null;
-}
-
-function pageOf(context: AdminContext, args: Place): Promise<QueuePage<QueueItem>> {
-  return readPage<QueueItem>(context, args.domain, args.after, async (domain, after, limit) => {
-    const { items, next } = await query(context, deliveryDomains.ref(domain), { kind: 'items', after, limit });
-    return { rows: items, next };
-  });
-}
 
 async function pageById(context: AdminContext, id: string, domain: string | null): Promise<QueuePage<QueueItem>> {
   const places = (await locate(context, id)).places.filter(
@@ -113,10 +103,15 @@ export const queueInDoubt = adminRow({
   summary: 'List delivery attempts whose outcome is unknown',
   args: z.strictObject({ domain: z.string().nullable(), after: queueCursor.nullable() }),
   run: (context, args): Promise<QueuePage<InDoubtEntry>> =>
-    readPage<InDoubtEntry>(context, args.domain, args.after, async (domain, after, limit) => {
-      const page = await query(context, deliveryDomains.ref(domain), { kind: 'inDoubt', after, limit });
-      return { rows: page.entries, next: page.next };
-    }),
+    visiblePage<InDoubtEntry>(
+      context,
+      args,
+      async (domain, after, limit) => {
+        const page = await query(context, deliveryDomains.ref(domain), { kind: 'inDoubt', after, limit });
+        return { rows: page.entries, next: page.next };
+      },
+      ({ entryId }) => entryId,
+    ),
 });
 
 const summariesPerPage = 200;
@@ -128,7 +123,8 @@ export const queueSummaries = adminRow({
   permission: 'queue.read',
   summary: 'Summarise the queue of each domain',
   args: z.strictObject({ after: z.string().nullable() }),
-  run: (context, { after }) => summaries(context, after, summariesPerPage),
+  run: (context, { after }) =>
+    (context.caller.domains === null ? summaries : ownSummaries)(context, after, summariesPerPage),
 });
 
 export interface SummaryPage {
@@ -146,6 +142,18 @@ export async function summaries(context: AdminContext, after: string | null, lim
   // What only remembers resends and doubts of the last days has no queue.
   const domains = all.filter(({ items, dropped, reports, isPaused }) => items + dropped + reports > 0 || isPaused);
   return { domains, next: names.length < limit ? null : (names.at(-1) ?? null) };
+}
+
+/** Summarises the entries of a caller that is limited to domains. */
+async function ownSummaries(context: AdminContext, after: string | null, limit: number): Promise<SummaryPage> {
+  const domains: DomainSummary[] = [];
+  const place = { domain: null, after: after === null ? null : { domain: after, row: null } };
+  for await (const { domain, items } of ownItemsByQueue(context, place)) {
+    const { isPaused } = await query(context, deliveryDomains.ref(domain), { kind: 'summary' });
+    domains.push({ domain, ...summaryOf(items, isPaused) });
+    if (domains.length === limit) return { domains, next: domain };
+  }
+  return { domains, next: null };
 }
 
 export const queueAdmin = [queueList, queueShow, queuePause, queueResume, queueInDoubt, queueSummaries];

@@ -6,7 +6,7 @@
  */
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { seesAddress } from '../../access/scope.ts';
+import { DomainView } from '../../access/domain-view.ts';
 import { deliveryDomains } from '../../delivery-domain/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
@@ -33,9 +33,10 @@ export const queueChange = adminRow({
   }),
   access: { scope: 'filtered' },
   async run(context, { action, entries }) {
+    const view = await DomainView.of(context);
     const changed = await mapBounded(entries, domainsAtOnceMax, async ({ domain, itemId, staysHeld = false }) => {
       const item = await itemOf(context, { domain, itemId });
-      if (item === null || !seesAddress(context.caller, item.sender)) return [];
+      if (item === null || !view.ownsEntry({ domain, sender: item.sender })) return [];
       const command = { kind: 'control', action, filter: { itemIds: [itemId] }, preview: false, staysHeld } as const;
       const { count } = await ask(context, deliveryDomains.ref(domain), command);
       return count === 0 ? [] : [{ domain, itemId, wasHeld: item.state === 'held' }];

@@ -9,6 +9,7 @@ import { domainOf } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemFilter } from '../../delivery-domain/protocol.ts';
 import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
 import { noSuchQueued } from '../codes.ts';
+import { ownItemsByQueue } from './own-entries.ts';
 import { locate, queueDomains, queueOf, type QueueSelection, queueSelection, queuesOf } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -18,6 +19,7 @@ export type QueueAction = (typeof actions)[number];
 
 /** Domains that one call goes through. */
 const domainsPerCall = 20;
+const itemsPerCommand = 100;
 /** A long queue is gone through in many turns; the admin socket's own limit is above it. */
 const controlMsMax = 240_000;
 
@@ -36,14 +38,15 @@ const queueControl = adminRow({
   }),
   async run(context, { action, route, preview, after, ...selection }) {
     const targets = await targetsOf(context, selection, after);
-    const domains: { readonly domain: string; readonly count: number }[] = [];
+    const counts = new Map<string, number>();
     for (const { domain, itemIds } of targets.domains) {
       const filter = filterOf(selection, itemIds);
       const command = { kind: 'control', action, filter, preview, route } as const;
       const options = { principal: context.principal, timeoutMs: controlMsMax };
       const { count } = await context.core.ask(deliveryDomains.ref(domain), command, options);
-      if (count > 0) domains.push({ domain, count });
+      if (count > 0) counts.set(domain, (counts.get(domain) ?? 0) + count);
     }
+    const domains = [...counts].map(([domain, count]) => ({ domain, count }));
     return { domains, next: targets.next, unplaced: targets.unplaced ?? 0 };
   },
 });
@@ -72,12 +75,24 @@ async function targetsOf(
       unplaced,
     };
   }
+  if (context.caller.domains !== null) return await ownTargets(context, domain);
   if (domain !== null) {
     return { domains: (await queuesOf(context, domain)).map((queue) => ({ domain: queue })), next: null };
   }
   const names = await queueDomains(context, after, domainsPerCall);
   const next = names.length < domainsPerCall ? null : (names.at(-1) ?? null);
   return { domains: names.map((name) => ({ domain: name })), next };
+}
+
+/** Names the entries of a caller that is limited to domains, in batches that fit into one turn. */
+async function ownTargets(context: AdminContext, named: string | null): Promise<Targets> {
+  const domains: { readonly domain: string; readonly itemIds: readonly string[] }[] = [];
+  for await (const { domain, items } of ownItemsByQueue(context, { domain: named, after: null })) {
+    for (let at = 0; at < items.length; at += itemsPerCommand) {
+      domains.push({ domain, itemIds: items.slice(at, at + itemsPerCommand).map(({ itemId }) => itemId) });
+    }
+  }
+  return { domains, next: null };
 }
 
 function filterOf({ sender, olderThanMs, state }: QueueSelection, itemIds: readonly string[] | undefined): ItemFilter {

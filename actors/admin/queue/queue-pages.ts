@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
+import { DomainView } from '../../access/domain-view.ts';
 import { domainOf, lanesMax } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
@@ -14,8 +15,8 @@ import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';
 import type { AdminContext } from '../admin-context.ts';
 
-/** Most that one page looks at, so that it is there soon also when little of it is wanted. */
-const rowsPerPage = 500;
+/** The rows that one page reads, so that it returns quickly even when few of them match. */
+export const rowsPerPage = 500;
 const domainsPerPage = 100;
 export const domainsAtOnceMax = 64;
 
@@ -32,11 +33,12 @@ export interface QueuePage<Row> {
   readonly next: QueueCursor | null;
 }
 
-/** What a domain answers to one question. */
-export interface DomainPage<Row> {
-  readonly rows: readonly Row[];
-  readonly next: string | null;
-}
+/** Reads rows of one queue. */
+export type PageReader<Row> = (
+  domain: string,
+  after: string | null,
+  limit: number,
+) => Promise<{ readonly rows: readonly Row[]; readonly next: string | null }>;
 
 /** The key of a delivery domain. @throws {OperationError} what `parseDomain` refuses */
 export function queueOf(text: string): string {
@@ -66,7 +68,7 @@ export async function readPage<Row>(
   context: AdminContext,
   domain: string | null,
   after: QueueCursor | null,
-  read: (domain: string, after: string | null, limit: number) => Promise<DomainPage<Row>>,
+  read: PageReader<Row>,
 ): Promise<QueuePage<Row>> {
   const rows: ({ readonly domain: string } & Row)[] = [];
   let looked = 0;
@@ -107,7 +109,7 @@ export interface Whereabouts {
   readonly unplaced: number;
 }
 
-/** The entries that an id stands for: those of a mail, by what their domains recorded, or the one of that name. */
+/** Finds the entries of a message by the events of their queues, or the entry with that id. It omits what the caller may not see. */
 export async function locate(context: AdminContext, id: string): Promise<Whereabouts> {
   // Else a mail would be dropped or held in some of its queues, and it would be said to be done.
   const events = (await context.core.inspect('events', { subject: id, isWhole: true })) as readonly InspectedEvent[];
@@ -117,7 +119,13 @@ export async function locate(context: AdminContext, id: string): Promise<Whereab
     if (typeof itemId === 'string') found.set(`${key} ${itemId}`, { domain: key, itemId });
   }
   const places = found.size > 0 ? [...found.values()] : await entryNamed(context, id);
-  return { places, unplaced: unplacedIn(events) };
+  if (context.caller.domains === null) return { places, unplaced: unplacedIn(events) };
+  const view = await DomainView.of(context);
+  const owned = await mapBounded(places, domainsAtOnceMax, async (place) => {
+    const item = await itemOf(context, place);
+    return item !== null && view.ownsEntry({ ...place, sender: item.sender }) ? [place] : [];
+  });
+  return { places: owned.flat(), unplaced: 0 };
 }
 
 /** A spool or a domain's first lane accepts a mail before the queues have it. */

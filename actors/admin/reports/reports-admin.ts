@@ -72,7 +72,7 @@ export const showReport = adminRow({
 
 export const importReport = adminRow({
   name: 'reports-import',
-  permission: 'domain.write',
+  permission: 'reports.write',
   summary: 'Import a DMARC or TLS report from a file',
   transfer: 'upload',
   args: z.strictObject({}),

@@ -102,7 +102,7 @@ export const spamStatus = adminRow({
 
 export const spamCheck = adminRow({
   name: 'spam-check',
-  permission: 'spam.read',
+  permission: 'spam.write',
   summary: 'Classify a batch of messages',
   transfer: 'upload',
   args: z.strictObject({ address: z.string().nullable() }),

@@ -4,6 +4,8 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { accountDomains, seesDomain } from '../../access/scope.ts';
+import { EventView } from '../../access/visible-events.ts';
 import { mailboxBehind, onwardTargets } from '../../address/protocol.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains } from '../../delivery-domain/protocol.ts';
@@ -75,12 +77,15 @@ const trace = adminRow({
   summary: 'Trace a message, or search mail by sender, recipient, time and outcome',
   args: z.strictObject({ subject: z.string().min(1).max(1_000), limit: z.int().min(1).max(100) }),
   async run(context, { subject, limit }): Promise<readonly MessageTrace[]> {
-    const stored = await storedTraces(context, subject, limit).catch(async (error: unknown) => {
-      const logged = isOutage(error) ? await loggedTraces(context.core, subject, false) : [];
+    const view = await EventView.of(context);
+    const visible = (traces: readonly MessageTrace[]): readonly MessageTrace[] =>
+      traces.map((one) => view.trace(one)).filter(({ events }) => events.length > 0);
+    const stored = await storedTraces(context, subject, limit).then(visible, async (error: unknown) => {
+      const logged = isOutage(error) ? visible(await loggedTraces(context.core, subject, false)) : [];
       if (logged.length === 0) throw error;
       return logged;
     });
-    const traces = stored.length > 0 ? stored : await loggedTraces(context.core, subject, true);
+    const traces = stored.length > 0 ? stored : visible(await loggedTraces(context.core, subject, true));
     if (traces.length === 0) throw noTrace(subject);
     return traces;
   },
@@ -114,8 +119,8 @@ async function mailIdsOf(context: AdminContext, subject: string, limit: number):
 }
 
 /**
- * Null when it is no address here: then it may be a Message-ID without its brackets.
- * @param seen aliases that led here: two of them may name each other
+ * Returns null unless the text is a local address that the caller may see. It may then be a Message-ID without its brackets.
+ * @param seen the aliases that led here, because two of them may name each other
  */
 async function recentMail(
   context: AdminContext,
@@ -125,6 +130,8 @@ async function recentMail(
 ): Promise<readonly string[] | null> {
   const address = addressOrNull(text);
   if (address === null || seen.has(address.normalised)) return null;
+  const domains = context.caller.domains === null ? [] : await accountDomains(context, text);
+  if (!domains.every((domain) => seesDomain(context.caller, domain))) return null;
   const target = await targetOf(context, address);
   if (target === null) return null;
   const mailboxId = mailboxBehind(target);

@@ -18,7 +18,7 @@ const expiresMsMax = 3_653 * 24 * 3_600_000;
 
 const tokenCreate = adminRow({
   name: 'token-create',
-  permission: 'account.write',
+  permission: 'token.write',
   summary: 'Create an access token for an account',
   args: z.strictObject({
     address: z.string(),

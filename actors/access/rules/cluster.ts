@@ -1,0 +1,33 @@
+/** The endpoints that concern the whole cluster, and are closed to a caller that is limited to domains. */
+import { settingOf } from '../../settings/lookup.ts';
+import { clusterWide } from '../access.ts';
+import { rule, type Rules } from './rules.ts';
+
+const monitoring = ['status', 'stats', 'top', 'alerts-list', 'alerts-silence', 'alerts-test', 'log-shipping-test'];
+const settings = ['settings-get', 'settings-all', 'settings-patterns', 'settings-history'];
+const doctor = ['doctor-process', 'doctor-cluster', 'doctor-filters'];
+const certificates = ['certificate-list', 'certificate-renew'];
+const deadLetters = ['dead-letters-list', 'dead-letters-retry', 'dead-letters-drop'];
+const store = ['store-compact-plan', 'store-compact-start', 'store-compact-state'];
+const backupCut = ['backup-begin', 'backup-renew', 'backup-rows', 'backup-bodies', 'backup-release', 'backup-end'];
+const backup = ['backup-settings', 'backup-facts', 'backup-record', 'backup-record-verify', ...backupCut];
+const members = ['cluster-report', 'join-token-create', 'member-order', 'drain-status', 'replica-rebuild'];
+const recovery = ['cluster-promote', 'authority-change'];
+/** All domains share one classifier. */
+const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
+
+/** These settings decide who is signed in, so changing them makes one any operator. */
+const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./.test(settingOf(key).key);
+
+export const clusterRules: Rules = {
+  ...rule([monitoring, settings, doctor, certificates, deadLetters, store].flat(), clusterWide),
+  ...rule([backup, members, recovery, spam, 'reports-import'].flat(), clusterWide),
+  ...rule<{ key: string }>('settings-set', {
+    scope: 'cluster',
+    also: [{ permission: 'signIn.write', when: ({ key }) => isSignInSetting(key) }],
+  }),
+  ...rule('setup-settings', { scope: 'cluster', also: [{ permission: 'signIn.write' }] }),
+  ...rule('setup-account', { scope: 'cluster', also: [{ permission: 'domain.write' }, { permission: 'mail.read' }] }),
+  // The classifier can be asked afterwards which words it has seen.
+  ...rule('spam-train-folder', { scope: 'cluster', also: [{ permission: 'mail.read' }] }),
+};
