@@ -1,60 +1,50 @@
 /**
- * The command line's end of the admin API: HTTP over the unix socket in a data directory.
+ * The command line's end of the admin API, for the node of a data directory or a remote one (`admin-transport.ts`).
  *
- * An error of the node is thrown here as the same `OperationError`. A node that is not running, or that closes the connection,
- * gives an error with a fix.
- * Leaves to others: what can be asked (the rows), repeating a call that may be repeated.
+ * An error of the node is thrown here as the same `OperationError`. A node that cannot be reached, or that closes the connection,
+ * gives an error with a fix. Callers decide whether to repeat a call.
  */
-import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { type ErrorData, OperationError } from '../base/errors.ts';
-import { isInstalledData } from '../config/installation.ts';
-import { holdsNode } from '../store/data-header-file.ts';
 import type { AdminRow } from './admin-row.ts';
-import { adminSocketPath, bindableSocketPath } from './admin-socket.ts';
-import { foreignAnswer, needsRoot, nodeWentAway, notPermitted, notRunning } from './codes.ts';
+import { type AdminTransport, remoteTransport, socketTransport } from './admin-transport.ts';
+import { nodeWentAway } from './codes.ts';
+import type { RemoteNode } from './remote-node.ts';
 
-// An `import` reads every export, and reading `WebSocket` loads undici: about a seventh of the CPU time of a short command.
-const { Agent, request } = process.getBuiltinModule('node:http');
-
-/** Concurrent calls of one command. A backup has one for each shard in flight, and renews its cut beside them. */
-const socketsMax = 24;
-/** A node that says nothing for so long hangs: its own limit for one ask is far below. */
-const silenceMsMax = 300_000;
+const jsonType = 'application/json';
+const bytesType = 'application/octet-stream';
 
 export class AdminClient {
-  readonly #dataDirectory: string;
-  readonly #socketPath: string;
-  readonly #isInstalled: boolean;
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: socketsMax });
+  readonly #transport: AdminTransport;
 
-  /** @throws {OperationError} `socketPathTooLong` */
-  constructor(dataDirectory: string) {
-    this.#dataDirectory = dataDirectory;
-    this.#isInstalled = isInstalledData(dataDirectory);
-    this.#socketPath = bindableSocketPath(adminSocketPath(dataDirectory));
+  /**
+   * @param node a data directory, or a remote node
+   * @throws {OperationError} `socketPathTooLong`
+   */
+  constructor(node: string | RemoteNode) {
+    this.#transport = typeof node === 'string' ? socketTransport(node) : remoteTransport(node);
   }
 
-  /** @throws {OperationError} what the node refused, `notRunning`, `notPermitted` or `nodeWentAway` */
+  /** @throws {OperationError} the node's error, `notRunning`, `notPermitted`, `nodeUnreachable` or `nodeWentAway` */
   async call<Input, Answer>(row: AdminRow<Input, Answer>, args: Input): Promise<Answer> {
-    const body = Buffer.from(JSON.stringify(args));
-    const response = await this.#send(row.name, '', 'application/json', body);
-    return (await readJson(response)) as Answer;
+    const response = await this.#exchange(row.name, jsonType, Buffer.from(JSON.stringify(args)));
+    return (await this.#resultOf(row.name, response)) as Answer;
   }
 
   /** Sends raw bytes beside the arguments. Throws as `call` does. */
   async upload<Input, Answer>(row: AdminRow<Input, Answer>, args: Input, bytes: Uint8Array): Promise<Answer> {
-    const query = `?arguments=${encodeURIComponent(JSON.stringify(args))}`;
-    const response = await this.#send(row.name, query, 'application/octet-stream', bytes);
-    return (await readJson(response)) as Answer;
+    const path = `${row.name}?arguments=${encodeURIComponent(JSON.stringify(args))}`;
+    return (await this.#resultOf(row.name, await this.#exchange(path, bytesType, bytes))) as Answer;
   }
 
-  /** The raw bytes of the answer as they come. Throws as `call` does, before the first byte or between two. */
+  /** Yields the raw bytes of the response. Throws as `call` does, before the first byte or between two. */
   async *download<Input>(
     row: AdminRow<Input, AsyncIterable<Uint8Array>>,
     args: Input,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    const body = Buffer.from(JSON.stringify(args));
-    const response = await this.#send(row.name, '', 'application/json', body);
+    const response = await this.#exchange(row.name, jsonType, Buffer.from(JSON.stringify(args)));
+    if (response.statusCode !== 200 || response.headers['content-type'] !== bytesType)
+      throw this.#errorOf(row.name, response, await readJson(response));
     try {
       for await (const chunk of response) yield chunk as Uint8Array;
     } catch (error) {
@@ -63,46 +53,33 @@ export class AdminClient {
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#transport.agent.destroy();
   }
 
-  async #send(name: string, query: string, contentType: string, body: Uint8Array): Promise<IncomingMessage> {
-    const response = await this.#exchange(name, query, contentType, body);
-    if (response.statusCode === 200) return response;
-    // An answer that is no JSON comes from something else than a node: said as `foreignAnswer`.
-    const data = (await readJson(response).catch(() => null)) as ErrorData | null;
-    if (typeof data?.code !== 'string') throw foreignAnswer(name);
-    throw new OperationError(data);
+  async #resultOf(name: string, response: IncomingMessage): Promise<unknown> {
+    const body = await readJson(response);
+    if (response.statusCode === 200 && body !== undefined) return body;
+    throw this.#errorOf(name, response, body);
   }
 
-  #exchange(name: string, query: string, contentType: string, body: Uint8Array): Promise<IncomingMessage> {
+  #errorOf(name: string, { statusCode = 0 }: IncomingMessage, body: unknown): OperationError {
+    const data = body as ErrorData | null | undefined;
+    const isOurs = typeof data?.code === 'string' && typeof data.text === 'string';
+    return isOurs ? new OperationError(data) : this.#transport.foreign(name, statusCode);
+  }
+
+  #exchange(path: string, contentType: string, body: Uint8Array): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const ask: ClientRequest = request({
-        socketPath: this.#socketPath,
-        agent: this.#agent,
-        method: 'POST',
-        path: `/admin/${name}${query}`,
-        headers: { host: 'localhost', 'content-type': contentType, 'content-length': body.byteLength },
-        timeout: silenceMsMax,
-      });
-      ask.once('response', resolve);
-      ask.once('timeout', () => ask.destroy(new Error('the node did not respond in time')));
-      ask.once('error', (error: NodeJS.ErrnoException) => reject(this.#failure(error)));
-      ask.end(body);
+      const request = this.#transport.open(path, { 'content-type': contentType, 'content-length': body.byteLength });
+      request.once('response', resolve);
+      request.once('timeout', () => request.destroy(new Error('the node did not respond in time')));
+      request.on('error', (error) => reject(this.#transport.failure(error, request)));
+      request.end(body);
     });
-  }
-
-  #failure(error: NodeJS.ErrnoException): OperationError {
-    // ENOTDIR: a part of the path is a file. ENOTSOCK: admin.sock is something else.
-    const absent = ['ENOENT', 'ECONNREFUSED', 'ENOTDIR', 'ENOTSOCK'];
-    const data = this.#dataDirectory;
-    if (absent.includes(error.code ?? '')) return notRunning(data, holdsNode(data));
-    if (error.code === 'EACCES' || error.code === 'EPERM')
-      return this.#isInstalled ? needsRoot(data) : notPermitted(this.#socketPath);
-    return nodeWentAway(error);
   }
 }
 
+/** Returns undefined if the body is not JSON. */
 async function readJson(response: IncomingMessage): Promise<unknown> {
   const chunks: Uint8Array[] = [];
   try {
@@ -110,5 +87,9 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
   } catch (error) {
     throw nodeWentAway(error);
   }
-  return JSON.parse(Buffer.concat(chunks).toString('utf8'));
+  try {
+    return JSON.parse(Buffer.concat(chunks).toString('utf8'));
+  } catch {
+    return undefined;
+  }
 }

@@ -41,13 +41,15 @@ export interface CliRow {
   readonly options?: readonly OptionSpec[];
   /** At least one, whole command lines. */
   readonly examples: readonly string[];
-  /** `node`: asks a running one, so it takes --data, --config and --json. `nothing`: takes what it declares. */
+  /** `node`: asks a running one, so it takes --data, --config, --url and --json. `nothing`: takes what it declares. */
   readonly needs: 'node' | 'nothing';
   /**
    * Set for a one-word command that imitates another program. It has its own exit statuses, and gets its words unparsed, as
    * `input.options('words')`. Only `--help` as the first of them goes to the parser.
    */
   readonly ownSyntax?: { readonly exitStatusOf: (error: ErrorData) => number };
+  /** For a command that cannot use a remote node: the fix in the refusal of `--url`, if there is an alternative. */
+  readonly remoteFix?: string;
   run(cli: Cli, input: Input): Promise<void>;
 }
 
@@ -60,8 +62,11 @@ export interface Cli {
   /** The version of this program. */
   readonly version: string;
   readonly isJson: boolean;
+  /** Null for a node on this machine. */
+  readonly remoteUrl: string | null;
+  /** @throws {OperationError} `localOnly` with a remote node, so that a command cannot mix two nodes */
   readonly dataDirectory: string;
-  /** The admin API of the node that runs on `dataDirectory`; connects when it is used first. */
+  /** The admin API of the node at `remoteUrl` or on `dataDirectory`. It connects at the first call. */
   readonly node: AdminClient;
   /** The result: as JSON with `--json`, else the text that `human` makes of it. */
   print<Value>(value: Value, human: (value: Value) => string): Promise<void>;

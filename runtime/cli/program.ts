@@ -38,10 +38,19 @@ export interface Program {
   parse(words: readonly string[]): Promise<void>;
 }
 
+export const remoteOptions: readonly OptionSpec[] = [
+  { flags: '--url <url>', summary: 'use a remote node, with the operator token in RINGPOST_TOKEN (RINGPOST_URL)' },
+  {
+    flags: '--cacert <file>',
+    summary: 'certificates to trust for --url instead of the public roots (RINGPOST_CACERT)',
+  },
+];
+
 /** Options of every row that asks a node. */
 export const nodeOptions: readonly OptionSpec[] = [
   { flags: '--data <dir>', summary: 'data directory of the node (RINGPOST_DATA)' },
   { flags: '--config <file>', summary: 'configuration file that names the data directory' },
+  ...remoteOptions,
   { flags: '--json', summary: 'print JSON for scripts' },
 ];
 

@@ -1,7 +1,7 @@
 /**
  * Runs one `ringpost` command line and returns its exit status: 0 done, 1 refused, 2 wrong usage.
  *
- *     words > program.ts (parse) > the command's `run` > admin-client.ts > DIR/admin.sock > an `AdminRow` in the node
+ *     words > program.ts (parse) > the command's `run` > admin-client.ts > DIR/admin.sock or URL > an `AdminRow` in the node
  *
  * An error goes to standard error with its fix and code, as JSON with `--json`. Standard output carries only the result.
  */
@@ -16,7 +16,9 @@ import { explainFileError } from './file-errors.ts';
 import { Input } from './input.ts';
 import { directCommand, type Installation } from './installed-node.ts';
 import type { CliIo } from './io.ts';
-import { buildProgram, CommandLineError } from './program.ts';
+import { buildProgram, CommandLineError, optionsOf } from './program.ts';
+import { localOnly } from './remote-codes.ts';
+import { givenUrl, type RemoteNode, remoteNodeOf } from './remote-node.ts';
 import { tableLines } from './table.ts';
 
 export interface CliSpec {
@@ -35,20 +37,23 @@ export interface CliSpec {
 export async function runCli(words: readonly string[], spec: CliSpec): Promise<number> {
   const opened: AdminClient[] = [];
   const notes: string[] = [];
-  const run = (row: CliRow, typed: Input): Promise<void> => {
+  const run = async (row: CliRow, typed: Input): Promise<void> => {
+    const url = takesUrl(row) ? givenUrl(typed, spec.io.environment) : null;
+    if (url !== null) return await row.run(cliOf(spec, typed, opened, await remoteNodeOf(url, typed, spec.io)), typed);
     const { input, userNote } =
       spec.installation === undefined
         ? { input: typed, userNote: null }
         : directCommand(row, typed, spec.io.environment, spec.installation);
     if (userNote !== null) notes.push(userNote);
-    return row.run(cliOf(spec, input, opened), input);
+    await row.run(cliOf(spec, input, opened, null), input);
   };
   const own = spec.rows.find(({ name, ownSyntax }) => ownSyntax !== undefined && name === words[0]);
   try {
+    refuseUrlOfLocalCommand(words, spec.rows);
     if (own === undefined || words[1] === '--help') await buildProgram({ ...spec, run }).parse(words);
     else {
       const input = new Input(new Map(), { words: words.slice(1) });
-      await own.run(cliOf(spec, input, opened), input);
+      await own.run(cliOf(spec, input, opened, null), input);
     }
     return exitStatus.done;
   } catch (error) {
@@ -65,6 +70,15 @@ export async function runCli(words: readonly string[], spec: CliSpec): Promise<n
   } finally {
     for (const client of opened) client.close();
   }
+}
+
+const takesUrl = (row: CliRow): boolean => optionsOf(row).some(({ flags }) => flags.startsWith('--url '));
+
+/** The parser would only report an unknown option. */
+function refuseUrlOfLocalCommand(words: readonly string[], rows: readonly CliRow[]): void {
+  if (!words.some((word) => /^--url(=|$)/.test(word))) return;
+  const row = rows.find(({ name }) => name.split(' ').every((word, i) => word === words[i]));
+  if (row !== undefined && !takesUrl(row)) throw localOnly(`"ringpost ${row.name}"`, row.remoteFix);
 }
 
 function endOfParse(error: CommandLineError, words: readonly string[], spec: CliSpec): number {
@@ -94,7 +108,7 @@ function dataDirectoryOf(input: Input, { io: { environment }, configSchema }: Cl
 
 const defaultDataDirectory = './data';
 
-function cliOf(spec: CliSpec, input: Input, opened: AdminClient[]): Cli {
+function cliOf(spec: CliSpec, input: Input, opened: AdminClient[], remote: RemoteNode | null): Cli {
   const { io, clock, random, configSchema, version } = spec;
   const isJson = input.flag('json');
   const dataDirectory = (): string => dataDirectoryOf(input, spec);
@@ -105,13 +119,15 @@ function cliOf(spec: CliSpec, input: Input, opened: AdminClient[]): Cli {
     configSchema,
     version,
     isJson,
+    remoteUrl: remote?.url ?? null,
     get dataDirectory() {
+      if (remote !== null) throw localOnly('This command');
       return dataDirectory();
     },
     get node() {
       const [known] = opened;
       if (known !== undefined) return known;
-      const client = new AdminClient(dataDirectory());
+      const client = new AdminClient(remote ?? dataDirectory());
       opened.push(client);
       return client;
     },

@@ -171,6 +171,9 @@ function takeTable(
   }
 }
 
+/** The command line reads these to reach a remote node. */
+const clientVariables: readonly string[] = ['RINGPOST_URL', 'RINGPOST_TOKEN', 'RINGPOST_CACERT'];
+
 /**
  * An unknown variable is only a warning, because other software sets variables with this prefix: Kubernetes sets
  * RINGPOST_PORT_25_TCP for a service called ringpost.
@@ -182,7 +185,7 @@ function takeEnvironment(
   warnings: string[],
 ): void {
   for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith(variablePrefix) || value === undefined) continue;
+    if (!variable.startsWith(variablePrefix) || value === undefined || clientVariables.includes(variable)) continue;
     const found = keys.find((each) => each.variable === variable);
     if (found !== undefined) {
       given.set(found.key, { value, source: variable });

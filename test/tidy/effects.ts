@@ -242,7 +242,7 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'actors/admin/sendmail/connection.ts', effects: ['network'], because: 'it connects to the sendmail socket' },
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
-  { place: 'runtime/cli/admin-client.ts', effects: ['network'], because: "it speaks to a node's admin API" },
+  { place: 'runtime/cli/admin-transport.ts', effects: ['network'], because: "it connects to a node's admin API" },
   { place: 'runtime/threads/', effects: ['threads'], because: 'it creates the threads and the ports between them' },
   { place: 'runtime/objects/directory-store.ts', effects: ['files'], because: 'it stores backups in a directory' },
   { place: 'runtime/objects/s3/transport.ts', effects: ['network'], because: 'it connects to the S3 server' },

@@ -1,6 +1,6 @@
 /** The options that name a backup target and its key, shared by all commands that read or write backups. */
 import type { Repository } from '../../../runtime/backup/repository/protocol.ts';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { type BackupSettings, backupSettings } from './backup-admin.ts';
@@ -46,6 +46,10 @@ export async function openTarget(
   const settings = usesNode ? await readSettings(cli, flag, given !== null) : null;
   const text = given ?? (settings?.['backup.target'] || null);
   if (text === null) throw noTarget(flag, settings !== null);
+  if (cli.remoteUrl !== null && given === null && !text.startsWith('s3://')) {
+    const fix = `name a target that this machine can reach with --${flag}, or run the command on a node.`;
+    throw refused('localOnly', { problem: `backup.target (${text}) is a directory on the nodes.`, fix });
+  }
   return await open(cli, input, text, settings ?? {});
 }
 

@@ -9,7 +9,7 @@ const consequences = {
   noLearning: 'rspamd does not learn',
 } as const;
 
-export async function checkFilters({ node }: CheckContext): Promise<CheckResult> {
+export async function checkFilters({ node }: Pick<CheckContext, 'node'>): Promise<CheckResult> {
   if (node === null || (await node.cluster()) === null) return skipped('needs a running node that has a quorum');
   const filters = await node.call(doctorFilters, {}).catch((error: unknown) => {
     // A node of an earlier version has no content filters.

@@ -44,12 +44,21 @@ export interface CheckReport {
   readonly findings: readonly Finding[];
 }
 
-export async function runCheck(name: CheckName, context: CheckContext, msMax: number): Promise<CheckReport> {
+export function runCheck(name: CheckName, context: CheckContext, msMax: number): Promise<CheckReport> {
   const { run, isAboutMail = false } = checks[name];
-  const { summary, findings, isSkipped } =
-    isAboutMail && context.isWitness
-      ? skipped('a witness handles no mail')
-      : ((await within(context.clock, msMax, run(context).catch(failed))) ?? timedOut());
+  const result =
+    isAboutMail && context.isWitness ? Promise.resolve(skipped('a witness handles no mail')) : run(context);
+  return reportOf(name, result, context.clock, msMax);
+}
+
+/** Waits for a check that has started, and rates its findings. */
+export async function reportOf(
+  name: CheckName,
+  result: Promise<CheckResult>,
+  clock: Clock,
+  msMax: number,
+): Promise<CheckReport> {
+  const { summary, findings, isSkipped } = (await within(clock, msMax, result.catch(failed))) ?? timedOut();
   const has = (severity: Severity): boolean => findings.some((finding) => finding.severity === severity);
   const state = has('problem') ? 'problem' : has('warning') ? 'warning' : isSkipped === true ? 'skipped' : 'ok';
   return { name, state, summary, findings };

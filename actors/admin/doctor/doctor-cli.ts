@@ -1,6 +1,7 @@
 /** The command `ringpost doctor`. `doctor.ts` runs it. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { configOptions } from '../../../runtime/cli/node-rows.ts';
+import { remoteOptions } from '../../../runtime/cli/program.ts';
 import type { DoctorParts } from './doctor.ts';
 
 export const checkNames = [
@@ -34,7 +35,7 @@ export function doctorCli(parts: DoctorParts): CliRow {
       'records, the relay and ACME renewals need one. The exit status is 1 if there is a problem, and with --strict ' +
       'also if there is a warning.\n\n' +
       `The outbound check connects to the relay, or else to the mail servers of ${defaultOutboundDomain}, reads the greeting and ` +
-      'quits. No check can see a firewall that blocks inbound connections.',
+      'quits. No check can see a firewall that blocks inbound connections. With --url, only node, certificates and filters run.',
     options: [
       { flags: '--domain <domain>', summary: 'check the records of this domain; repeatable', isRepeatable: true },
       { flags: '--outbound-to <target>', summary: 'domain or HOST:PORT for the outbound check' },
@@ -45,6 +46,7 @@ export function doctorCli(parts: DoctorParts): CliRow {
       { flags: '--progress', summary: 'report progress even when standard error is not a terminal' },
       { flags: '--data <dir>', summary: 'data directory of the node (RINGPOST_DATA)' },
       ...configOptions,
+      ...remoteOptions,
       { flags: '--json', summary: 'print JSON for scripts' },
     ],
     examples: [

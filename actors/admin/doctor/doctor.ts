@@ -4,6 +4,7 @@ import { OperationError, problemOf, refused } from '../../../runtime/base/errors
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { AdminClient } from '../../../runtime/cli/admin-client.ts';
+import { localOnly } from '../../../runtime/cli/remote-codes.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -28,6 +29,7 @@ import { doctorCluster, doctorProcess } from './doctor-admin.ts';
 import { type CheckName, checkNames } from './doctor-cli.ts';
 import { systemMachine } from './machine-probes.ts';
 import { systemNetwork } from './network-probes.ts';
+import { requireRemoteChecks, runRemoteCheck } from './remote-checks.ts';
 
 /** What the composition root supplies. */
 export interface DoctorParts {
@@ -45,6 +47,7 @@ export async function runDoctor(cli: Cli, input: Input, parts: DoctorParts): Pro
   const { clock } = cli;
   const names = chosenChecks(input);
   const msMax = timeoutOf(cli, input);
+  if (cli.remoteUrl !== null) return await runRemotely(cli, input, names, msMax);
   const endMs = clock.monotonicMs() + msMax;
   const given = sourcesOf(input, cli.io.environment);
   const loaded = parts.configSchema.load({ ...given, sets: splitSets(given.sets ?? []).node, alsoKnown: settingNames });
@@ -92,6 +95,26 @@ export async function runDoctor(cli: Cli, input: Input, parts: DoctorParts): Pro
   } finally {
     client.close();
   }
+}
+
+async function runRemotely(cli: Cli, input: Input, names: readonly CheckName[], msMax: number): Promise<void> {
+  if (input.option('only') !== null) requireRemoteChecks(names);
+  const local = ['domain', 'set'].find((name) => input.options(name).length > 0);
+  if (local !== undefined || input.option('outbound-to') !== null)
+    throw localOnly(`doctor --${local ?? 'outbound-to'}`);
+  const { node, nodeFailure } = await reachNode(cli, cli.node, msMax / 3);
+  const checks: readonly CheckReport[] =
+    node === null
+      ? [
+          {
+            name: 'node',
+            state: 'problem',
+            summary: cli.remoteUrl ?? '',
+            findings: nodeFailure === null ? [] : [nodeFailure],
+          },
+        ]
+      : await Promise.all(names.map((name) => runRemoteCheck(name, node, cli.clock, (msMax * 2) / 3)));
+  await report(cli, checks, node !== null, input.flag('strict'));
 }
 
 async function reachNode(

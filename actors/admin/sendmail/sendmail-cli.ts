@@ -34,6 +34,7 @@ export const sendmailCli: readonly CliRow[] = [
     ],
     examples: ['ringpost sendmail -i root < message.eml', 'ringpost sendmail -t -i -f shop@example.org < message.eml'],
     needs: 'nothing',
+    remoteFix: 'use "ringpost send --url URL", or submit the message over SMTP.',
     ownSyntax: { exitStatusOf: sendmailStatus },
     run: async (cli, input) => (await import('./modes.ts')).runSendmail(cli, input.options('words')),
   },

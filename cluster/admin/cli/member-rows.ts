@@ -51,12 +51,16 @@ async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }:
   const answer = await answerTo(cli, order, isPlan);
   const { node, plan } = answer;
   notePlan(cli, begun, plan);
-  const isWaiting = !isPlan && !input.flag('detach');
+  // A node exits when it has left, and only its data directory tells that from a crash.
+  const isUnobservable = order.kind === 'leave' && cli.remoteUrl !== null;
+  const isWaiting = !isPlan && !input.flag('detach') && !isUnobservable;
   const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
   const unconfirmed = isWaiting && order.kind === 'drain' ? await waitForOutbound(cli) : 0;
   await cli.print({ ...answer, isDone: left === 0 && unconfirmed === 0 }, () => {
     if (isPlan) return 'Nothing was changed.';
     if (unconfirmed > 0) return unconfirmedWords(node, unconfirmed);
+    if (isUnobservable)
+      return `${node} is leaving, and exits when it is done. Follow it with "ringpost cluster status" on another node.`;
     return left === null ? 'The operation has started. Follow it with "ringpost cluster status".' : done(node, left);
   });
 }
@@ -69,7 +73,8 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
       return await cli.node.call(memberOrder, { order, isPlan });
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
-      const gone = order.kind === 'leave' && awayCodes.has(error.code) ? await whoLeft(cli) : null;
+      const gone =
+        order.kind === 'leave' && cli.remoteUrl === null && awayCodes.has(error.code) ? await whoLeft(cli) : null;
       if (gone !== null) return { node: nodeId(gone), plan: nothingToDo, isOrdered: false, mapVersion: null };
       const waitMsMax = passingMsMax.get(error.code);
       if (waitMsMax === undefined || cli.clock.monotonicMs() - beganMs > waitMsMax) throw error;
@@ -101,7 +106,7 @@ export const memberRows: readonly CliRow[] = [
     name: 'leave',
     permission,
     summary: 'Move all replicas off this node and remove it permanently',
-    details: `The node exits when it is done, and its name cannot be reused. ${resumable} For a node that is down, use "ringpost remove".`,
+    details: `The node exits when it is done, and its name cannot be reused. ${resumable} With --url, the command does not wait. For a node that is down, use "ringpost remove".`,
     options: [dryRun, detach, { flags: '--cancel', summary: 'cancel a leave that has not finished' }],
     examples: ['ringpost leave --dry-run', 'ringpost leave --data /var/lib/ringpost'],
     needs: 'node',
@@ -119,7 +124,8 @@ export const memberRows: readonly CliRow[] = [
             { kind: 'leave' },
             {
               begun: 'Leaving the cluster',
-              done: (node) => `${node} has left the cluster. ${cli.dataDirectory} is no longer needed.`,
+              done: (node) =>
+                `${node} has left the cluster. ${cli.remoteUrl === null ? cli.dataDirectory : 'Its data directory'} is no longer needed.`,
             },
           ),
   },

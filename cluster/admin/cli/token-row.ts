@@ -57,7 +57,7 @@ async function create(cli: Cli, input: Input, configSchema: ConfigSchema<Cluster
   if (made.address !== null && isLoopbackAddress(made.address)) {
     cli.note(
       `${made.address} is a loopback address. To add a node on another machine, first set mesh.listen to a reachable address in ` +
-        `${cli.dataDirectory}/ringpost.toml and restart this node.`,
+        `${cli.remoteUrl === null ? `${cli.dataDirectory}/` : 'its '}ringpost.toml and restart this node.`,
     );
   }
 }

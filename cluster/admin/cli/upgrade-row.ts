@@ -2,7 +2,7 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { clusterReport } from '../endpoints.ts';
-import { readDataHeader } from '../../../runtime/store/data-directory.ts';
+import { dataFormatVersion, readDataHeader } from '../../../runtime/store/data-directory.ts';
 import { readIdentity } from '../../identity/identity-files.ts';
 import { ownProtocol } from '../../mesh/hello.ts';
 import type { ClusterReport } from '../status/report.ts';
@@ -32,8 +32,10 @@ export function upgradeRow({ version, features }: UpgradeRowOptions): CliRow {
 async function check(cli: Cli, own: ProgramFacts): Promise<void> {
   // Asked first, so that a user without access is told so, and not that the directory is empty.
   const report = await reportOf(cli);
-  const { formatVersion } = readDataHeader(cli.dataDirectory);
-  const identity = await readIdentity(cli.dataDirectory);
+  const isLocal = cli.remoteUrl === null;
+  if (!isLocal) cli.note('The format of the data directory is checked only on the machine of the node.');
+  const formatVersion = isLocal ? readDataHeader(cli.dataDirectory).formatVersion : dataFormatVersion;
+  const identity = isLocal ? await readIdentity(cli.dataDirectory) : null;
   const place: UpgradePlace = {
     dataFormat: formatVersion,
     features: report?.map?.features ?? identity?.features ?? [],

@@ -7,8 +7,13 @@ import { statusJson, statusScreen } from '../status/screens.ts';
 const everyMs = 1_000;
 /** Home, and clear from there: the screen does not scroll away. */
 const redraw = '\x1b[H\x1b[2J';
-/** It stops, starts, or was killed: what one wants to watch. */
-export const awayCodes: ReadonlySet<string> = new Set(['notRunning', 'nodeWentAway']);
+/** The errors of a node that is stopping, starting or down. A remote node also cannot check a token without a quorum. */
+export const awayCodes: ReadonlySet<string> = new Set([
+  'notRunning',
+  'nodeWentAway',
+  'nodeUnreachable',
+  'accessUnavailable',
+]);
 
 export async function watch(cli: Cli, read: () => Promise<ClusterReport>, times: number): Promise<void> {
   for (let time = 1; time <= times; time++) {
