@@ -148,6 +148,7 @@ export async function say(
   words: readonly string[],
   input: string | Uint8Array = '',
   isInTerminal = false,
+  environment: CliIo['environment'] = {},
 ): Promise<CliSaid> {
   const out: Buffer[] = [];
   let err = '';
@@ -164,7 +165,7 @@ export async function say(
     })(),
     isErrTerminal: false,
     isInTerminal,
-    environment: {},
+    environment,
   };
   const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
   const status = await runCli(words, {
