@@ -8,6 +8,30 @@ export interface ConsolePage extends PageRow {
 
 export const consolePages: readonly ConsolePage[] = [
   {
+    path: 'trace',
+    title: 'Where is my mail?',
+    icon: 'search',
+    group: 'Mail',
+    needs: 'trace-search',
+    load: async () => (await import('./pages/trace/trace-page.ts')).TracePage,
+  },
+  {
+    path: 'queue',
+    title: 'Queue',
+    icon: 'clock',
+    group: 'Mail',
+    needs: 'queue-list',
+    load: async () => (await import('./pages/queue/queue-page.ts')).QueuePage,
+  },
+  {
+    path: 'accounts',
+    title: 'Accounts',
+    icon: 'users',
+    group: 'Directory',
+    needs: 'account-search',
+    load: async () => (await import('./pages/accounts/accounts-page.ts')).AccountsPage,
+  },
+  {
     path: 'security',
     title: 'Your sign-in',
     icon: 'key',

@@ -22,7 +22,7 @@ const shownMax = 60;
 
 const domainArgs = z.strictObject({ domain: z.string() });
 
-const dnsRecords = adminRow({
+export const dnsRecords = adminRow({
   name: 'dns-records',
   permission: 'dns.read',
   summary: 'Show the DNS records that a domain needs',

@@ -14,7 +14,7 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 const domainArgs = z.strictObject({ domain: z.string() });
 const keyArgs = z.strictObject({ domain: z.string(), selector: z.string() });
 
-const dkimList = adminRow({
+export const dkimList = adminRow({
   name: 'dkim-list',
   permission: 'dkim.read',
   summary: 'List the DKIM keys of a domain',
@@ -31,7 +31,7 @@ const dkimList = adminRow({
   },
 });
 
-const dkimRotate = adminRow({
+export const dkimRotate = adminRow({
   name: 'dkim-rotate',
   permission: 'dkim.write',
   summary: 'Generate new DKIM keys to publish before they are activated',
@@ -74,10 +74,14 @@ const stateRow = (name: 'dkim-activate' | 'dkim-retire', state: DkimKeyState, su
     },
   });
 
-const dkimActivate = stateRow('dkim-activate', 'active', 'Start signing with a DKIM key and retire the previous one');
-const dkimRetire = stateRow('dkim-retire', 'retired', 'Stop signing with a DKIM key');
+export const dkimActivate = stateRow(
+  'dkim-activate',
+  'active',
+  'Start signing with a DKIM key and retire the previous one',
+);
+export const dkimRetire = stateRow('dkim-retire', 'retired', 'Stop signing with a DKIM key');
 
-const dkimRemove = adminRow({
+export const dkimRemove = adminRow({
   name: 'dkim-remove',
   permission: 'dkim.write',
   summary: 'Delete an inactive DKIM key',

@@ -31,7 +31,7 @@ const policySchema = z.strictObject({
   ...relayFields,
 });
 
-const domainAdd = adminRow({
+export const domainAdd = adminRow({
   name: 'domain-add',
   permission: 'domain.write',
   summary: 'Add a domain and accept mail for it',
@@ -97,7 +97,7 @@ export const domainList = adminRow({
   },
 });
 
-const domainRemove = adminRow({
+export const domainRemove = adminRow({
   name: 'domain-remove',
   permission: 'domain.write',
   summary: 'Remove a domain and stop accepting mail for it',

@@ -14,7 +14,7 @@ import { requireFeature } from '../require-feature.ts';
 
 const historyLinesMax = 100;
 
-const settingsSet = adminRow({
+export const settingsSet = adminRow({
   name: 'settings-set',
   permission: 'settings.write',
   summary: 'Change a cluster setting',
@@ -60,7 +60,7 @@ const settingsPatterns = adminRow({
   run: (context) => query(context, clusterSettings, { kind: 'patterns' }),
 });
 
-const settingsHistory = adminRow({
+export const settingsHistory = adminRow({
   name: 'settings-history',
   permission: 'settings.read',
   summary: 'Show the history of setting changes',

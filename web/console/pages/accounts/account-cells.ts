@@ -1,0 +1,25 @@
+/** How the list and the detail page show the state and the storage of an account. */
+import { h, type VNode } from 'preact';
+import { formatBytes } from '../../../common/format.ts';
+import { Badge } from '../../../common/layout.ts';
+
+const states = {
+  active: { tone: 'good', text: 'Active' },
+  disabled: { tone: 'warning', text: 'Disabled' },
+  unfinished: { tone: 'bad', text: 'Unfinished' },
+  alias: { tone: 'neutral', text: 'Alias' },
+  forward: { tone: 'neutral', text: 'Forward' },
+} as const;
+
+export const stateBadge = (state: keyof typeof states): VNode<any> =>
+  h(Badge, { tone: states[state].tone }, states[state].text);
+
+export function storageText({
+  usedBytes,
+  quotaBytes,
+}: {
+  readonly usedBytes: number;
+  readonly quotaBytes: number;
+}): string {
+  return quotaBytes === 0 ? formatBytes(usedBytes) : `${formatBytes(usedBytes)} of ${formatBytes(quotaBytes)}`;
+}

@@ -1,0 +1,126 @@
+/** One account: its facts, storage and aliases, and the actions on it. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { Button } from '../../../common/button.ts';
+import { formatNumber, formatTime } from '../../../common/format.ts';
+import { Card, Facts, Page } from '../../../common/layout.ts';
+import { Link, navigate } from '../../../common/router.ts';
+import { loaded, Notice } from '../../../common/states.ts';
+import { type Column, table } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { type Answer, call, useMay } from '../endpoints.ts';
+import { muted, pathOf, rowButton } from '../parts.ts';
+import { stateBadge, storageText } from './account-cells.ts';
+import { addAlias, changeName, changeQuota, removeAccount, removeAlias, resetPassword } from './account-dialogs.ts';
+
+interface Props {
+  readonly account: Answer<'account-show'>;
+  readonly reload: () => void;
+}
+
+export function AccountPage({ address }: { readonly address: string }): VNode<any> {
+  const { reload, ...load } = useLoad(() => call('account-show', { address }), [address]);
+  const description = h(Link, { href: pathOf('accounts') }, 'All accounts');
+  const actions = load.value && h(Actions, { account: load.value, reload });
+  return h(
+    Page,
+    { title: load.value?.address ?? address, description, actions },
+    loaded({ ...load, reload }, (account) => [
+      account.state === 'unfinished' &&
+        h(
+          Notice,
+          { tone: 'warning' },
+          'Adding, renaming or removing this account was interrupted. Repeat that step to finish it.',
+        ),
+      h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
+      h(Aliases, { account, reload }),
+    ]),
+  );
+}
+
+function Actions({ account, reload }: Props): ComponentChildren {
+  const may = useMay();
+  const { address, state } = account;
+  const setEnabled = async (enabled: boolean): Promise<void> => {
+    await call('account-enable', { address, enabled });
+    toast(enabled ? `${address} can log in again.` : `${address} can no longer log in. It still receives mail.`);
+    reload();
+  };
+  const remove = async (): Promise<void> => {
+    if ((await removeAccount(account)) !== null) navigate(pathOf('accounts'));
+  };
+  return [
+    may('account-passwd') && h(Button, { onClick: () => resetPassword(address) }, 'Reset password'),
+    may('account-enable') &&
+      h(Button, { onClick: () => setEnabled(state === 'disabled') }, state === 'disabled' ? 'Enable' : 'Disable'),
+    may('account-remove') && h(Button, { kind: 'danger', onClick: remove }, 'Remove'),
+  ];
+}
+
+function Details({ account, reload }: Props): VNode<any> {
+  const may = useMay();
+  const { address, forward, sendAs } = account;
+  const actions =
+    may('account-set') && h(Button, { isSmall: true, onClick: () => changeName(account).then(reload) }, 'Change name');
+  const search = (side: 'from' | 'to', text: string) =>
+    h(Link, { href: `${pathOf('trace')}?${side}=${encodeURIComponent(address)}` }, text);
+  return h(
+    Card,
+    { title: 'Account', actions },
+    h(Facts, {
+      facts: [
+        ['Status', stateBadge(account.state)],
+        ['Name', account.displayName || muted('None')],
+        ['Created', formatTime(account.createdAtMs)],
+        [
+          'Forwards to',
+          forward && `${forward.targets.join(', ')} (${forward.keepsCopy ? 'keeps a copy' : 'keeps no copy'})`,
+        ],
+        ['May also send as', sendAs.length === 0 ? null : sendAs.join(', ')],
+        ['Recent mail', may('trace-search') ? [search('to', 'Received'), ' · ', search('from', 'Sent')] : null],
+      ],
+    }),
+  );
+}
+
+function Storage({ account, reload }: Props): VNode<any> {
+  const { usedBytes, quotaBytes } = account;
+  const actions =
+    useMay()('mailbox-quota') &&
+    h(Button, { isSmall: true, onClick: () => changeQuota(account).then(reload) }, 'Change quota');
+  return h(
+    Card,
+    { title: 'Storage', actions },
+    h(Facts, {
+      facts: [
+        ['Messages', formatNumber(account.messages)],
+        ['Used', storageText(account)],
+        ['Quota', quotaBytes === 0 ? 'No limit' : null],
+      ],
+    }),
+    quotaBytes > 0 &&
+      h('meter', { 'aria-label': 'Used storage', value: usedBytes / quotaBytes, high: 0.9, optimum: 0 }),
+  );
+}
+
+function Aliases({ account: { address, aliases }, reload }: Props): VNode<any> {
+  const may = useMay();
+  const actions =
+    may('address-add') && h(Button, { isSmall: true, onClick: () => addAlias(address).then(reload) }, 'Add alias');
+  const columns: Column<string>[] = [{ title: 'Address', cell: (alias) => alias }];
+  if (may('address-remove')) {
+    columns.push({
+      title: 'Actions',
+      kind: 'actions',
+      cell: (alias) => rowButton('Remove', alias, () => removeAlias(alias).then(reload), 'danger'),
+    });
+  }
+  const empty = muted(
+    aliases === null ? 'Aliases are listed once every node is upgraded.' : 'This account has no aliases.',
+  );
+  return h(
+    Card,
+    { title: 'Aliases', description: 'Other addresses that deliver directly to this mailbox.', actions },
+    table({ label: 'Aliases', columns, rows: aliases ?? [], keyOf: (alias) => alias, empty }),
+  );
+}

@@ -1,0 +1,103 @@
+/** Small parts that several pages share. */
+import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { Button, Copyable } from '../../common/button.ts';
+import { Dialog, FormDialog, showDialog } from '../../common/dialog.ts';
+import { CheckField, SelectField, TextArea, TextField } from '../../common/form.ts';
+import { Link } from '../../common/router.ts';
+
+/** Returns the path of a page, or of one item on it. */
+export const pathOf = (page: string, item?: string): string =>
+  `/console/${page}${item === undefined ? '' : `/${encodeURIComponent(item)}`}`;
+
+export const itemLink = (page: string, item: string, text: ComponentChildren = item): VNode<any> =>
+  h(Link, { href: pathOf(page, item) }, text);
+
+export const muted = (text: ComponentChildren): VNode<any> => h('span', { class: 'muted' }, text);
+
+/** A table cell with a second, smaller line. */
+export const twoLines = (first: ComponentChildren, second: ComponentChildren): VNode<any> =>
+  h(Fragment, null, first, second ? h('small', { class: 'muted' }, second) : null);
+
+/** Splits a typed list at commas and white space. */
+export const wordsOf = (text: string): string[] => text.split(/[\s,]+/).filter((word) => word !== '');
+
+export const orNull = (text: string): string | null => (text.trim() === '' ? null : text.trim());
+
+/** A small button in a table row. Its accessible name includes the row. */
+export const rowButton = (text: string, row: string, onClick: () => unknown, kind: 'normal' | 'danger' = 'normal') =>
+  h(Button, { isSmall: true, kind, label: `${text} ${row}`, onClick }, text);
+
+interface Field {
+  readonly label: string;
+  readonly value?: string;
+  readonly hint?: ComponentChildren;
+  readonly input?: Readonly<Record<string, string | number | boolean>>;
+  /** Makes the field a choice. With `isMultiple`, its value is the chosen options separated by spaces. */
+  readonly options?: readonly { readonly value: string; readonly label: string; readonly hint?: string }[];
+  readonly isMultiple?: boolean;
+}
+
+interface FormSpec<Name extends string, Result> {
+  readonly title: string;
+  readonly text?: ComponentChildren;
+  readonly submitLabel: string;
+  readonly isDanger?: boolean;
+  readonly isWide?: boolean;
+  readonly fields: Readonly<Record<Name, Field>>;
+  /** A failure is shown in the dialog, which stays open with its values. */
+  readonly submit: (values: Readonly<Record<Name, string>>) => Promise<Result>;
+}
+
+function fieldView({ options, isMultiple, ...field }: Field, value: string, onChange: (value: string) => void) {
+  const props = { ...field, value, onChange };
+  if (options === undefined) return h(field.input?.['rows'] === undefined ? TextField : TextArea, props);
+  if (isMultiple !== true) return h(SelectField, { ...props, options });
+  const chosen = wordsOf(value);
+  const boxes = options.map((option) =>
+    h(CheckField, {
+      ...option,
+      value: chosen.includes(option.value),
+      onChange: (isOn) =>
+        onChange([...chosen.filter((each) => each !== option.value), isOn ? option.value : ''].join(' ')),
+    }),
+  );
+  return h('fieldset', null, h('legend', null, field.label), h('div', { class: 'choices' }, boxes));
+}
+
+/** Shows a form in a dialog. Resolves to the result of `submit`, or to null if the operator cancels. */
+export function askForm<Name extends string, Result>(spec: FormSpec<Name, Result>): Promise<Result | null> {
+  const { text, fields, submit, ...dialog } = spec;
+  const entries = Object.entries(fields) as [Name, Field][];
+  let result: Result | null = null;
+  function View({ onClose }: { readonly onClose: () => void }): VNode<any> {
+    const initial = Object.fromEntries(entries.map(([name, { value = '' }]) => [name, value]));
+    const [values, setValues] = useState(initial as Record<Name, string>);
+    const onSubmit = async (): Promise<void> => {
+      result = await submit(values);
+    };
+    return h(
+      FormDialog,
+      { ...dialog, onSubmit, onClose },
+      text ? h('p', null, text) : null,
+      entries.map(([name, field]) =>
+        fieldView(field, values[name], (value) => setValues((last) => ({ ...last, [name]: value }))),
+      ),
+    );
+  }
+  return showDialog<Result | null>((close) => h(View, { onClose: () => close(result) }));
+}
+
+/** Shows a password or token that the server will not return again. */
+export function showSecret(title: string, label: string, secret: string): Promise<void> {
+  return showDialog((close) => {
+    const onClose = (): void => close();
+    return h(
+      Dialog,
+      { title, onClose },
+      h('p', null, `Copy the ${label} now. It is not shown again.`),
+      h(Copyable, { text: secret, label }),
+      h('div', { class: 'row' }, h(Button, { kind: 'primary', onClick: onClose }, 'Done')),
+    );
+  });
+}
