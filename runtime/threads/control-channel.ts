@@ -5,7 +5,7 @@
  * cross as `ErrorData`, and every call has a deadline and fails with `workerLost` when the worker's end is told.
  * (comlink's `node-adapter` is not needed: a MessagePort of Node is an `EventTarget` too.)
  */
-import { expose, transferHandlers, wrap } from 'comlink';
+import { type Endpoint, expose, transferHandlers, wrap } from 'comlink';
 import type { MessagePort } from 'node:worker_threads';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, errorData, OperationError } from '../base/errors.ts';
@@ -70,9 +70,12 @@ function dataOf(error: unknown): ErrorData {
   return error instanceof OperationError ? error.data : { ...errorData(error), text: String(error) };
 }
 
+/** The type check of web/ reaches this file, and with the DOM types comlink expects the MessagePort of a browser. */
+const endpointOf = (port: unknown): Endpoint => port as Endpoint;
+
 /** The worker's end. */
 export function serveControl(port: MessagePort, control: WorkerControl): void {
-  expose(control, port);
+  expose(control, endpointOf(port));
 }
 
 /** The core's end: typed calls that always settle. */
@@ -83,7 +86,7 @@ export class RemoteControl implements WorkerControl {
   #isLost = false;
 
   constructor(port: MessagePort, name: string, clock: Clock) {
-    this.#worker = wrap<WorkerControl>(port);
+    this.#worker = wrap<WorkerControl>(endpointOf(port));
     this.#name = name;
     this.#pending = new PendingCalls(clock, controlCallsMax);
   }

@@ -1,5 +1,5 @@
 /** The list of accounts and aliases. The server searches and pages it, so its length does not matter. */
-import { h, type VNode } from 'preact';
+import { type ComponentChildren, h, type VNode } from 'preact';
 import { Button } from '../../../common/button.ts';
 import { SearchField } from '../../../common/form.ts';
 import { formatNumber } from '../../../common/format.ts';
@@ -18,7 +18,7 @@ import { AccountPage } from './account-page.ts';
 type Found = Answer<'account-search'>;
 type Row = Found['addresses'][number];
 
-export function AccountsPage({ rest: [address] }: PageProps): VNode<any> {
+export function AccountsPage({ rest: [address] }: PageProps): ComponentChildren {
   return address === undefined ? h(AccountList, null) : h(AccountPage, { key: address, address });
 }
 
