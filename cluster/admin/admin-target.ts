@@ -6,6 +6,7 @@ import type { Liveness } from '../membership/liveness/liveness.ts';
 import type { LinkSlack } from '../mesh/link-slack.ts';
 import { type EdgeTargetParts, wholeTarget } from '../rpc/edge-target.ts';
 import { clusterApi } from './api.ts';
+import { answeringDrain, askingDrain } from './operations/peer-drain.ts';
 import { withRebuild } from './rebuild/rebuild-target.ts';
 import { BulletinBoard, bulletinTopic } from './status/bulletin-board.ts';
 import { withLogSearch } from './status/log-search.ts';
@@ -22,6 +23,7 @@ export interface AdminTargetParts extends Omit<EdgeTargetParts, 'peerTopics'> {
 const peerTopics = [
   clusterApi.ledGroups.name,
   clusterApi.nodeHealth.name,
+  clusterApi.drainHere.name,
   bulletinTopic,
   kpiPort.recent.name,
   kpiPort.history.name,
@@ -37,8 +39,11 @@ export function adminTarget(local: CoreTarget, { slackMs, rebuild, ...edge }: Ad
     clusterId: async () => (await clusterApi.report.call(local)).clusterId,
     peers: () => liveness.peers(),
   });
-  const { target, gathering } = wholeTarget(board.answering(withNodeHealth(local)), { ...edge, peerTopics });
-  const searchable = withLogSearch(board.asking(target, gathering), {
+  const { target, gathering } = wholeTarget(board.answering(withNodeHealth(answeringDrain(local))), {
+    ...edge,
+    peerTopics,
+  });
+  const searchable = withLogSearch(board.asking(askingDrain(target, gathering), gathering), {
     self,
     peers: () => liveness.peers().map(({ node }) => node),
     isAlive: (node) => liveness.isAlive(node),

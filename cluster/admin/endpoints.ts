@@ -5,6 +5,9 @@ import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { clusterApi } from './api.ts';
 import { replicaRebuild } from './rebuild/api.ts';
+import { factsOf } from './status/facts.ts';
+import type { ClusterReport } from './status/report.ts';
+import { shardsJson, statusJson } from './status/screens.ts';
 
 const expiresMsMax = 30 * 24 * 3_600_000;
 
@@ -14,6 +17,22 @@ export const clusterReport = adminRow({
   summary: 'Report the state of the cluster as this node sees it',
   args: z.strictObject({}),
   run: ({ core }) => clusterApi.report.call(core),
+});
+
+/** The JSON of `ringpost cluster status`, with that of `ringpost cluster shards` for the shards of actors. */
+const statusOf = (report: ClusterReport) => ({
+  ...statusJson(report),
+  shardList: shardsJson(factsOf(report)).slice(0, report.shardCount),
+});
+
+export type ClusterStatus = ReturnType<typeof statusOf>;
+
+export const clusterStatus = adminRow({
+  name: 'cluster-status',
+  permission: 'cluster.read',
+  summary: 'Show the nodes, shards and problems of the cluster',
+  args: z.strictObject({}),
+  run: async ({ core }) => statusOf(await clusterApi.report.call(core)),
 });
 
 export const joinTokenCreate = adminRow({
@@ -41,6 +60,14 @@ export const memberOrder = adminRow({
     ]),
   }),
   run: ({ core }, args) => clusterApi.orderMembers.call(core, args),
+});
+
+export const nodeDrain = adminRow({
+  name: 'node-drain',
+  permission: 'cluster.write',
+  summary: 'Plan, start or end the drain of a named node',
+  args: z.strictObject({ node, isDrained: z.boolean(), isPlan: z.boolean().default(false) }),
+  run: ({ core }, order) => clusterApi.drainNode.call(core, order),
 });
 
 export const drainStatus = adminRow({
@@ -73,8 +100,10 @@ export const authorityChange = adminRow({
 
 export const endpoints: readonly AdminRow[] = [
   clusterReport,
+  clusterStatus,
   joinTokenCreate,
   memberOrder,
+  nodeDrain,
   drainStatus,
   replicaRebuild,
   clusterPromote,

@@ -8,6 +8,20 @@ export interface ConsolePage extends PageRow {
 
 export const consolePages: readonly ConsolePage[] = [
   {
+    path: 'overview',
+    title: 'Overview',
+    icon: 'chart',
+    needs: 'stats',
+    load: async () => (await import('./pages/overview.ts')).OverviewPage,
+  },
+  {
+    path: 'cluster',
+    title: 'Cluster',
+    icon: 'cluster',
+    needs: 'cluster-status',
+    load: async () => (await import('./pages/cluster.ts')).ClusterPage,
+  },
+  {
     path: 'trace',
     title: 'Where is my mail?',
     icon: 'search',

@@ -12,6 +12,7 @@ const store = ['store-compact-plan', 'store-compact-start', 'store-compact-state
 const backupCut = ['backup-begin', 'backup-renew', 'backup-rows', 'backup-bodies', 'backup-release', 'backup-end'];
 const backup = ['backup-settings', 'backup-facts', 'backup-record', 'backup-record-verify', ...backupCut];
 const members = ['cluster-report', 'join-token-create', 'member-order', 'drain-status', 'replica-rebuild'];
+const nodes = ['cluster-status', 'node-drain'];
 const recovery = ['cluster-promote', 'authority-change'];
 /** All domains share one classifier. */
 const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
@@ -21,7 +22,7 @@ const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./.test(settin
 
 export const clusterRules: Rules = {
   ...rule([monitoring, settings, doctor, certificates, deadLetters, store].flat(), clusterWide),
-  ...rule([backup, members, recovery, spam, 'reports-import'].flat(), clusterWide),
+  ...rule([backup, members, nodes, recovery, spam, 'reports-import'].flat(), clusterWide),
   ...rule<{ key: string }>('settings-set', {
     scope: 'cluster',
     also: [{ permission: 'signIn.write', when: ({ key }) => isSignInSetting(key) }],

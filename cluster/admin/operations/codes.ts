@@ -76,3 +76,18 @@ export const hasLeft = (directory: string, node: string, at: string): OperationE
     problem: `Node ${node} left its cluster at ${at}. Its replicas moved to the other nodes, and its name cannot be reused.`,
     fix: `to reuse this machine, move ${directory} away and join under a new name with "ringpost join <host:port> --token <token>".`,
   });
+
+export const noNodeToDrain = (node: string, members: readonly string[]): OperationError =>
+  refused('noSuchNode', { problem: `The cluster has no node "${node}".`, fix: `name one of ${members.join(', ')}.` });
+
+export const drainNotReached = (node: string): OperationError =>
+  tryLater('drainNotReached', {
+    problem: `Cannot change the drain of ${node}: it is down.`,
+    fix: `start ${node}. A restart also ends a drain.`,
+  });
+
+export const drainUnsupported = (node: string): OperationError =>
+  refused('drainUnsupported', {
+    problem: `${node} runs an older release, which cannot be drained through another node.`,
+    fix: `run "ringpost drain" or "ringpost undrain" on ${node}.`,
+  });

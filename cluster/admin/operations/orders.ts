@@ -28,3 +28,9 @@ export interface MemberAnswer {
   /** Of the map that says so; null: it is no matter of the map. */
   readonly mapVersion: number | null;
 }
+
+/** It is sent between nodes. */
+export interface DrainOrder {
+  readonly isDrained: boolean;
+  readonly isPlan: boolean;
+}
