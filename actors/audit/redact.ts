@@ -27,11 +27,11 @@ const depthMax = 3;
 /** With the other fields of a record, this fits into one log line. */
 const detailCharactersMax = 2_000;
 
-/** Removes the credentials that people paste into other fields: tokens, JWTs, and all of a URL but its host. */
+/** Removes the credentials that people paste into other fields: tokens, JWTs, app passwords, and all of a URL but its host. */
 export function harmlessText(text: string): string {
   const cleaned = text
     .slice(0, 4 * textCharactersMax)
-    .replaceAll(/\brp[a-z]*_[\w-]{20,}|\beyJ[\w.-]{20,}/g, redacted)
+    .replaceAll(/\brp[a-z]*_[\w-]{20,}|\beyJ[\w.-]{20,}|^(?:[0-9a-z]{5}-){3}[0-9a-z]{5}$/g, redacted)
     .replaceAll(/\b([a-z]{2,10}:\/\/)(?:\S*@)?([^\s/?#]*)\S*/gi, '$1$2')
     .replaceAll(/[^\s:@]+:[^\s@]+@/g, `${redacted}@`)
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '?');

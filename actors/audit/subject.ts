@@ -26,7 +26,10 @@ function namesIn(args: unknown): string[] {
   const addresses = addressFields
     .map((name) => args[name])
     .filter((text) => typeof text === 'string' && text.includes('@'));
-  return [...addresses, args['domain']].filter((text) => typeof text === 'string');
+  const imported = Array.isArray(args['accounts'])
+    ? args['accounts'].filter(isFields).map(({ address }) => address)
+    : [];
+  return [...addresses, ...imported, args['domain']].filter((text) => typeof text === 'string');
 }
 
 function domainIn(text: string): string | null {

@@ -39,7 +39,7 @@ void test('a secret is known by its hash alone', () => {
   assert.equal(isTokenHash(`${hashTokenSecret(secret)}x`), false);
 });
 
-void test('an account keeps a quick hash for a token only: nobody could guess at it', () => {
+void test('an account refuses a fast hash for its main password, which could be guessed', () => {
   const actor = new ActorBench(account, { key: accountId });
   const named = { address: 'ann@example.org', mailboxId: 'm', displayName: '', credential: null };
   actor.ask({ kind: 'create', ...named });
@@ -50,7 +50,6 @@ void test('an account keeps a quick hash for a token only: nobody could guess at
   const quick = hashTokenSecret('x');
   const isRefused = (error: unknown) => error instanceof OperationError && error.code === 'badCredential';
   assert.throws(() => add('password', quick), isRefused);
-  assert.throws(() => add('appPassword', quick), isRefused);
   assert.throws(() => add('token', 'x'), isRefused);
   const id = add('token', quick);
   assert.equal(actor.query({ kind: 'credential', credentialId: id })?.hash, quick);
