@@ -125,7 +125,7 @@ export const logConfig = configPart({
       mailEventsToStderr: flag({
         default: 'false',
         does:
-          'Whether mail events are also written to standard error. They are at least two lines per message, which ' +
+          'Whether mail events and audit records are also written to standard error. Mail events are at least two lines per message, which ' +
           'can exceed the rate limit of journald. The local log store and log shipping always get them.',
       }),
       storeBytesMax: sizeBytes({
