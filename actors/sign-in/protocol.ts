@@ -185,3 +185,5 @@ export const signInOf = ({ realm, id }: Subject): ActorRef<SignInProtocol> => si
 
 /** Holds the key with which all nodes authenticate the passkey challenges that they issue. */
 export const challengeKeyHolder: ActorRef<SignInProtocol> = signIns.ref('cluster');
+
+export { linkExpired, notSignedIn, passkeyRejected, recentSignInRequired, wrongCode } from './codes.ts';
