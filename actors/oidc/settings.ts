@@ -1,5 +1,4 @@
 /** Cluster-wide settings of OpenID Connect. */
-import { isLoopback } from '../../runtime/config/loopback.ts';
 import { choice, permission, secret, type SettingKind, type SettingTable, text } from '../setting-kinds.ts';
 import { formatRoleRules, parseRoleRules } from './role-rules.ts';
 
@@ -10,7 +9,7 @@ const issuerOrNone: SettingKind = {
     if (/^(?:none)?$/i.test(given)) return '';
     const url = /^[^\s?#]{1,1000}$/.test(given) ? URL.parse(given) : null;
     if (url === null || url.username !== '' || url.password !== '' || url.pathname.includes('/.well-known/')) return null;
-    const isLocal = url.protocol === 'http:' && isLoopback(url.hostname.replaceAll(/[[\]]/g, ''));
+    const isLocal = url.protocol === 'http:' && /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(url.hostname);
     return url.protocol === 'https:' || isLocal ? given : null;
   },
 };

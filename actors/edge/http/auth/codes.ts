@@ -1,0 +1,44 @@
+/** The errors of the routes under `/auth`. */
+import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
+
+export const signInFailed = (): OperationError =>
+  refused('signInFailed', { problem: 'The name or the password is wrong.', fix: 'check both and try again.' });
+
+export const badCsrfToken = (): OperationError =>
+  refused('badCsrfToken', {
+    problem: 'The request did not come from a current page of this site.',
+    fix: 'reload the page. Behind a proxy that changes the Host header, set auth.publicUrl.',
+  });
+
+export const signInNeedsTls = (): OperationError =>
+  refused('tlsRequired', {
+    problem: 'Signing in requires HTTPS, except on loopback.',
+    fix: 'use an https address. If a proxy terminates TLS, list it in http.trustedProxies.',
+  });
+
+export const tooManySignInFailures = (retryAfterMs: number): OperationError =>
+  refused('tooManyFailures', {
+    problem: 'There were too many failed attempts.',
+    fix: `try again in ${Math.ceil(retryAfterMs / 60_000)} min.`,
+  });
+
+export const badAuthRequest = (problem: string): OperationError =>
+  refused('badArguments', { problem, fix: 'reload the page.' });
+
+export const accountSignInOff = (): OperationError =>
+  refused('notAllowed', {
+    problem: 'The account pages are turned off on this server.',
+    fix: 'ask an administrator to set selfService.enabled.',
+  });
+
+export const builtInHasNoFactors = (): OperationError =>
+  refused('notAllowed', {
+    problem: 'The operator "local" signs in only with one-time links.',
+    fix: 'add an operator for yourself, and sign in with it.',
+  });
+
+export const passkeyNeedsHostName = (): OperationError =>
+  refused('passkeyNeedsHostName', {
+    problem: 'Passkeys do not work on an IP address.',
+    fix: 'open this page by its host name, or as localhost.',
+  });

@@ -1,0 +1,36 @@
+/** What the routes under `/auth` work with. */
+import type { Context } from 'hono';
+import type { Clock } from '../../../../runtime/base/clock.ts';
+import type { Random } from '../../../../runtime/base/random.ts';
+import type { Logger } from '../../../../runtime/observe/logger.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { LoginThrottle } from '../../../account/login-throttle.ts';
+import type { SettingReader } from '../../../live-settings.ts';
+import type { LoginLog } from '../../listener/login-log.ts';
+import type { HttpEnv } from '../http-app.ts';
+import type { AuthGets, AuthPosts, Realm } from './shapes.ts';
+
+export interface AuthContext {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly throttle: LoginThrottle;
+  readonly logins: LoginLog;
+  readonly log: Pick<Logger, 'warn'>;
+  bug(what: string, error: unknown): void;
+}
+
+export interface AuthRequest extends AuthContext {
+  readonly c: Context<HttpEnv>;
+  readonly realm: Realm;
+  /** The scheme, host and port that the browser sees. */
+  readonly origin: string;
+  readonly setting: SettingReader;
+}
+
+export type Body = Readonly<Record<string, unknown>>;
+
+export type GetRoutes = { readonly [Name in keyof AuthGets]: (request: AuthRequest) => Promise<AuthGets[Name]> };
+export type PostRoutes = {
+  readonly [Name in keyof AuthPosts]: (request: AuthRequest, body: Body) => Promise<AuthPosts[Name]['answer']>;
+};

@@ -1,0 +1,37 @@
+/**
+ * The cookies of sign-in. Scripts cannot read them, and they end with the browser session.
+ *
+ * Over TLS they are Secure and have the `__Host-` prefix, so no other host of the domain can set them. Plain HTTP is allowed only on
+ * loopback, where not every browser accepts a Secure cookie.
+ */
+import type { Context } from 'hono';
+import { getCookie, setCookie } from 'hono/cookie';
+import type { HttpEnv } from '../http-app.ts';
+import type { RequestClient } from '../request-client.ts';
+import type { Realm } from './shapes.ts';
+
+type Purpose = Realm | 'oidc';
+
+/** Any route of the HTTP edge fits, whatever variables it has. */
+export type EdgeContext = Context<any>;
+
+const flowSeconds = 15 * 60;
+
+export const clientOf = (c: EdgeContext): RequestClient => (c.env as HttpEnv['Bindings']).client;
+
+const isSecure = (c: EdgeContext): boolean => clientOf(c).isEncrypted;
+const nameOf = (c: EdgeContext, purpose: Purpose): string => `${isSecure(c) ? '__Host-' : ''}ringpost-${purpose}`;
+
+export const readCookie = (c: EdgeContext, purpose: Purpose): string => getCookie(c, nameOf(c, purpose)) ?? '';
+
+/** A null value deletes the cookie. */
+export function writeCookie(c: EdgeContext, purpose: Purpose, value: string | null): void {
+  setCookie(c, nameOf(c, purpose), value ?? '', {
+    path: '/',
+    httpOnly: true,
+    secure: isSecure(c),
+    // The identity provider's redirect comes from another site.
+    ...(purpose === 'oidc' ? { sameSite: 'Lax', maxAge: flowSeconds } : { sameSite: 'Strict' }),
+    ...(value === null ? { maxAge: 0 } : {}),
+  });
+}

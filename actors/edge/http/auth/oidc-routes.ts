@@ -1,0 +1,85 @@
+/** Sends the browser to the identity provider, and signs in the user that the provider sends back. It is loaded on first use. */
+import { errorData, OperationError } from '../../../../runtime/base/errors.ts';
+import { randomText } from '../../../../runtime/base/ids.ts';
+import { pageOf, signInOptions, type User, userOf } from '../../../admin/sign-in/users.ts';
+import { recordAudit } from '../../../audit/record.ts';
+import { authorizationUrl, finishFlow } from '../../../oidc/code-flow.ts';
+import { oidcFailed, oidcNoAccount, oidcNoRole, oidcOff } from '../../../oidc/codes.ts';
+import { accountOfIdentity, type Identity, isMultiFactor } from '../../../oidc/identity.ts';
+import { syncOperator } from '../../../oidc/operator.ts';
+import { providerOf, readOidcSettings } from '../../../oidc/provider.ts';
+import { signInOf } from '../../../sign-in/protocol.ts';
+import type { AuthRequest } from './context.ts';
+import { writeCookie } from './cookies.ts';
+import { findSession } from './session.ts';
+import { hasOidc, startSession } from './session-state.ts';
+
+const callbackUri = (origin: string): string => `${origin}/auth/oidc/callback`;
+
+export async function beginOidc(request: AuthRequest): Promise<{ url: string }> {
+  const { c, core, clock, realm, origin } = request;
+  if (!hasOidc(request)) throw oidcOff();
+  const provider = await providerOf(core, clock, await readOidcSettings(core)).catch((error: unknown) => {
+    logFailure(request, error);
+    throw error;
+  });
+  const flow = { secret: randomText(request.random, 52), redirectUri: callbackUri(origin) };
+  // A user who is signed in comes here to confirm a sensitive change.
+  const mustLogIn = (await findSession(c, request, realm))?.session.stage === 'complete';
+  writeCookie(c, 'oidc', `${realm} ${flow.secret} ${origin}`);
+  return { url: authorizationUrl(provider, flow, request.setting('oidc.scopes'), mustLogIn) };
+}
+
+/** @param secret from the cookie that `beginOidc` set */
+export async function finishOidc(request: AuthRequest, secret: string | undefined): Promise<Response> {
+  const { c, core, clock, realm } = request;
+  writeCookie(c, 'oidc', null);
+  try {
+    if (!hasOidc(request)) throw oidcOff();
+    if (secret === undefined) throw oidcFailed(new Error('the browser did not send the cookie of the flow'));
+    const setting = await readOidcSettings(core);
+    const flow = { secret, redirectUri: callbackUri(request.origin) };
+    const identity = await finishFlow(await providerOf(core, clock, setting), flow, new URL(c.req.url).search);
+    const user = realm === 'operator' ? await operatorOf(request, identity) : await accountOf(request, identity);
+    const open = { kind: 'open', method: 'oidc', isMultiFactor: isMultiFactor(identity, setting) } as const;
+    await startSession(request, user, (session) =>
+      core.ask(signInOf(user.subject), { ...open, session }, signInOptions),
+    );
+    return c.redirect(pageOf(realm), 303);
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    logFailure(request, error);
+    if (!error.transient) request.logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
+    return c.redirect(`${pageOf(realm)}#error=${error.code}`, 303);
+  }
+}
+
+async function operatorOf(request: AuthRequest, identity: Identity): Promise<User> {
+  const { operator, isChanged } = await syncOperator(request.core, identity, request.setting);
+  if (operator === null) throw oidcNoRole();
+  const { id, name, roles, domains } = operator;
+  if (isChanged) {
+    const actor = { kind: 'operator', name, via: 'session', clientAddress: request.c.env.client.address } as const;
+    await recordAudit(request, { actor, action: 'operator-sync', args: { name, roles, domains } }, 'ok');
+  }
+  const user = roles.length === 0 ? null : await userOf(request.core, { realm: 'operator', id });
+  if (user === null) throw oidcNoRole();
+  return user;
+}
+
+async function accountOf({ core, setting }: AuthRequest, identity: Identity): Promise<User> {
+  const facts = await accountOfIdentity(core, identity, setting);
+  const user = facts === null ? null : await userOf(core, { realm: 'account', id: facts.accountId });
+  if (user === null) throw oidcNoAccount();
+  return user;
+}
+
+/** Logs only the messages of the causes, because their other fields can hold tokens. */
+function logFailure({ c, log }: AuthRequest, error: unknown): void {
+  const reasons: string[] = [];
+  for (let cause = error instanceof Error ? error.cause : null; cause instanceof Error; cause = cause.cause) {
+    reasons.push('error' in cause && typeof cause.error === 'string' ? `${cause.message} (${cause.error})` : cause.message);
+  }
+  const fields = { client: c.env.client.address, code: errorData(error).code, reason: reasons.join(': ').slice(0, 500) };
+  log.warn(fields, 'OpenID Connect sign-in failed');
+}

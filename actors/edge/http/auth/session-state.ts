@@ -1,0 +1,96 @@
+/** Hands a new or advanced session to the browser, and describes the current one. */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { alignAppPasswords, builtInUser, newToken, signInOptions, type User } from '../../../admin/sign-in/users.ts';
+import { type AuditedAct, recordAudit } from '../../../audit/record.ts';
+import {
+  type FactorFacts,
+  hashSecret,
+  type NewSession,
+  recentSignInMs,
+  type Session,
+  signInOf,
+} from '../../../sign-in/protocol.ts';
+import type { AuthRequest } from './context.ts';
+import { writeCookie } from './cookies.ts';
+import { type Current, callerOf, csrfTokenOf, findSession } from './session.ts';
+import type { FactorKind, SignedIn, SignedOut } from './shapes.ts';
+
+const userAgentCharactersMax = 200;
+
+/** Opens a session with the command that `open` sends. It replaces the session that the browser had. */
+export async function startSession(
+  request: AuthRequest,
+  user: User,
+  open: (session: NewSession) => Promise<Session>,
+): Promise<SignedIn> {
+  const { c, core, setting } = request;
+  const token = newToken(user.subject, request.random);
+  const previous = await findSession(c, request, request.realm);
+  const session = await open({
+    secretHash: hashSecret(token),
+    stamp: user.stamp,
+    clientAddress: c.env.client.address.replace(/^::ffff:(?=\d+\.)/i, ''),
+    // The text is shown in terminals.
+    userAgent: (c.req.header('user-agent') ?? '').slice(0, userAgentCharactersMax).replaceAll(/\p{C}/gu, '?'),
+    idleMs: Number(setting('auth.sessionIdle')),
+    lifetimeMs: Number(setting('auth.sessionLifetime')),
+  });
+  if (previous !== null) {
+    await core.ask(signInOf(previous.user.subject), { kind: 'revoke', id: previous.session.id }, signInOptions);
+  }
+  return await adoptSession(request, { user, session, token });
+}
+
+/** Sets the cookie of a session that has a new token. */
+export async function adoptSession(request: AuthRequest, current: Current): Promise<SignedIn> {
+  writeCookie(request.c, request.realm, current.token);
+  const { stage, methods } = current.session;
+  if (stage === 'complete') await recordAudit(request, actOf(request, current, 'sign-in', { methods }), 'ok');
+  return await signedIn(request, current);
+}
+
+export function actOf({ c }: AuthRequest, current: Current, action: string, args: object = {}): AuditedAct {
+  return { actor: callerOf(c, current), action, args, target: current.user.name };
+}
+
+export async function signedIn(request: AuthRequest, { user, session, token }: Current): Promise<SignedIn> {
+  const factors = await factorsOf(request, user);
+  const counts: readonly [FactorKind, number][] = [
+    ['totp', factors.totpCreatedMs === null ? 0 : 1],
+    ['passkey', factors.passkeys.length],
+    ['recoveryCode', factors.recoveryCodesLeft],
+  ];
+  return {
+    stage: session.stage,
+    name: user.name,
+    csrfToken: csrfTokenOf(token),
+    factors: counts.filter(([, count]) => count > 0).map(([kind]) => kind),
+    methods: session.methods,
+    expiresAtMs: session.expiresMs,
+    recentUntilMs: session.authenticatedMs + recentSignInMs,
+    factorsResetAtMs: factors.resetMs,
+    isBuiltIn: user === builtInUser,
+  };
+}
+
+/** Also makes the account's rule for mail clients match its factors. The two are in different actors, so each read repairs it. */
+export async function factorsOf({ core, log }: AuthRequest, { subject, facts }: User): Promise<FactorFacts> {
+  const factors = await core.query(signInOf(subject), { kind: 'factors' }, signInOptions);
+  try {
+    if (facts !== null) await alignAppPasswords(core, facts, factors);
+  } catch (error) {
+    // Failing the request would lose the recovery codes of a factor that is already stored.
+    if (!(error instanceof OperationError)) throw error;
+    log.warn({ err: error, account: facts?.address }, 'could not update whether an account needs app passwords');
+  }
+  return factors;
+}
+
+export function signedOut(request: AuthRequest): SignedOut {
+  return { stage: 'signedOut', oidcLabel: hasOidc(request) ? request.setting('oidc.label') : null };
+}
+
+export function hasOidc({ realm, setting }: AuthRequest): boolean {
+  const isOpen = realm === 'operator' ? setting('oidc.roles') !== '' : setting('oidc.accounts') !== 'off';
+  return isOpen && setting('oidc.issuer') !== '' && setting('oidc.clientId') !== '';
+}

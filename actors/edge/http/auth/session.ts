@@ -1,0 +1,139 @@
+/**
+ * Authenticates a request by its session cookie.
+ *
+ * The session and its user are read from their leaders for each request, so a revocation or a change of rights applies at once on
+ * every node. Without a quorum the request fails.
+ */
+import { timingSafeEqual } from 'node:crypto';
+import type { Clock } from '../../../../runtime/base/clock.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { invariant } from '../../../../runtime/base/invariant.ts';
+import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import type { Caller } from '../../../access/caller.ts';
+import type { AccountFacts } from '../../../account/protocol.ts';
+import { signInOptions, subjectOfToken, type User, userOf } from '../../../admin/sign-in/users.ts';
+import { accessControlFeature } from '../../../operators/protocol.ts';
+import {
+  hashSecret,
+  notSignedIn,
+  recentSignInMs,
+  recentSignInRequired,
+  type Session,
+  signInOf,
+} from '../../../sign-in/protocol.ts';
+import { badCsrfToken, signInNeedsTls } from './codes.ts';
+import { clientOf, type EdgeContext, readCookie } from './cookies.ts';
+import type { Realm, Stage } from './shapes.ts';
+
+export interface SessionContext {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+}
+
+export interface Current {
+  readonly user: User;
+  readonly session: Session;
+  /** The value of the cookie. */
+  readonly token: string;
+}
+
+export interface AccountSession extends Current {
+  readonly caller: Caller;
+  readonly facts: AccountFacts;
+}
+
+/** Activity is recorded at most this often, so that most requests cost no commit. */
+const touchIntervalMs = 60_000;
+
+const upgradedCores = new WeakSet<CoreApi>();
+
+/** Returns the signed-in operator. @throws {OperationError} as `requireSession` */
+export async function sessionCaller(c: EdgeContext, context: SessionContext): Promise<Caller> {
+  return callerOf(c, await requireSession(c, context, 'operator', ['complete']));
+}
+
+/** @throws {OperationError} as `requireSession`, and `recentSignInRequired` */
+export async function accountSession(
+  c: EdgeContext,
+  context: SessionContext,
+  { recent = false }: { readonly recent?: boolean } = {},
+): Promise<AccountSession> {
+  const current = await requireSession(c, context, 'account', ['complete']);
+  if (recent && context.clock.nowMs() >= current.session.authenticatedMs + recentSignInMs) throw recentSignInRequired();
+  const { facts } = current.user;
+  invariant(facts, 'a user of the account realm has an account');
+  return { ...current, caller: callerOf(c, current), facts };
+}
+
+/** Call this after users change their own password. It keeps the session in which they did so, and ends all others. */
+export async function keepSession({ core }: Pick<SessionContext, 'core'>, { user, session }: Current): Promise<void> {
+  const changed = await userOf(core, user.subject);
+  if (changed === null) throw notSignedIn();
+  const restamp = { kind: 'restamp', secretHash: session.secretHash, stamp: changed.stamp } as const;
+  await core.ask(signInOf(user.subject), restamp, signInOptions);
+}
+
+/** @throws {OperationError} `tlsRequired`, `notSignedIn`, `badCsrfToken`, or a transient error */
+export async function requireSession(
+  c: EdgeContext,
+  context: SessionContext,
+  realm: Realm,
+  stages: readonly Stage[],
+): Promise<Current> {
+  const current = await findSession(c, context, realm);
+  if (current === null || !stages.includes(current.session.stage)) throw notSignedIn();
+  if (c.req.method !== 'GET' && c.req.method !== 'HEAD') requireCsrfToken(c, current);
+  if (c.req.header('x-background') === undefined) await touch(context, current);
+  return current;
+}
+
+/** Returns the session in any stage. It does not check the CSRF token. */
+export async function findSession(c: EdgeContext, { core }: SessionContext, realm: Realm): Promise<Current | null> {
+  requireTls(c);
+  const token = readCookie(c, realm);
+  const subject = subjectOfToken(realm, token);
+  if (subject === null) return null;
+  await requireUpgrade(core);
+  const session = await core.query(signInOf(subject), { kind: 'session', secretHash: hashSecret(token) }, signInOptions);
+  if (session === null) return null;
+  const user = await userOf(core, subject);
+  return user?.stamp === session.stamp ? { user, session, token } : null;
+}
+
+export function requireTls(c: EdgeContext): void {
+  const { isEncrypted, isLocal } = clientOf(c);
+  if (!isEncrypted && !isLocal) throw signInNeedsTls();
+}
+
+/** @throws {OperationError} `featureOff` until every node knows the sign-in actor */
+export async function requireUpgrade(core: CoreApi): Promise<void> {
+  if (upgradedCores.has(core)) return;
+  await clusterPort.requireFeature.call(core, accessControlFeature);
+  upgradedCores.add(core);
+}
+
+/** Derived from the cookie, so every node can check it, and it reveals nothing about the cookie. */
+export const csrfTokenOf = (token: string): string => hashSecret(`csrf ${token}`);
+
+export function requireCsrfToken(c: EdgeContext, { token }: Current): void {
+  const given = Buffer.from(c.req.header('x-csrf-token') ?? '');
+  const expected = Buffer.from(csrfTokenOf(token));
+  if (given.length !== expected.length || !timingSafeEqual(given, expected)) throw badCsrfToken();
+}
+
+export function callerOf(c: EdgeContext, { user, session }: Pick<Current, 'user' | 'session'>): Caller {
+  const { subject, name, roles, permissions, domains } = user;
+  const clientAddress = clientOf(c).address;
+  return { kind: subject.realm, name, roles, permissions, domains, via: 'session', credentialId: session.id, clientAddress };
+}
+
+async function touch({ core, clock }: SessionContext, { user, session }: Current): Promise<void> {
+  if (clock.nowMs() - session.lastSeenMs < touchIntervalMs) return;
+  try {
+    await core.ask(signInOf(user.subject), { kind: 'touch', secretHash: session.secretHash }, signInOptions);
+  } catch (error) {
+    // The session is valid, and the next request records the activity.
+    if (!(error instanceof OperationError && error.transient)) throw error;
+  }
+}
