@@ -18,11 +18,13 @@ import { bayesSettings } from './inspect/bayes/settings.ts';
 import { filterSettings } from './filter/settings.ts';
 import { inspectionSettings } from './inspect/settings.ts';
 import { mailboxSettings } from './mailbox/settings.ts';
+import { oidcSettings } from './oidc/settings.ts';
 import { reportSettings } from './reports/settings.ts';
 import { forwardSettings } from './routing/settings.ts';
 import { sendLimitSettings } from './send-limit/settings.ts';
 import type { SettingPattern, SettingTable } from './setting-kinds.ts';
 import { replicationSettings } from './settings/replication.ts';
+import { signInSettings } from './sign-in/settings.ts';
 
 export const settingsTable: SettingTable = {
   ...mailboxSettings,
@@ -33,6 +35,8 @@ export const settingsTable: SettingTable = {
   ...scannerSettings,
   ...filterSettings,
   ...accountSettings,
+  ...signInSettings,
+  ...oidcSettings,
   ...selfServiceSettings,
   ...sendLimitSettings,
   ...forwardSettings,

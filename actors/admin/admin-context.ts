@@ -29,6 +29,8 @@ export interface AdminContext extends EndpointContext {
   readonly clientServices: readonly ClientService[];
   /** True when this node listens on port 25 beyond loopback. */
   readonly isOpenToMail: boolean;
+  /** Where a browser reaches this node, such as `http://localhost:8080`. Absent or empty if it has no HTTP listener. */
+  readonly webOrigin?: string;
   /** Absent when a command opens the data directory without a running node. */
   readonly alerts?: AlertService;
   /** All endpoints of this node. Absent without a running node. */

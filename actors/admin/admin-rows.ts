@@ -31,6 +31,7 @@ import { sendAdmin } from './send/send.ts';
 import { settingsAdmin } from './settings/settings.ts';
 import { settingsDescribe } from './settings/settings-describe.ts';
 import { setupAdmin } from './setup/setup-admin.ts';
+import { signInAdmin } from './sign-in/sign-in-admin.ts';
 import { spamAdmin } from './spam/spam-admin.ts';
 import { accountVacationAdmin } from './sieve/account-vacation.ts';
 import { sieveAdmin } from './sieve/sieve-admin.ts';
@@ -63,6 +64,7 @@ export const adminRows: readonly AdminRow[] = [
   ...sieveAdmin,
   ...addressAdmin,
   ...tokenAdmin,
+  ...signInAdmin,
   ...operatorAdmin,
   ...appPasswordAdmin,
   ...mailboxAdmin,

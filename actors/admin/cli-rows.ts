@@ -25,6 +25,7 @@ import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
 import { sendmailCli } from './sendmail/sendmail-cli.ts';
 import { settingsCli } from './settings/settings.ts';
+import { signInCli } from './sign-in/sign-in-cli.ts';
 import { spamCli } from './spam/spam-cli.ts';
 import { accountVacationCli } from './sieve/account-vacation.ts';
 import { sieveCli } from './sieve/sieve-cli.ts';
@@ -53,6 +54,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...addressCli,
   ...sieveCli,
   ...tokenCli,
+  ...signInCli,
   ...appPasswordCli,
   ...mailboxCli,
   ...mailboxImportCli,
@@ -86,6 +88,8 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ['sieve', 'Manage Sieve scripts: put, get, list, activate, deactivate, remove, test'],
   ['token', 'Manage access tokens: create, list, revoke'],
   ['app-password', 'Manage the passwords of single mail clients: create, list, revoke'],
+  ['session', 'Manage browser sessions: list, revoke'],
+  ['second-factor', 'Manage the second factors of operators and accounts: show, reset'],
   ['address', 'Manage aliases and forwards: add, list, remove, import'],
   ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export, sync, undelete, purge-deleted, restore'],
   [

@@ -18,6 +18,12 @@ import { providerOf, readOidcSettings } from './provider.ts';
 
 type Claims = Identity['claims'];
 
+export interface BearerAccount {
+  readonly facts: AccountFacts;
+  /** Null if the provider did not report an expiry. */
+  readonly expiresMs: number | null;
+}
+
 /** RFC 6750 §2.1. */
 const tokenForm = /^[\w.~+/-]{1,16384}=*$/;
 const jwtForm = /^[\w-]+\.[\w-]+\.[\w-]*$/;
@@ -31,7 +37,7 @@ const keySets = new WeakMap<client.Configuration, JWTVerifyGetKey>();
  * Returns the enabled account that the token opens, or null.
  * @throws {OperationError} transient, if the provider or the cluster cannot be reached
  */
-export async function accountOfBearerToken(core: CoreApi, clock: Clock, token: string): Promise<AccountFacts | null> {
+export async function accountOfBearerToken(core: CoreApi, clock: Clock, token: string): Promise<BearerAccount | null> {
   const setting = await readOidcSettings(core);
   const audience = setting('oidc.audience');
   if (setting('oidc.issuer') === '' || audience === '' || !tokenForm.test(token)) return null;
@@ -45,7 +51,8 @@ export async function accountOfBearerToken(core: CoreApi, clock: Clock, token: s
   const identity = { issuer: provider.serverMetadata().issuer, subject: claims.sub, claims };
   const hasAddress = claimOf(identity, setting('oidc.addressClaim')) !== undefined;
   const info = hasAddress ? {} : await userInfo(provider, token, claims.sub);
-  return await accountOfIdentity(core, { ...identity, claims: mergeClaims(claims, info) }, setting);
+  const facts = await accountOfIdentity(core, { ...identity, claims: mergeClaims(claims, info) }, setting);
+  return facts === null ? null : { facts, expiresMs: typeof claims.exp === 'number' ? claims.exp * 1_000 : null };
 }
 
 async function verifyJwt(

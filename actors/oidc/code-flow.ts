@@ -14,7 +14,12 @@ const derive = ({ secret }: Flow, purpose: 'state' | 'nonce' | 'verifier'): stri
   hash('sha256', `${purpose} ${secret}`, 'base64url');
 
 /** @param mustLogIn asks the provider to authenticate the user again, even if it has a session */
-export function authorizationUrl(provider: client.Configuration, flow: Flow, scopes: string, mustLogIn: boolean): string {
+export function authorizationUrl(
+  provider: client.Configuration,
+  flow: Flow,
+  scopes: string,
+  mustLogIn: boolean,
+): string {
   return client.buildAuthorizationUrl(provider, {
     redirect_uri: flow.redirectUri,
     scope: [...new Set(['openid', ...scopes.split(/[\s,]+/)])].join(' ').trim(),

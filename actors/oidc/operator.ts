@@ -37,7 +37,11 @@ export async function syncOperator(core: CoreApi, identity: Identity, setting: S
 /** Users can often choose their name at the provider, so a name that is taken gets a suffix. */
 function freeName({ issuer, subject, claims }: Identity, operators: readonly Operator[]): string {
   const given = [claims.preferred_username, claims.email, subject].find((value) => typeof value === 'string') ?? '';
-  const name = given.toLowerCase().replaceAll(/[^a-z0-9._+@-]+/g, '-').replace(/^[^a-z0-9]+/, '').slice(0, 100);
+  const name = given
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9._+@-]+/g, '-')
+    .replace(/^[^a-z0-9]+/, '')
+    .slice(0, 100);
   const isFree = name !== '' && name !== 'local' && operators.every((operator) => operator.name !== name);
   return isFree ? name : `${name || 'user'}-${hash('sha256', `${issuer} ${subject}`, 'hex').slice(0, 8)}`;
 }

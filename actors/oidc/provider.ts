@@ -46,7 +46,10 @@ export function providerOf(core: CoreApi, clock: Clock, setting: SettingReader):
 async function discover(setting: SettingReader): Promise<client.Configuration> {
   const issuer = new URL(setting('oidc.issuer'));
   // The setting allows http only on loopback.
-  const execute = [client.enableNonRepudiationChecks, ...(issuer.protocol === 'http:' ? [client.allowInsecureRequests] : [])];
+  const execute = [
+    client.enableNonRepudiationChecks,
+    ...(issuer.protocol === 'http:' ? [client.allowInsecureRequests] : []),
+  ];
   // Verifying signed access tokens needs no registered client, but the library needs an id.
   const clientId = setting('oidc.clientId') || setting('oidc.audience');
   const authentication = clientAuthentication(setting('oidc.clientSecret'));

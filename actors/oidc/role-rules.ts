@@ -14,7 +14,8 @@ export interface RoleRule extends Grant {
 /** A group may contain `=` and commas, as an LDAP name does, so the last `=` ends it. */
 const ruleForm = /^([^\p{Cc}]+)=([^=:]+)(?::([^=:]+))?$/u;
 
-const itemsOf = (list: string): string[] => [...new Set(list.split(',').map((item) => item.trim().toLowerCase()))].sort();
+const itemsOf = (list: string): string[] =>
+  [...new Set(list.split(',').map((item) => item.trim().toLowerCase()))].sort();
 
 /** Parses `GROUP=ROLE[,ROLE][:DOMAIN[,DOMAIN]]; …`. Returns null if the text is invalid. */
 export function parseRoleRules(text: string): RoleRule[] | null {
@@ -30,7 +31,8 @@ function parseRule(text: string): RoleRule | null {
   const [, group, roleList, domainList] = ruleForm.exec(text) ?? [];
   if (group === undefined || roleList === undefined) return null;
   const roles = itemsOf(roleList);
-  const domains = domainList === undefined ? null : itemsOf(domainList).map((name) => domainOrNone.canonical(name) ?? '');
+  const domains =
+    domainList === undefined ? null : itemsOf(domainList).map((name) => domainOrNone.canonical(name) ?? '');
   if (!roles.every((role) => /^[a-z0-9][a-z0-9_.-]*$/.test(role)) || domains?.includes('') === true) return null;
   if (roles.includes('domain-admin') && domains === null) return null;
   return { group: group.trim(), roles, domains };

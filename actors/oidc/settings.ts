@@ -8,7 +8,8 @@ const issuerOrNone: SettingKind = {
   canonical(given) {
     if (/^(?:none)?$/i.test(given)) return '';
     const url = /^[^\s?#]{1,1000}$/.test(given) ? URL.parse(given) : null;
-    if (url === null || url.username !== '' || url.password !== '' || url.pathname.includes('/.well-known/')) return null;
+    if (url === null || url.username !== '' || url.password !== '' || url.pathname.includes('/.well-known/'))
+      return null;
     const isLocal = url.protocol === 'http:' && /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(url.hostname);
     return url.protocol === 'https:' || isLocal ? given : null;
   },

@@ -61,7 +61,8 @@ export function openSession(turn: Turn, fresh: NewSession, stage: Stage, methods
   const peers = sessionRows(turn)
     .filter((row) => (row.stage === 'complete') === isComplete)
     .sort((a, b) => b.lastSeenMs - a.lastSeenMs);
-  for (const row of peers.slice((isComplete ? completeMax : incompleteMax) - 1)) turn.delete(sessionKey(row.secretHash));
+  for (const row of peers.slice((isComplete ? completeMax : incompleteMax) - 1))
+    turn.delete(sessionKey(row.secretHash));
   const session: Session = {
     id: turn.newId(),
     secretHash,

@@ -3,6 +3,7 @@ import { restoreAccount } from '../../actors/account/restore.ts';
 import { queueRestore } from '../../actors/delivery-domain/restore.ts';
 import type { MailboxOwner } from '../../actors/mailbox/restore-rebuild.ts';
 import { mailboxRestore } from '../../actors/mailbox/restore.ts';
+import { signInRestore } from '../../actors/sign-in/restore.ts';
 import { restoredLogRows } from '../../cluster/replication/recovery/restored-logs.ts';
 import type { ActorRestore, RestoredActor } from '../backup/restore/protocol.ts';
 import { type RestoredStore, restoreStore, type StoreRestore } from '../backup/restore/restore-store.ts';
@@ -19,6 +20,7 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['account', { actor: noteOwner }],
     ['mailbox', mailboxRestore((mailboxId) => owners.get(mailboxId))],
     ['delivery-domain', queueRestore],
+    ['sign-in', signInRestore],
   ]);
   return restoreStore(restore, { kinds, steps, logStart: restoredLogRows });
 }

@@ -9,6 +9,7 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['mail', 'shared mail types and parsers'],
   ['mail-log', 'the log lines of mail events, which the log thread builds'],
   ['audit', 'writes audit records, in the thread that handles the request'],
+  ['oidc', 'the OpenID Connect client, which runs in the thread that handles a login'],
   ['edge', 'the protocol servers'],
   ['admin', 'the admin API and CLI commands'],
   ['alerts', 'the built-in alerts and the canary, which run in the HTTP thread'],
@@ -39,6 +40,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/account/authenticate-token.ts', 'API token authentication'],
   ['actors/account/app-password.ts', 'the text format of an app password'],
   ['actors/account/token.ts', 'the text format of a token'],
+  ['actors/account/throttled-login.ts', 'operators sign in under the same limits as accounts'],
   ['actors/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],
 ]);
 

@@ -15,6 +15,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   '@opentelemetry/sdk-trace': 'runtime/observe/tracing/otlp-exporter.ts',
   // One for what mail clients see and nobody checks, one for the CA of the cluster: strangers to each other.
   '@peculiar/x509': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
+  '@simplewebauthn/server': 'actors/edge/http/auth/passkeys.ts',
   bcryptjs: 'actors/account/crypt-worker.ts',
   comlink: 'runtime/threads/',
   commander: 'runtime/cli/',
@@ -24,6 +25,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   hono: 'actors/edge/http/',
   'iconv-lite': 'actors/mail/charsets.ts',
   imapflow: 'actors/admin/mailbox/sync/imap-source.ts',
+  jose: 'actors/oidc/bearer.ts',
   koffi: ['runtime/threads/malloc-trim.ts', 'runtime/store/file-system.ts'],
   // The launcher only checks whether it loads.
   lmdb: ['runtime/store/lmdb-store.ts', 'bin/c-library.mjs'],
@@ -32,6 +34,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   msgpackr: 'runtime/codec/codec.ts',
   // The courier speaks by its SMTP client; mails of parts are made with its composer.
   nodemailer: ['actors/courier/', 'actors/mail/compose.ts'],
+  'openid-client': 'actors/oidc/',
   'ordered-binary': 'runtime/store/keys.ts',
   pino: 'runtime/observe/',
   'prom-client': 'runtime/observe/',
@@ -54,6 +57,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   // For tests only.
   '@elastic/mockotlpserver': 'test/',
   'fast-check': 'test/',
+  'oidc-provider': 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
   'postal-mime': 'test/',
   watr: 'test/',

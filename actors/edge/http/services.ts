@@ -22,6 +22,8 @@ import { SendLimiter } from '../../routing/send-limiter.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
 import { adminApp } from './admin-v1/app.ts';
+import { authApp } from './auth/auth-app.ts';
+import { webOriginOf } from './auth/web-origin.ts';
 import { setupApp } from './client-setup/setup-app.ts';
 import { mtaStsApp } from './mta-sts-app.ts';
 import { apiApp } from './v1/api.ts';
@@ -76,13 +78,15 @@ export async function makeServices(
     dnsServers,
     clientServices,
     isOpenToMail,
+    webOrigin: webOriginOf(config.listeners, hostname),
     alerts,
   };
+  const auth = authApp({ ...common, throttle, logins, log, bug });
   const admin = adminApp({ commands, throttle, logins, bug });
   return {
     alerts,
     stopAudit: startAudit(common, log),
-    pages: new Hono().route('/', setup).route('/', mtaSts).route('/', admin).route('/', api),
+    pages: new Hono().route('/', setup).route('/', mtaSts).route('/', auth).route('/', admin).route('/', api),
     commands,
   };
 }

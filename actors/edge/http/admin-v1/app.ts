@@ -15,6 +15,8 @@ import type { Caller } from '../../../access/caller.ts';
 import { invoke, mayCall } from '../../../access/invoke.ts';
 import type { AdminCommands } from '../admin-api.ts';
 import { answerCall, bodyBytesMaxOf, type ReportBug, statusOf, unknownCommand, uploadBytesMax } from '../admin-call.ts';
+import { readCookie } from '../auth/cookies.ts';
+import { sessionCaller } from '../auth/session.ts';
 import type { HttpEnv } from '../http-app.ts';
 import { ByteBudget } from '../v1/byte-budget.ts';
 import { tlsRequired } from '../v1/codes.ts';
@@ -77,7 +79,15 @@ async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }:
   if (!isEncrypted && !isLocal) throw tlsRequired();
   const { core } = commands;
   const header = c.req.header('authorization');
-  if (header === undefined) throw badToken();
+  if (header === undefined) {
+    if (c.req.header('x-csrf-token') === undefined && readCookie(c, 'operator') === '') throw badToken();
+    const permission = commands.rows.find(({ name }) => name === c.req.param('name'))?.permission;
+    // A stolen session must not be able to create a lasting credential.
+    const recent = permission === 'operator.write' || permission === 'self.write';
+    return await sessionCaller(c, commands, { recent }).catch((error: unknown) => {
+      throw error instanceof OperationError && error.transient ? accessUnavailable(error) : error;
+    });
+  }
   const token = /^bearer +(\S+) *$/i.exec(header)?.[1] ?? '';
   const outcome = await authenticateOperatorToken({ core, throttle, logins }, token, address).catch(
     (error: unknown) => {

@@ -8,7 +8,8 @@ import type { AuthRequest, Body } from './context.ts';
 /** A WebAuthn attestation with a certificate chain is the largest body. */
 const bytesMax = 32 * 1024;
 
-const isObject = (value: unknown): value is Body => typeof value === 'object' && value !== null && !Array.isArray(value);
+const isObject = (value: unknown): value is Body =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 export async function readJsonBody({ c, clock }: AuthRequest): Promise<Body> {
   // A page of another site cannot send this media type without a CORS preflight, which is never granted.
@@ -18,7 +19,9 @@ export async function readJsonBody({ c, clock }: AuthRequest): Promise<Body> {
   const pace = watchPace(clock, () => c.env.incoming.destroy());
   let value: unknown;
   try {
-    value = JSON.parse(Buffer.from(await readBody(c.req.raw, bytesMax, (count) => pace.came(count))).toString() || '{}');
+    value = JSON.parse(
+      Buffer.from(await readBody(c.req.raw, bytesMax, (count) => pace.came(count))).toString() || '{}',
+    );
   } catch (error) {
     throw error instanceof OperationError ? error : badAuthRequest('The body is incomplete or is not valid JSON.');
   } finally {

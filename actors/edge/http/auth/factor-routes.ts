@@ -2,18 +2,12 @@
 import { listFactors } from '../../../admin/sign-in/listings.ts';
 import { builtInUser, newToken, signInOptions } from '../../../admin/sign-in/users.ts';
 import { audited } from '../../../audit/record.ts';
-import {
-  type EnrolmentAnswer,
-  hashSecret,
-  recentSignInMs,
-  recentSignInRequired,
-  signInOf,
-} from '../../../sign-in/protocol.ts';
+import { type EnrolmentAnswer, hashSecret, signInOf } from '../../../sign-in/protocol.ts';
 import { objectField, textField } from './body.ts';
 import { builtInHasNoFactors } from './codes.ts';
 import type { AuthRequest, GetRoutes, PostRoutes } from './context.ts';
 import { hashRecoveryCode, newRecoveryCodes, newTotpKey, normaliseCode, totpUri } from './one-time-codes.ts';
-import { type Current, requireSession } from './session.ts';
+import { type Current, requireRecent, requireSession } from './session.ts';
 import { actOf, adoptSession, factorsOf, signedIn } from './session-state.ts';
 import type { Enrolled, Factors, Stage } from './shapes.ts';
 
@@ -62,7 +56,10 @@ export const factorPosts = {
 
   async 'passkeys/confirm'(request, body) {
     const current = await requireOwner(request, adding);
-    const label = textField(body, 'label', 100).replaceAll(/\p{Cc}/gu, ' ').trim() || 'Passkey';
+    const label =
+      textField(body, 'label', 100)
+        .replaceAll(/\p{Cc}/gu, ' ')
+        .trim() || 'Passkey';
     const { verifyRegistration } = await import('./passkeys.ts');
     const passkey = { ...(await verifyRegistration(request, current, objectField(body, 'credential'))), label };
     return await enrol(request, current, 'passkey-add', (hashes) =>
@@ -87,7 +84,7 @@ export const factorPosts = {
 async function requireOwner(request: AuthRequest, stages: readonly Stage[]): Promise<Current> {
   const current = await requireSession(request.c, request, request.realm, stages);
   if (current.user === builtInUser) throw builtInHasNoFactors();
-  if (request.clock.nowMs() >= current.session.authenticatedMs + recentSignInMs) throw recentSignInRequired();
+  requireRecent(request, current);
   return current;
 }
 

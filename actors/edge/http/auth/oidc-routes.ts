@@ -49,7 +49,8 @@ export async function finishOidc(request: AuthRequest, secret: string | undefine
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     logFailure(request, error);
-    if (!error.transient) request.logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
+    if (!error.transient)
+      request.logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
     return c.redirect(`${pageOf(realm)}#error=${error.code}`, 303);
   }
 }
@@ -78,8 +79,14 @@ async function accountOf({ core, setting }: AuthRequest, identity: Identity): Pr
 function logFailure({ c, log }: AuthRequest, error: unknown): void {
   const reasons: string[] = [];
   for (let cause = error instanceof Error ? error.cause : null; cause instanceof Error; cause = cause.cause) {
-    reasons.push('error' in cause && typeof cause.error === 'string' ? `${cause.message} (${cause.error})` : cause.message);
+    reasons.push(
+      'error' in cause && typeof cause.error === 'string' ? `${cause.message} (${cause.error})` : cause.message,
+    );
   }
-  const fields = { client: c.env.client.address, code: errorData(error).code, reason: reasons.join(': ').slice(0, 500) };
+  const fields = {
+    client: c.env.client.address,
+    code: errorData(error).code,
+    reason: reasons.join(': ').slice(0, 500),
+  };
   log.warn(fields, 'OpenID Connect sign-in failed');
 }

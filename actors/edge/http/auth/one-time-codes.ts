@@ -21,7 +21,12 @@ export function totpUri(issuer: string, name: string, secret: string): string {
 
 /** Apps show a code in groups, and paper invites mistaking 0 for O and 1 for I or L, which recovery codes do not contain. */
 export const normaliseCode = (typed: string): string =>
-  typed.normalize('NFKC').toLowerCase().replaceAll(/[\s\p{Pd}]/gu, '').replaceAll('o', '0').replaceAll(/[il]/g, '1');
+  typed
+    .normalize('NFKC')
+    .toLowerCase()
+    .replaceAll(/[\s\p{Pd}]/gu, '')
+    .replaceAll('o', '0')
+    .replaceAll(/[il]/g, '1');
 
 export const hashRecoveryCode = (typed: string): string => hashSecret(normaliseCode(typed));
 

@@ -63,11 +63,15 @@ export async function verifyRegistration(
 ): Promise<Omit<Passkey, 'label' | 'createdMs' | 'lastUsedMs'>> {
   const rpId = rpIdOf(request);
   const { challenge } = await challengeIn(request, registering(current), credential);
-  const attestation = Buffer.from(textField(objectField(credential, 'response'), 'attestationObject', 30_000), 'base64url');
+  const attestation = Buffer.from(
+    textField(objectField(credential, 'response'), 'attestationObject', 30_000),
+    'base64url',
+  );
   const { registrationInfo } = await orRejected(() => {
     // No attestation was requested. The library would fetch the revocation lists that a client's certificates name.
     const statement = decodeAttestationObject(new Uint8Array(attestation));
-    const isPlain = ['none', 'packed'].includes(statement.get('fmt')) && statement.get('attStmt').get('x5c') === undefined;
+    const isPlain =
+      ['none', 'packed'].includes(statement.get('fmt')) && statement.get('attStmt').get('x5c') === undefined;
     if (!isPlain) throw new Error('the attestation has certificates');
     return verifyRegistrationResponse({
       response: credential as unknown as RegistrationResponseJSON,

@@ -19,7 +19,10 @@ export function authErrorResponse(c: EdgeContext, error: unknown): Response {
   // These texts can name nodes and shards, and the client may not be signed in.
   if (data.code === 'featureOff') return c.json({ code: data.code, transient: true, text: upgradingText }, 503);
   if (!data.transient) return c.json(data, statuses[data.code] ?? 400);
-  return c.json(data.code === 'oidcUnavailable' ? data : { code: data.code, transient: true, text: unavailableText }, 503);
+  return c.json(
+    data.code === 'oidcUnavailable' ? data : { code: data.code, transient: true, text: unavailableText },
+    503,
+  );
 }
 
 const upgradingText = 'Sign-in is available once all nodes are upgraded.';

@@ -43,24 +43,39 @@ export interface AccountSession extends Current {
   readonly facts: AccountFacts;
 }
 
+interface Needs {
+  /** The request is a sensitive change. */
+  readonly recent?: boolean;
+}
+
 /** Activity is recorded at most this often, so that most requests cost no commit. */
 const touchIntervalMs = 60_000;
 
 const upgradedCores = new WeakSet<CoreApi>();
 
-/** Returns the signed-in operator. @throws {OperationError} as `requireSession` */
-export async function sessionCaller(c: EdgeContext, context: SessionContext): Promise<Caller> {
-  return callerOf(c, await requireSession(c, context, 'operator', ['complete']));
+/** Returns the signed-in operator. @throws {OperationError} as `requireSession`, and `recentSignInRequired` */
+export async function sessionCaller(
+  c: EdgeContext,
+  context: SessionContext,
+  { recent = false }: Needs = {},
+): Promise<Caller> {
+  const current = await requireSession(c, context, 'operator', ['complete']);
+  if (recent) requireRecent(context, current);
+  return callerOf(c, current);
+}
+
+export function requireRecent({ clock }: SessionContext, { session }: Current): void {
+  if (clock.nowMs() >= session.authenticatedMs + recentSignInMs) throw recentSignInRequired();
 }
 
 /** @throws {OperationError} as `requireSession`, and `recentSignInRequired` */
 export async function accountSession(
   c: EdgeContext,
   context: SessionContext,
-  { recent = false }: { readonly recent?: boolean } = {},
+  { recent = false }: Needs = {},
 ): Promise<AccountSession> {
   const current = await requireSession(c, context, 'account', ['complete']);
-  if (recent && context.clock.nowMs() >= current.session.authenticatedMs + recentSignInMs) throw recentSignInRequired();
+  if (recent) requireRecent(context, current);
   const { facts } = current.user;
   invariant(facts, 'a user of the account realm has an account');
   return { ...current, caller: callerOf(c, current), facts };
@@ -95,7 +110,11 @@ export async function findSession(c: EdgeContext, { core }: SessionContext, real
   const subject = subjectOfToken(realm, token);
   if (subject === null) return null;
   await requireUpgrade(core);
-  const session = await core.query(signInOf(subject), { kind: 'session', secretHash: hashSecret(token) }, signInOptions);
+  const session = await core.query(
+    signInOf(subject),
+    { kind: 'session', secretHash: hashSecret(token) },
+    signInOptions,
+  );
   if (session === null) return null;
   const user = await userOf(core, subject);
   return user?.stamp === session.stamp ? { user, session, token } : null;
@@ -125,7 +144,16 @@ export function requireCsrfToken(c: EdgeContext, { token }: Current): void {
 export function callerOf(c: EdgeContext, { user, session }: Pick<Current, 'user' | 'session'>): Caller {
   const { subject, name, roles, permissions, domains } = user;
   const clientAddress = clientOf(c).address;
-  return { kind: subject.realm, name, roles, permissions, domains, via: 'session', credentialId: session.id, clientAddress };
+  return {
+    kind: subject.realm,
+    name,
+    roles,
+    permissions,
+    domains,
+    via: 'session',
+    credentialId: session.id,
+    clientAddress,
+  };
 }
 
 async function touch({ core, clock }: SessionContext, { user, session }: Current): Promise<void> {

@@ -67,7 +67,9 @@ async function withLink(request: AuthRequest, token: string): Promise<SignedIn> 
   if (subject === null) throw linkExpired();
   const [ref, linkHash] = [signInOf(subject), hashSecret(token)];
   // A query comes first, because even a refused command can write to the log.
-  const user = (await core.query(ref, { kind: 'hasLink', linkHash }, signInOptions)) ? await userOf(core, subject) : null;
+  const user = (await core.query(ref, { kind: 'hasLink', linkHash }, signInOptions))
+    ? await userOf(core, subject)
+    : null;
   if (user === null) throw linkExpired();
   return await startSession(request, user, (session) =>
     core.ask(ref, { kind: 'openWithLink', session, linkHash }, signInOptions),

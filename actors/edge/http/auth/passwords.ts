@@ -1,0 +1,51 @@
+/** Checks the password of an operator or an account. An unknown name, a disabled user and a wrong password look the same. */
+import { authenticate } from '../../../account/authenticate.ts';
+import { verifyPassword } from '../../../account/password.ts';
+import { type LoginRefusal, throttledLogin } from '../../../account/throttled-login.ts';
+import { accountStamp, operatorStamp, signInOptions, type User, userOf } from '../../../admin/sign-in/users.ts';
+import { recordAudit } from '../../../audit/record.ts';
+import { clusterOperators } from '../../../operators/protocol.ts';
+import { signInFailed, tooManySignInFailures } from './codes.ts';
+import type { AuthRequest } from './context.ts';
+
+/** `stamp` belongs to the password that was compared. */
+type Match = { readonly kind: 'authenticated'; readonly id: string; readonly stamp: string } | LoginRefusal;
+
+/** @throws {OperationError} `signInFailed`, `tooManyFailures` */
+export async function userOfPassword(request: AuthRequest, name: string, password: string): Promise<User> {
+  const { c, core, realm, logins } = request;
+  const clientAddress = c.env.client.address;
+  const match = await (realm === 'operator' ? matchOperator : matchAccount)(request, name, password);
+  logins.record({ clientAddress, login: name }, match);
+  if (match.kind === 'tooManyFailures') {
+    c.header('retry-after', String(Math.ceil(match.retryAfterMs / 1_000)));
+    throw tooManySignInFailures(match.retryAfterMs);
+  }
+  if (match.kind === 'refused') {
+    // The name is left out, because it can be a password that was typed into the wrong field.
+    const actor = { kind: 'anonymous', name: '', via: 'http', clientAddress } as const;
+    await recordAudit(request, { actor, action: 'sign-in', args: { kind: realm } }, 'denied', 'signInFailed');
+    throw signInFailed();
+  }
+  const user = await userOf(core, { realm, id: match.id });
+  if (user?.stamp !== match.stamp) throw signInFailed();
+  return user;
+}
+
+async function matchAccount({ c, core, throttle }: AuthRequest, login: string, password: string): Promise<Match> {
+  const clientAddress = c.env.client.address;
+  const result = await authenticate(core, { login, password, scope: null, clientAddress, isBrowser: true }, throttle);
+  if (result.kind !== 'authenticated') return result;
+  return { kind: result.kind, id: result.facts.accountId, stamp: accountStamp(result.facts, result.credential.id) };
+}
+
+function matchOperator({ c, core, clock, throttle }: AuthRequest, name: string, password: string): Promise<Match> {
+  const clientAddress = c.env.client.address;
+  const counted = `operator ${name.slice(0, 200).toLowerCase()}`;
+  return throttledLogin(core, throttle, { clientAddress, counted, beganMs: clock.monotonicMs() }, async () => {
+    const found = await core.query(clusterOperators, { kind: 'login', name }, signInOptions);
+    const hash = found?.operator.enabled === true ? found.passwordHash : null;
+    if (!(await verifyPassword(hash, password, clientAddress)) || found === null) return null;
+    return { kind: 'authenticated', id: found.operator.id, stamp: operatorStamp(found.operator) } as const;
+  });
+}
