@@ -1,0 +1,27 @@
+/** The app passwords of the user's own account. Only their hashes are stored, so each is shown once. */
+import { z } from 'zod';
+import { appPasswordCreate, appPasswordList, appPasswordRevoke } from '../../../admin/account/app-password-admin.ts';
+import { ownEndpoint, runAsOwner } from './endpoint.ts';
+
+export const ownAppPasswordList = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({}),
+  run: async (context) => ({
+    appPasswords: await runAsOwner(context, appPasswordList, {}),
+    areRequired: context.account.appPasswordsOnly === true,
+  }),
+});
+
+export const ownAppPasswordCreate = ownEndpoint({
+  effect: 'sensitive',
+  args: z.strictObject({ label: z.string().trim().min(1, 'must not be empty').max(200) }),
+  audited: (args) => args,
+  run: (context, args) => runAsOwner(context, appPasswordCreate, args),
+});
+
+export const ownAppPasswordRevoke = ownEndpoint({
+  effect: 'sensitive',
+  args: z.strictObject({ id: z.string().min(1).max(100) }),
+  audited: (args) => args,
+  run: (context, args) => runAsOwner(context, appPasswordRevoke, args),
+});

@@ -1,0 +1,27 @@
+/** The endpoints under `/account/api/`, by name. */
+import { ownAppPasswordCreate, ownAppPasswordList, ownAppPasswordRevoke } from './app-passwords.ts';
+import type { OwnEndpoint } from './endpoint.ts';
+import { filterList, filterSave, scriptActivate } from './filters.ts';
+import { forwardSet, forwardShow } from './forwarding.ts';
+import { clientSetup, overview } from './overview.ts';
+import { passwordChange } from './password.ts';
+import type { OwnCalls } from './shapes.ts';
+import { vacationSet, vacationShow } from './vacation.ts';
+
+export const ownEndpoints: {
+  readonly [Name in keyof OwnCalls]: OwnEndpoint<OwnCalls[Name]['args'], OwnCalls[Name]['answer']>;
+} = {
+  overview,
+  'client-setup': clientSetup,
+  'password-change': passwordChange,
+  'app-password-list': ownAppPasswordList,
+  'app-password-create': ownAppPasswordCreate,
+  'app-password-revoke': ownAppPasswordRevoke,
+  'forward-show': forwardShow,
+  'forward-set': forwardSet,
+  'vacation-show': vacationShow,
+  'vacation-set': vacationSet,
+  'filter-list': filterList,
+  'filter-save': filterSave,
+  'script-activate': scriptActivate,
+};

@@ -1,0 +1,61 @@
+/** The forward of the user's own account, within the limits that the operator has set. */
+import { z } from 'zod';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { setAccountForward } from '../../../admin/account/account-forward.ts';
+import { namedTarget, targetOf } from '../../../admin/directory.ts';
+import type { AccountForward } from '../../../address/protocol.ts';
+import { parseAddress } from '../../../mail/address.ts';
+import { type OwnContext, ownEndpoint } from './endpoint.ts';
+import type { ForwardPolicy } from './shapes.ts';
+
+/** Operators can set more. This bounds how far a stolen session can multiply mail. */
+const targetsMax = 10;
+
+export function forwardPolicy(context: OwnContext): ForwardPolicy {
+  const allowed = context.setting('selfService.forwards') as ForwardPolicy['allowed'];
+  const domains = allowed === 'internal' ? context.setting('selfService.forwardDomains').split(' ') : [];
+  return { allowed, domains: domains.filter((domain) => domain !== '') };
+}
+
+/** @throws {OperationError} `forwardNotAllowed`, or what `namedTarget` throws for a malformed address */
+export async function requireAllowedTarget(context: OwnContext, text: string): Promise<void> {
+  const { allowed, domains } = forwardPolicy(context);
+  if (allowed === 'none') {
+    throw refused('forwardNotAllowed', {
+      problem: 'Forwarding is turned off on this server.',
+      fix: 'ask your administrator to set up the forward.',
+    });
+  }
+  const { address, isHere } = await namedTarget(context, text);
+  if (allowed === 'anywhere' || isHere || domains.includes(address.domain)) return;
+  throw refused('forwardNotAllowed', {
+    problem: `Forwarding to ${address.domain} is not allowed.`,
+    fix: `choose an address on this server${domains.map((domain) => ` or at ${domain}`).join('')}.`,
+  });
+}
+
+export async function currentForward(context: OwnContext): Promise<AccountForward | null> {
+  const target = await targetOf(context, parseAddress(context.account.address));
+  return (target?.type === 'mailbox' ? target.forward : null) ?? null;
+}
+
+export const forwardShow = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({}),
+  run: async (context) => ({ forward: await currentForward(context), policy: forwardPolicy(context) }),
+});
+
+export const forwardSet = ownEndpoint({
+  effect: 'sensitive',
+  args: z.strictObject({
+    /** An empty list ends the forward, which is allowed under every policy. */
+    targets: z.array(z.string().trim().max(320)).max(targetsMax, `at most ${targetsMax} addresses are allowed`),
+    keepsCopy: z.boolean(),
+  }),
+  audited: (args) => args,
+  async run(context, { targets, keepsCopy }) {
+    for (const target of targets) await requireAllowedTarget(context, target);
+    const forward = await setAccountForward(context, context.account.address, targets, keepsCopy);
+    return { forward, policy: forwardPolicy(context) };
+  },
+});

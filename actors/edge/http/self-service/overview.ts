@@ -1,0 +1,55 @@
+/** What the user can only look at: the state of the account, its storage, and the settings for mail clients. */
+import { z } from 'zod';
+import { query } from '../../../admin/directory.ts';
+import { accountVacation } from '../../../admin/sieve/account-vacation.ts';
+import { mailboxes } from '../../../mailbox/protocol.ts';
+import { ownEndpoint, runAsOwner } from './endpoint.ts';
+import { storedFilters } from './filters.ts';
+import { currentForward } from './forwarding.ts';
+
+const largestFoldersMax = 10;
+
+export const overview = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({}),
+  async run(context) {
+    const { address, displayName, mailboxId, appPasswordsOnly = false } = context.account;
+    const mailbox = mailboxes.ref(mailboxId);
+    const [summary, folders, forward, vacation, filters] = await Promise.all([
+      query(context, mailbox, { kind: 'summary', withAddresses: true }),
+      query(context, mailbox, { kind: 'folders' }),
+      currentForward(context),
+      runAsOwner(context, accountVacation, {}),
+      storedFilters(context),
+    ]);
+    return {
+      address,
+      displayName,
+      otherAddresses: (summary.addresses ?? []).filter((other) => other !== address),
+      hasSecondFactor: appPasswordsOnly,
+      messages: summary.messages,
+      usedBytes: summary.usedBytes,
+      quotaBytes: summary.quotaBytes,
+      largestFolders: folders
+        .filter(({ messages }) => messages > 0)
+        .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
+        .slice(0, largestFoldersMax)
+        .map(({ name, messages, sizeBytes }) => ({ name, messages, sizeBytes })),
+      forward,
+      vacationState: vacation.state,
+      activeFilters: filters.isActive ? filters.rules.filter(({ isEnabled }) => isEnabled).length : 0,
+      activeScript: filters.others.find(({ isActive }) => isActive)?.name ?? null,
+    };
+  },
+});
+
+export const clientSetup = ownEndpoint({
+  effect: 'read',
+  args: z.strictObject({}),
+  run: ({ account, clientServices }) =>
+    Promise.resolve({
+      address: account.address,
+      needsAppPassword: account.appPasswordsOnly === true,
+      services: clientServices,
+    }),
+});

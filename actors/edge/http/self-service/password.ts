@@ -1,0 +1,38 @@
+/** The main password of the user's own account. */
+import { z } from 'zod';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { accountPasswd } from '../../../admin/account/account-admin.ts';
+import { ownEndpoint, runAsOwner } from './endpoint.ts';
+
+const charactersMin = 10;
+/** `verifyPassword` refuses a longer one, which would lock the user out. */
+const bytesMax = 1_024;
+
+/** Length matters more than kinds of characters (NIST SP 800-63B §5.1.1.2). Returns null for an acceptable password. */
+function problemOf(password: string, current: string, address: string): string | null {
+  const characters = Array.from(password);
+  if (characters.length < charactersMin) return `has fewer than ${charactersMin} characters`;
+  if (Buffer.byteLength(password) > bytesMax) return `is longer than ${bytesMax} bytes`;
+  if (/[\p{Cc}\p{Cs}]/u.test(password)) return 'contains a control character, which mail clients cannot send';
+  if (new Set(characters).size < 4) return 'only repeats a few characters';
+  if (password === current) return 'is the same as the current one';
+  return [address, address.split('@')[0]].includes(password.toLowerCase()) ? 'is your address' : null;
+}
+
+export const passwordChange = ownEndpoint({
+  effect: 'sensitive',
+  args: z.strictObject({ current: z.string().max(4_096), password: z.string().max(4_096) }),
+  async run(context, { current, password }) {
+    const problem = problemOf(password, current, context.account.address);
+    if (problem !== null) {
+      throw refused('weakPassword', {
+        problem: `The new password ${problem}.`,
+        fix: 'choose another one, such as several unrelated words.',
+      });
+    }
+    await context.requirePassword(current);
+    await runAsOwner(context, accountPasswd, { password });
+    await context.keepSession();
+    return {};
+  },
+});

@@ -1,0 +1,117 @@
+/** The JSON of the endpoints under `/account/api/`. This file has only types and no imports, so the web pages can use it. */
+
+export interface Forward {
+  readonly targets: readonly string[];
+  readonly keepsCopy: boolean;
+}
+
+export interface ForwardPolicy {
+  readonly allowed: 'anywhere' | 'internal' | 'none';
+  /** The outside domains that `internal` also allows. */
+  readonly domains: readonly string[];
+}
+
+export interface Forwarding {
+  readonly forward: Forward | null;
+  readonly policy: ForwardPolicy;
+}
+
+interface VacationText {
+  readonly subject: string | null;
+  readonly text: string;
+  readonly days: number;
+}
+
+export interface Vacation {
+  readonly state: 'off' | 'scheduled' | 'on' | 'ended';
+  /** The times are in ISO 8601, and `until` is exclusive. */
+  readonly vacation: (VacationText & Record<'from' | 'until', string | null>) | null;
+}
+
+export type TextTest = 'contains' | 'lacks' | 'is' | 'startsWith' | 'endsWith';
+
+export type FilterCondition =
+  | { field: 'from' | 'to' | 'subject' | 'list'; test: TextTest; text: string }
+  | { field: 'body'; test: 'contains' | 'lacks'; text: string }
+  | { field: 'size'; test: 'over' | 'under'; kilobytes: number };
+
+export type FilterAction =
+  | { kind: 'move'; folder: string }
+  | { kind: 'forward'; address: string }
+  | { kind: 'markRead' | 'flag' | 'discard' };
+
+export interface FilterRule {
+  name: string;
+  isEnabled: boolean;
+  match: 'all' | 'any';
+  conditions: FilterCondition[];
+  actions: FilterAction[];
+  /** Later rules are skipped for a message that matches. */
+  stops: boolean;
+}
+
+export interface Filters {
+  readonly rules: readonly FilterRule[];
+  /** Changes whenever the rules do. */
+  readonly version: string;
+  readonly isActive: boolean;
+  /** The Sieve scripts that were written or edited elsewhere. */
+  readonly otherScripts: readonly { readonly name: string; readonly isActive: boolean }[];
+  readonly folders: readonly string[];
+  readonly policy: ForwardPolicy;
+}
+
+export interface Overview {
+  readonly address: string;
+  readonly displayName: string;
+  readonly otherAddresses: readonly string[];
+  readonly hasSecondFactor: boolean;
+  readonly messages: number;
+  readonly usedBytes: number;
+  /** 0 means no limit. */
+  readonly quotaBytes: number;
+  readonly largestFolders: readonly { readonly name: string; readonly messages: number; readonly sizeBytes: number }[];
+  readonly forward: Forward | null;
+  readonly vacationState: Vacation['state'];
+  readonly activeFilters: number;
+  /** The active script, unless it is that of the filter builder. */
+  readonly activeScript: string | null;
+}
+
+export interface ClientSetup {
+  readonly address: string;
+  readonly needsAppPassword: boolean;
+  readonly services: readonly {
+    readonly protocol: 'imap' | 'pop3' | 'submission';
+    readonly host: string;
+    readonly port: number;
+    readonly tls: 'starttls' | 'implicit';
+  }[];
+}
+
+export interface AppPassword {
+  readonly id: string;
+  readonly label: string;
+  readonly createdAtMs: number;
+}
+
+type Empty = Record<string, never>;
+
+export interface OwnCalls {
+  overview: { args: Empty; answer: Overview };
+  'client-setup': { args: Empty; answer: ClientSetup };
+  'password-change': { args: { current: string; password: string }; answer: object };
+  'app-password-list': { args: Empty; answer: { appPasswords: readonly AppPassword[]; areRequired: boolean } };
+  'app-password-create': { args: { label: string }; answer: { id: string; password: string } };
+  'app-password-revoke': { args: { id: string }; answer: object };
+  'forward-show': { args: Empty; answer: Forwarding };
+  'forward-set': { args: { targets: string[]; keepsCopy: boolean }; answer: Forwarding };
+  'vacation-show': { args: Empty; answer: Vacation };
+  'vacation-set': {
+    args: { vacation: (VacationText & Record<'fromMs' | 'untilMs', number | null>) | null };
+    answer: Vacation;
+  };
+  'filter-list': { args: Empty; answer: Filters };
+  'filter-save': { args: { rules: FilterRule[]; version: string; deactivates: string | null }; answer: Filters };
+  'script-activate': { args: { name: string }; answer: Filters };
+}

@@ -1,0 +1,209 @@
+/** The dialog in which one filter is built. */
+import { type ComponentChildren, h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { FilterAction, FilterCondition, FilterRule, Filters } from '../../actors/edge/http/self-service/shapes.ts';
+import { Button } from '../common/button.ts';
+import { FormDialog } from '../common/dialog.ts';
+import { CheckField, SelectField, TextField } from '../common/form.ts';
+import { Icon } from '../common/icons.ts';
+import { actionNames, fieldNames, testNames } from './filter-words.ts';
+import { describePolicy } from './forward-policy.ts';
+
+const conditionsMax = 10;
+const actionsMax = 5;
+const newCondition: FilterCondition = { field: 'from', test: 'contains', text: '' };
+
+const newRule: FilterRule = {
+  name: '',
+  isEnabled: true,
+  match: 'all',
+  conditions: [newCondition],
+  actions: [{ kind: 'move', folder: '' }],
+  stops: true,
+};
+
+const matchOptions = [
+  { value: 'all', label: 'all conditions' },
+  { value: 'any', label: 'any condition' },
+];
+
+interface EditorProps {
+  /** Undefined for a new filter. */
+  readonly rule: FilterRule | undefined;
+  readonly filters: Filters;
+  readonly onSave: (rule: FilterRule) => Promise<void>;
+  readonly onClose: () => void;
+}
+
+export function FilterEditor({ rule, filters, onSave, onClose }: EditorProps): VNode<any> {
+  const [draft, setDraft] = useState(rule ?? newRule);
+  const change = (fields: Partial<FilterRule>): void => setDraft((last) => ({ ...last, ...fields }));
+  const { name, match, conditions, actions, stops } = draft;
+  const limit = actions.some(({ kind }) => kind === 'forward') ? describePolicy(filters.policy) : null;
+  return h(
+    FormDialog,
+    {
+      title: rule ? 'Edit filter' : 'New filter',
+      submitLabel: 'Save',
+      isWide: true,
+      onSubmit: () => onSave(draft),
+      onClose,
+    },
+    h(TextField, {
+      label: 'Name',
+      value: name,
+      onChange: (value) => change({ name: value }),
+      input: { required: true, maxlength: 100 },
+    }),
+    editableList({
+      legend: 'If',
+      noun: 'condition',
+      items: conditions,
+      added: conditions.length < conditionsMax ? newCondition : null,
+      onChange: (items) => change({ conditions: items }),
+      fields: conditionFields,
+    }),
+    conditions.length > 1 &&
+      h(SelectField, {
+        label: 'A message must meet',
+        value: match,
+        options: matchOptions,
+        onChange: (value) => change({ match: value as FilterRule['match'] }),
+      }),
+    editableList<FilterAction>({
+      legend: 'Then',
+      noun: 'action',
+      items: actions,
+      added: actions.length < actionsMax ? { kind: 'markRead' } : null,
+      onChange: (items) => change({ actions: items }),
+      fields: (action, label, set) => actionFields(action, label, set, filters.policy.allowed !== 'none'),
+    }),
+    limit !== null && h('small', { class: 'muted' }, limit),
+    h(
+      'datalist',
+      { id: 'folders' },
+      filters.folders.map((folder) => h('option', { value: folder })),
+    ),
+    h(CheckField, {
+      label: 'Skip later filters for these messages',
+      value: stops,
+      onChange: (value) => change({ stops: value }),
+    }),
+  );
+}
+
+interface ListProps<Item> {
+  readonly legend: string;
+  readonly noun: string;
+  readonly items: readonly Item[];
+  /** What the add button appends. Null hides the button. */
+  readonly added: Item | null;
+  readonly onChange: (items: Item[]) => void;
+  readonly fields: (item: Item, label: string, set: (item: Item) => void) => ComponentChildren;
+}
+
+function editableList<Item>({ legend, noun, items, added, onChange, fields }: ListProps<Item>): VNode<any> {
+  const rows = items.map((item, index) => {
+    const label = `${noun} ${index + 1}`;
+    const remove = {
+      label: `Remove ${label}`,
+      isDisabled: items.length === 1,
+      onClick: () => onChange(items.toSpliced(index, 1)),
+    };
+    return h(
+      'div',
+      { class: 'rule-part' },
+      h(
+        'div',
+        { class: 'field-row' },
+        fields(item, label, (next) => onChange(items.with(index, next))),
+      ),
+      h(Button, { kind: 'quiet', ...remove }, h(Icon, { name: 'close' })),
+    );
+  });
+  return h(
+    'fieldset',
+    { class: 'rule-parts' },
+    h('legend', null, legend),
+    rows,
+    added !== null && h(Button, { isSmall: true, onClick: () => onChange([...items, added]) }, `Add ${noun}`),
+  );
+}
+
+const optionsOf = (names: Readonly<Record<string, string>>, values = Object.keys(names)) =>
+  values.map((value) => ({ value, label: names[value] ?? value }));
+
+function testsOf(field: string): string[] {
+  if (field === 'size') return ['over', 'under'];
+  return field === 'body' ? ['contains', 'lacks'] : ['contains', 'lacks', 'is', 'startsWith', 'endsWith'];
+}
+
+function conditionFields(
+  condition: FilterCondition,
+  label: string,
+  set: (next: FilterCondition) => void,
+): ComponentChildren {
+  const update = (field: string, wanted: string, value: string): void => {
+    const test = testsOf(field).includes(wanted) ? wanted : testsOf(field)[0];
+    const operand = field === 'size' ? { kilobytes: Number(value) || 0 } : { text: value };
+    set({ field, test, ...operand } as FilterCondition);
+  };
+  const { field, test } = condition;
+  const isSize = condition.field === 'size';
+  const value = isSize ? String(condition.kilobytes || '') : condition.text;
+  const input = isSize
+    ? { type: 'number', min: 1, max: 1_000_000, placeholder: 'Kilobytes' }
+    : { type: 'text', maxlength: 200, placeholder: 'Text' };
+  return [
+    h(SelectField, {
+      label: `Field of ${label}`,
+      value: field,
+      options: optionsOf(fieldNames),
+      onChange: (next) => update(next, test, value),
+    }),
+    h(SelectField, {
+      label: `Test of ${label}`,
+      value: test,
+      options: optionsOf(testNames, testsOf(field)),
+      onChange: (next) => update(field, next, value),
+    }),
+    h(TextField, {
+      label: `Value of ${label}`,
+      value,
+      onChange: (next) => update(field, test, next),
+      input: { required: true, ...input },
+    }),
+  ];
+}
+
+function actionFields(
+  action: FilterAction,
+  label: string,
+  set: (next: FilterAction) => void,
+  mayForward: boolean,
+): ComponentChildren {
+  const choose = (value: string): void => {
+    const kind = value as FilterAction['kind'];
+    set(kind === 'move' ? { kind, folder: '' } : kind === 'forward' ? { kind, address: '' } : { kind });
+  };
+  const options = optionsOf(actionNames).filter(
+    ({ value }) => mayForward || value !== 'forward' || value === action.kind,
+  );
+  return [
+    h(SelectField, { label: `Kind of ${label}`, value: action.kind, options, onChange: choose }),
+    action.kind === 'move' &&
+      h(TextField, {
+        label: `Folder of ${label}`,
+        value: action.folder,
+        onChange: (folder) => set({ kind: 'move', folder }),
+        input: { required: true, maxlength: 255, list: 'folders', placeholder: 'An existing or a new folder' },
+      }),
+    action.kind === 'forward' &&
+      h(TextField, {
+        label: `Address of ${label}`,
+        value: action.address,
+        onChange: (address) => set({ kind: 'forward', address }),
+        input: { required: true, inputmode: 'email', autocapitalize: 'none', placeholder: 'name@example.com' },
+      }),
+  ];
+}

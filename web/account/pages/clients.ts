@@ -1,0 +1,73 @@
+/** The settings to enter in a mail client, from the listeners of this node. */
+import { h, type VNode } from 'preact';
+import type { ClientSetup } from '../../../actors/edge/http/self-service/shapes.ts';
+import { Badge, Card, Facts, Page } from '../../common/layout.ts';
+import { Link } from '../../common/router.ts';
+import { Empty, loaded } from '../../common/states.ts';
+import { table } from '../../common/table.ts';
+import { useLoad } from '../../common/use-load.ts';
+import { own } from '../api.ts';
+
+const purposes = { imap: 'Incoming (IMAP)', pop3: 'Incoming (POP3)', submission: 'Outgoing (SMTP)' } as const;
+
+export function ClientsPage(): VNode<any> {
+  const load = useLoad(() => own('client-setup', {}), []);
+  const description =
+    'Many mail clients need only your address and password. If yours asks for more, use these settings.';
+  return h(
+    Page,
+    { title: 'Mail clients', description },
+    loaded(load, (setup) => [loginCard(setup), serversCard(setup)]),
+  );
+}
+
+function loginCard({ address, needsAppPassword }: ClientSetup): VNode<any> {
+  const link = h(Link, { href: '/account/app-passwords' }, 'app password');
+  const password = needsAppPassword
+    ? ['An ', link, ', because you use a second factor']
+    : ['Your password, or an ', link];
+  return h(
+    Card,
+    { title: 'Login', description: 'The same for incoming and outgoing mail.' },
+    h(Facts, {
+      facts: [
+        ['User name', h('code', null, address)],
+        ['Password', password],
+        ['Authentication', 'Normal password'],
+      ],
+    }),
+  );
+}
+
+function serversCard({ services }: ClientSetup): VNode<any> {
+  // The server lists the services of each protocol in its order of preference.
+  const preferred = ['imap', 'submission'].map((name) => services.find(({ protocol }) => protocol === name));
+  const rows = services.toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)));
+  return h(
+    Card,
+    { title: 'Servers', description: 'You need one for incoming and one for outgoing mail.' },
+    table({
+      label: 'Servers',
+      rows,
+      keyOf: (service) => rows.indexOf(service),
+      columns: [
+        {
+          title: 'Use',
+          cell: (row) => [
+            purposes[row.protocol],
+            ' ',
+            preferred.includes(row) && h(Badge, { tone: 'info' }, 'Recommended'),
+          ],
+        },
+        { title: 'Server', cell: ({ host }) => h('code', null, host) },
+        { title: 'Port', cell: ({ port }) => h('code', null, port) },
+        { title: 'Security', cell: ({ tls }) => (tls === 'implicit' ? 'SSL/TLS' : 'STARTTLS') },
+      ],
+      empty: h(
+        Empty,
+        { title: 'This server offers no access for mail clients', icon: 'device' },
+        'Ask your administrator for the settings.',
+      ),
+    }),
+  );
+}

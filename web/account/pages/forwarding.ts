@@ -1,0 +1,73 @@
+/** Sends the account's mail on to other addresses. */
+import { h, type VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Forwarding } from '../../../actors/edge/http/self-service/shapes.ts';
+import { Button } from '../../common/button.ts';
+import { CheckField, Form, TextArea } from '../../common/form.ts';
+import { Badge, Card, Page } from '../../common/layout.ts';
+import { loaded, Notice } from '../../common/states.ts';
+import { toast } from '../../common/toast.ts';
+import { useLoad } from '../../common/use-load.ts';
+import { own } from '../api.ts';
+import { describePolicy } from '../forward-policy.ts';
+
+export function ForwardingPage(): VNode<any> {
+  const load = useLoad(() => own('forward-show', {}), []);
+  return h(
+    Page,
+    { title: 'Forwarding', description: 'Send all your incoming mail on to other addresses.' },
+    loaded(load, (initial) => h(ForwardCard, { initial })),
+  );
+}
+
+/** Accepts what people paste from a mail client, such as `"Smith, Ann" <ann@example.org>; bob@example.org`. */
+function addressesIn(text: string): string[] {
+  return text
+    .replace(/(?:"[^"]*"\s*|[^,;\n<>@"]*)<([^<>]*)>/g, ',$1,')
+    .split(/[\s,;]+/)
+    .filter((address) => address !== '');
+}
+
+function ForwardCard({ initial }: { readonly initial: Forwarding }): VNode<any> {
+  const [{ forward, policy }, setSaved] = useState(initial);
+  const [text, setText] = useState(forward?.targets.join('\n') ?? '');
+  const [keepsCopy, setKeepsCopy] = useState(forward?.keepsCopy ?? true);
+  const save = async (targets: string[]): Promise<void> => {
+    const saved = await own('forward-set', { targets, keepsCopy });
+    setSaved(saved);
+    setText(saved.forward?.targets.join('\n') ?? '');
+    setKeepsCopy(saved.forward?.keepsCopy ?? true);
+    toast(saved.forward === null ? 'Forwarding is off.' : 'Forwarding is on.');
+  };
+  const stop = forward !== null && h(Button, { kind: 'danger', onClick: () => save([]) }, 'Stop forwarding');
+  const limit = describePolicy(policy);
+  return h(
+    Card,
+    {
+      title: 'Your forward',
+      description:
+        forward === null ? 'Your mail stays in your mailbox.' : `Your mail goes to ${forward.targets.join(', ')}.`,
+      actions: h(Badge, { tone: forward === null ? 'neutral' : 'good' }, forward === null ? 'Off' : 'On'),
+    },
+    limit !== null && h(Notice, null, limit),
+    policy.allowed === 'none'
+      ? stop && h('div', null, stop)
+      : h(
+          Form,
+          { submitLabel: 'Save', onSubmit: () => save(addressesIn(text)), actions: stop },
+          h(TextArea, {
+            label: 'Forward to',
+            value: text,
+            onChange: setText,
+            hint: 'One address per line.',
+            input: { required: true, rows: 3, autocapitalize: 'none', spellcheck: false, inputmode: 'email' },
+          }),
+          h(CheckField, {
+            label: 'Keep a copy in my mailbox',
+            value: keepsCopy,
+            onChange: setKeepsCopy,
+            hint: 'Without a copy, your filters and vacation reply do not run.',
+          }),
+        ),
+  );
+}
