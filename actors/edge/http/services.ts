@@ -26,6 +26,7 @@ import { authApp } from './auth/auth-app.ts';
 import { webOriginOf } from './auth/web-origin.ts';
 import { setupApp } from './client-setup/setup-app.ts';
 import { mtaStsApp } from './mta-sts-app.ts';
+import { selfServiceRoutes } from './self-service/routes.ts';
 import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import type { HttpWorkerConfig } from './worker.ts';
@@ -83,10 +84,12 @@ export async function makeServices(
   };
   const auth = authApp({ ...common, throttle, logins, log, bug });
   const admin = adminApp({ commands, throttle, logins, bug });
+  const selfService = selfServiceRoutes({ node: commands, throttle, logins, bug });
+  const apps: readonly Hono<any>[] = [setup, mtaSts, auth, admin, selfService, api];
   return {
     alerts,
     stopAudit: startAudit(common, log),
-    pages: new Hono().route('/', setup).route('/', mtaSts).route('/', auth).route('/', admin).route('/', api),
+    pages: apps.reduce((all, app) => all.route('/', app), new Hono()),
     commands,
   };
 }
