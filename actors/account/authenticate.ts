@@ -129,6 +129,12 @@ async function matchTokenOf(core: CoreApi, token: Token, accountId: string | nul
   return { kind: 'authenticated', principal: { kind: 'account', id: accountId }, ...found } as const;
 }
 
+/** Returns the id of the account that a login name stands for, or null. */
+export async function accountIdOfLogin(core: CoreApi, login: string): Promise<string | null> {
+  const name = nameOf(await withDefaultDomain(core, login));
+  return name === null ? null : await accountIdOf(core, name);
+}
+
 /** Qualifies a login without a domain, so that both spellings find one account and share one failure count. */
 async function withDefaultDomain(core: CoreApi, login: string): Promise<string> {
   if (login.includes('@')) return login;

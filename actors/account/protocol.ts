@@ -57,6 +57,9 @@ export interface AccountFacts {
   readonly appPasswordsOnly?: true;
 }
 
+/** The credential id of a session that logged in with an OpenID Connect token. No such credential is stored. */
+export const bearerCredentialId = 'oidc';
+
 export const sendAsMax = 200;
 
 export const renameUnfinished = (from: string, to: string): OperationError =>

@@ -1,4 +1,5 @@
 /** The capabilities advertised in each session state (RFC 9051 §6.1.1). */
+import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Dialogue } from './dialogue.ts';
 
 const always = ['IMAP4rev2', 'IMAP4rev1', 'LITERAL+', 'SASL-IR', 'ID', 'ENABLE'];
@@ -13,9 +14,10 @@ const afterLogin = [
 
 export function capabilitiesOf(dialogue: Dialogue): string {
   const { account, edge, canStartTls, takesPasswords, isCompressed } = dialogue;
+  const mechanisms = ['PLAIN', 'LOGIN', ...bearerMechanisms(edge.core)].map((name) => `AUTH=${name}`);
   const own =
     account === null
-      ? [...(canStartTls ? ['STARTTLS'] : []), ...(takesPasswords ? ['AUTH=PLAIN', 'AUTH=LOGIN'] : ['LOGINDISABLED'])]
+      ? [...(canStartTls ? ['STARTTLS'] : []), ...(takesPasswords ? mechanisms : ['LOGINDISABLED'])]
       : [...afterLogin, `APPENDLIMIT=${edge.limits.messageBytesMax}`, ...(isCompressed ? [] : ['COMPRESS=DEFLATE'])];
   return [...always, ...own].join(' ');
 }

@@ -5,6 +5,7 @@ import { threadLogger } from '../../../runtime/observe/logger.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import type { ListenerConfig } from '../listener/client-listener.ts';
+import { followOidcSettings } from '../listener/sasl-bearer.ts';
 import type { ImapLimits } from './limits.ts';
 import { Mirrors } from './mirror/mirrors.ts';
 import { startImapEdge } from './server.ts';
@@ -21,6 +22,7 @@ export interface ImapWorkerConfig {
 }
 
 runEdgeWorker<ImapWorkerConfig>(async (core, { logLevel, ...config }, name) => {
+  const unfollow = followOidcSettings(core);
   const edge = await startImapEdge({
     ...config,
     core,
@@ -30,7 +32,7 @@ runEdgeWorker<ImapWorkerConfig>(async (core, { logLevel, ...config }, name) => {
     log: threadLogger(name, logLevel),
   });
   return {
-    stop: (graceMs) => edge.stop(graceMs),
+    stop: (graceMs) => edge.stop(graceMs).finally(unfollow),
     stats: () => Promise.resolve(flatStats(edge.stats)),
     reloadCertificate: (pem) => Promise.resolve(edge.reloadCertificate(pem)),
   };

@@ -8,8 +8,8 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../account/authenticate.ts';
-import { accounts } from '../../account/protocol.ts';
 import { accountChangedTopic } from '../smtp/known-accounts.ts';
+import { currentCredential } from './current-credential.ts';
 
 interface WatchedSession {
   /** Null before the log-in. */
@@ -37,12 +37,10 @@ export function watchAccounts<Session extends WatchedSession>(
   let begun = 0;
   /** Null: whichever. */
   const changed = new Set<string | null>();
-  const check = async (session: Session, { facts, credential, principal }: NonNullable<WatchedSession['account']>) => {
+  const check = async (session: Session, account: NonNullable<WatchedSession['account']>) => {
     dueMs.set(session, clock.monotonicMs() + everyMs);
     try {
-      const query = { kind: 'credential', credentialId: credential.id } as const;
-      const found = await core.query(accounts.ref(facts.accountId), query, { principal, timeoutMs: askMsMax });
-      if (found === null) end(session);
+      if ((await currentCredential({ core, clock }, account, askMsMax)) === null) end(session);
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
       dueMs.set(session, clock.monotonicMs() + againMs);

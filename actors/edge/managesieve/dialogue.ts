@@ -15,8 +15,8 @@ export interface Dialogue {
   account: Session['account'];
   /** @param octets one character per byte, as `responses.ts` returns them */
   write(octets: string): void;
-  /** Sends an empty SASL challenge. Returns the client's string, or null if it sent something else or is gone. */
-  challenge(): Promise<string | null>;
+  /** Sends a SASL challenge, which is base64 or empty. Returns the client's string, or null if it sent something else or is gone. */
+  challenge(text?: string): Promise<string | null>;
   startTls(): Promise<void>;
   /** Sends the last line and closes the connection. */
   end(line: string): void;

@@ -1,7 +1,9 @@
 /** The commands that concern the session. Passwords are accepted only over TLS, and a failed login does not reveal its cause. */
-import { authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../account/authenticate.ts';
 import { extensionTable } from '../../mail/sieve/extension-table.ts';
 import { limits } from '../../mail/sieve/limits.ts';
+import { authenticateBearer } from '../listener/bearer-login.ts';
+import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import type { Word } from './request-reader.ts';
@@ -9,12 +11,14 @@ import { statusLine, string } from './responses.ts';
 
 const loginFailed = statusLine('NO', 'Invalid username or password, or no permission to read mail.');
 
+const mechanismsOf = (edge: Dialogue['edge']): readonly string[] => ['PLAIN', ...bearerMechanisms(edge.core)];
+
 /** RFC 5804 §1.7. */
-export function capabilities({ isEncrypted, canStartTls, account }: Dialogue): string {
+export function capabilities({ edge, isEncrypted, canStartTls, account }: Dialogue): string {
   const rows = [
     ['IMPLEMENTATION', 'Ringpost'],
     ['SIEVE', [...extensionTable.keys()].join(' ')],
-    ['SASL', isEncrypted ? 'PLAIN' : ''],
+    ['SASL', isEncrypted ? mechanismsOf(edge).join(' ') : ''],
     ...(canStartTls ? [['STARTTLS']] : []),
     ...(account === null ? [] : [['OWNER', account.facts.address]]),
     ['MAXREDIRECTS', String(limits.redirects)],
@@ -24,20 +28,37 @@ export function capabilities({ isEncrypted, canStartTls, account }: Dialogue): s
   return rows.map((row) => `${row.map(string).join(' ')}\r\n`).join('');
 }
 
-async function logIn(dialogue: Dialogue, [mechanism, initial]: readonly Word[]): Promise<void> {
+async function logIn(dialogue: Dialogue, [name, initial]: readonly Word[]): Promise<void> {
+  const { edge, clientAddress } = dialogue;
+  const mechanism = name?.bytes.toString().toUpperCase() ?? '';
   if (!dialogue.isEncrypted) {
     return dialogue.write(statusLine('NO', 'Login requires TLS; send STARTTLS first.', 'ENCRYPT-NEEDED'));
   }
-  if (mechanism?.bytes.toString().toUpperCase() !== 'PLAIN') {
+  if (!mechanismsOf(edge).includes(mechanism)) {
     return dialogue.write(statusLine('NO', 'Unsupported mechanism; use PLAIN.'));
   }
   const response = initial?.bytes.toString() ?? (await dialogue.challenge());
   if (response === '*') return dialogue.write(statusLine('NO', 'Authentication cancelled.'));
+  if (mechanism !== 'PLAIN') return await logInWithToken(dialogue, mechanism, decodeBase64(response ?? '') ?? '');
   const names = parsePlain(decodeBase64(response ?? '') ?? '');
   if (names === null) return dialogue.write(loginFailed);
-  const { edge, clientAddress } = dialogue;
   const answer = await authenticate(edge.core, { ...names, scope: 'mail', clientAddress }, edge.throttle);
   edge.logins.record({ clientAddress, login: names.login }, answer);
+  conclude(dialogue, answer);
+}
+
+async function logInWithToken(dialogue: Dialogue, mechanism: string, response: string): Promise<void> {
+  const answer = await authenticateBearer(dialogue.edge, {
+    mechanism,
+    response,
+    clientAddress: dialogue.clientAddress,
+  });
+  if (answer.kind !== 'refused') return conclude(dialogue, answer);
+  await dialogue.challenge(Buffer.from(bearerErrorChallenge).toString('base64'));
+  dialogue.write(statusLine('NO', 'Invalid or expired access token.'));
+}
+
+function conclude(dialogue: Dialogue, answer: Authentication): void {
   if (answer.kind === 'authenticated') {
     dialogue.account = answer;
     dialogue.write(statusLine('OK', 'Logged in.'));

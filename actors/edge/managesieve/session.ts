@@ -3,6 +3,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import type { Connection } from '../listener/connection.ts';
+import { bearerLineBytesMax, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Session, SessionPlace } from '../listener/session-server.ts';
 import { commands } from './commands.ts';
 import type { Command, Dialogue, ManageSieveEdge } from './dialogue.ts';
@@ -12,6 +13,7 @@ import { refusalLine, scriptTooLarge } from './script-commands.ts';
 import { capabilities } from './session-commands.ts';
 
 const anonymousLimits: RequestLimits = { literalBytesMax: 4_096, skippedBytesMax: 4_096 };
+const bearerLimits: RequestLimits = { literalBytesMax: bearerLineBytesMax, skippedBytesMax: bearerLineBytesMax };
 /** A request holds at most a name and a script. */
 const authenticatedLimits: RequestLimits = { literalBytesMax: limits.scriptBytes + 4_096, skippedBytesMax: 2 ** 24 };
 /** In total, whatever the client sends. Interactive clients ask for the password after connecting. */
@@ -56,8 +58,8 @@ export class ManageSieveSession implements Dialogue, Session {
     this.#connection.write(octets);
   }
 
-  async challenge(): Promise<string | null> {
-    this.write('""\r\n');
+  async challenge(text = ''): Promise<string | null> {
+    this.write(`"${text}"\r\n`);
     const request = await this.#read();
     const [only, ...others] = request.kind === 'words' ? request.words : [];
     return only?.kind === 'string' && others.length === 0 ? only.bytes.toString() : null;
@@ -124,7 +126,8 @@ export class ManageSieveSession implements Dialogue, Session {
   async #read(): Promise<Request> {
     this.#isReading = true;
     if (this.#isStopping) this.letGo();
-    const request = await this.#reader.next(this.account === null ? anonymousLimits : authenticatedLimits);
+    const beforeLogin = bearerMechanisms(this.edge.core).length > 0 ? bearerLimits : anonymousLimits;
+    const request = await this.#reader.next(this.account === null ? beforeLogin : authenticatedLimits);
     this.#isReading = false;
     if (request.kind === 'ended') this.end('');
     if (request.kind === 'overflow') this.end(statusLine('BYE', 'The request is too large.'));

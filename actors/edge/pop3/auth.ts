@@ -1,10 +1,12 @@
 /**
- * POP3 login: USER and PASS (RFC 1939 §7), and AUTH PLAIN (RFC 5034).
+ * POP3 login: USER and PASS (RFC 1939 §7), and AUTH (RFC 5034) with PLAIN, OAUTHBEARER or XOAUTH2.
  *
  * Passwords are requested and accepted only over TLS. A failure does not reveal its cause. `account/authenticate.ts` verifies
  * them.
  */
-import { authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../account/authenticate.ts';
+import { authenticateBearer } from '../listener/bearer-login.ts';
+import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import { Maildrop } from './maildrop.ts';
@@ -38,13 +40,15 @@ export const authCommand: Command = {
   state: 'authorization',
   async run(dialogue, argument) {
     if (!dialogue.isEncrypted) return dialogue.refuse(needsTls);
-    const [mechanism = '', initial = null] = argument.split(/ +/);
+    const [name = '', initial = null] = argument.split(/ +/);
+    const [mechanism, offered] = [name.toUpperCase(), ['PLAIN', ...bearerMechanisms(dialogue.edge.core)]];
     // RFC 5034 §4 has CAPA for it; some programs ask this way.
-    if (mechanism === '') return void (await dialogue.send('+OK\r\nPLAIN\r\n.\r\n'));
-    if (mechanism.toUpperCase() !== 'PLAIN') return dialogue.refuse('Unsupported mechanism; use PLAIN');
+    if (mechanism === '') return void (await dialogue.send(`+OK\r\n${offered.join('\r\n')}\r\n.\r\n`));
+    if (!offered.includes(mechanism)) return dialogue.refuse('Unsupported mechanism; use PLAIN');
     const line = initial ?? (await dialogue.askLine(''));
     if (line === null) return;
     if (line === '*') return dialogue.refuse('Authentication cancelled');
+    if (mechanism !== 'PLAIN') return await logInWithToken(dialogue, mechanism, decodeBase64(line) ?? '');
     const names = parsePlain(decodeBase64(line) ?? '');
     if (names === null) return dialogue.refuse(wrong, 'AUTH');
     await logIn(dialogue, names.login, names.password);
@@ -52,10 +56,26 @@ export const authCommand: Command = {
 };
 
 async function logIn(dialogue: Dialogue, login: string, password: string): Promise<void> {
-  const { core, throttle, logins, lists } = dialogue.edge;
+  const { core, throttle, logins } = dialogue.edge;
   const { clientAddress } = dialogue;
   const answer = await authenticate(core, { login, password, scope: 'mail', clientAddress }, throttle);
   logins.record({ clientAddress, login }, answer);
+  await conclude(dialogue, answer);
+}
+
+async function logInWithToken(dialogue: Dialogue, mechanism: string, response: string): Promise<void> {
+  const answer = await authenticateBearer(dialogue.edge, {
+    mechanism,
+    response,
+    clientAddress: dialogue.clientAddress,
+  });
+  if (answer.kind !== 'refused') return await conclude(dialogue, answer);
+  const line = await dialogue.askLine(Buffer.from(bearerErrorChallenge).toString('base64'));
+  if (line !== null) dialogue.refuse('Invalid or expired access token', 'AUTH');
+}
+
+async function conclude(dialogue: Dialogue, answer: Authentication): Promise<void> {
+  const { core, lists } = dialogue.edge;
   if (answer.kind === 'authenticated') {
     dialogue.drop = await Maildrop.open(core, lists, answer.principal, answer.facts.mailboxId);
     dialogue.account = answer;

@@ -1,5 +1,6 @@
 /** The commands of POP3 as a table (RFC 1939 §9, RFC 2449, RFC 2595 §4, RFC 5034, RFC 6856). */
 import { messageBytes } from '../../admin/mailbox/mailbox-admin.ts';
+import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { authCommand, passCommand, userCommand } from './auth.ts';
 import type { Command, Dialogue } from './dialogue.ts';
 import type { Maildrop } from './maildrop.ts';
@@ -12,7 +13,8 @@ const capaCommand: Command = {
   state: 'any',
   async run(dialogue) {
     const { canStartTls, isEncrypted, drop } = dialogue;
-    const logIn = drop === null && isEncrypted ? ['USER', 'SASL PLAIN'] : [];
+    const logIn =
+      drop === null && isEncrypted ? ['USER', ['SASL PLAIN', ...bearerMechanisms(dialogue.edge.core)].join(' ')] : [];
     const lines = [
       ...['TOP', 'UIDL', 'RESP-CODES', 'AUTH-RESP-CODE', 'PIPELINING', 'EXPIRE NEVER', 'UTF8 USER'],
       ...logIn,

@@ -8,6 +8,7 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
 import type { Connection } from '../listener/connection.ts';
+import { bearerLineBytesMax, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Session, SessionPlace } from '../listener/session-server.ts';
 import { commands } from './commands.ts';
 import type { Account, Dialogue, Pop3Edge, ResponseCode } from './dialogue.ts';
@@ -199,7 +200,8 @@ export class Pop3Session implements Dialogue, Session {
   /** Null: it has not come whole. */
   #nextLine(): string | null {
     const end = this.#bytes.indexOf(lineFeed);
-    if (end > lineBytesMax || (end < 0 && this.#bytes.length > lineBytesMax)) {
+    const bytesMax = bearerMechanisms(this.edge.core).length > 0 ? bearerLineBytesMax : lineBytesMax;
+    if (end > bytesMax || (end < 0 && this.#bytes.length > bytesMax)) {
       this.refuse('Line too long');
       this.#hangUp();
       return null;

@@ -1,12 +1,14 @@
 /**
- * AUTH (RFC 4954) with PLAIN (RFC 4616), and LOGIN for clients that support nothing else.
+ * AUTH (RFC 4954) with PLAIN (RFC 4616), LOGIN for clients that support nothing else, OAUTHBEARER (RFC 7628) and XOAUTH2.
  *
  * Passwords are requested and accepted only over TLS, or on a loopback listener that allows clear text. A failure does not
  * reveal its cause. `account/authenticate.ts` verifies them.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
-import { authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../account/authenticate.ts';
+import { authenticateBearer } from '../listener/bearer-login.ts';
+import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain, type PlainNames } from '../listener/sasl-plain.ts';
 import type { Dialogue, Verb } from './dialogue.ts';
 import { type Reply, replies } from './replies.ts';
@@ -25,6 +27,8 @@ export const authVerb: Verb = {
     if (problem !== null) return dialogue.reply(problem);
     const [name = '', initial = null, ...rest] = argument.split(/ +/);
     if (name === '' || rest.length > 0) return dialogue.reply(replies.authSyntax);
+    if (bearerMechanisms(dialogue.edge.core).includes(name.toUpperCase()))
+      return bearer(dialogue, name.toUpperCase(), initial);
     const mechanism = mechanisms.get(name.toUpperCase());
     if (mechanism === undefined) return dialogue.reply(replies.unknownMechanism);
     mechanism(dialogue, initial);
@@ -53,6 +57,16 @@ function login(dialogue: Dialogue, initial: string | null): void {
   });
 }
 
+function bearer(dialogue: Dialogue, mechanism: string, initial: string | null): void {
+  withResponse(dialogue, initial, '', (response) => {
+    const { edge, clientAddress } = dialogue;
+    conclude(dialogue, authenticateBearer(edge, { mechanism, response, clientAddress }), () => {
+      dialogue.expectLine((line) => dialogue.reply(line === '*' ? replies.authCancelled : replies.badCredentials));
+      return { code: 334, enhanced: '', lines: [Buffer.from(bearerErrorChallenge).toString('base64')] };
+    });
+  });
+}
+
 /** @param initial RFC 4954 §4: the response that came with the command; `=` is an empty one */
 function withResponse(
   dialogue: Dialogue,
@@ -71,17 +85,26 @@ function withResponse(
 }
 
 function check(dialogue: Dialogue, names: PlainNames): void {
-  const { core, throttle, log, logins } = dialogue.edge;
+  const { core, throttle, logins } = dialogue.edge;
   const { clientAddress, trace } = dialogue;
+  const checked = authenticate(core, { ...names, scope: 'submit', clientAddress }, throttle).then((answer) => {
+    logins.record({ clientAddress, login: names.login, trace }, answer);
+    return answer;
+  });
+  conclude(dialogue, checked, () => replies.badCredentials);
+}
+
+/** @param refusal returns the reply to invalid credentials */
+function conclude(dialogue: Dialogue, checked: Promise<Authentication>, refusal: () => Reply): void {
+  const { edge, trace } = dialogue;
   const reply = dialogue.replyLater();
-  authenticate(core, { ...names, scope: 'submit', clientAddress }, throttle).then(
+  checked.then(
     (answer) => {
-      logins.record({ clientAddress, login: names.login, trace }, answer);
       if (answer.kind === 'authenticated') {
         dialogue.account = answer;
         reply(replies.loggedIn);
       } else if (answer.kind === 'refused') {
-        reply(replies.badCredentials);
+        reply(refusal());
       } else {
         reply(replies.tooManyLogins);
         dialogue.close();
@@ -89,7 +112,7 @@ function check(dialogue: Dialogue, names: PlainNames): void {
     },
     (error: unknown) => {
       if (error instanceof InvariantError) throw error;
-      if (!(error instanceof OperationError)) log.error({ err: error, trace }, 'could not check a login');
+      if (!(error instanceof OperationError)) edge.log.error({ err: error, trace }, 'could not check a login');
       reply(replies.cannotLogIn);
     },
   );

@@ -134,6 +134,8 @@ export interface Dialogue {
   replyLater(): (reply: Reply) => void;
   /** RFC 4954 §4: 334, and the line that comes next goes to `take`. */
   askLine(challenge: string, take: (line: string) => void): void;
+  /** Like `askLine`, for a challenge that is sent through `replyLater`. */
+  expectLine(take: (line: string) => void): void;
   greet(heloName: string, isExtended: boolean): void;
   /** Sends 354 and gathers the mail; the command loop stands still from its end until `reply`. */
   receiveData(collector: BodyCollector, whenReceived: (problem: DataProblem | null) => void): void;

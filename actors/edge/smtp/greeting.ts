@@ -1,4 +1,5 @@
 /** EHLO and HELO (RFC 5321 §4.1.1.1). Any client name is accepted, because it only goes into Received. */
+import { bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { Dialogue, Verb } from './dialogue.ts';
 import { type Reply, replies } from './replies.ts';
 
@@ -37,7 +38,7 @@ function capabilities({ edge, canStartTls, role, takesPasswords }: Dialogue): Re
     ...(role === 'mx' ? [] : ['DSN']),
     ...(canStartTls ? ['STARTTLS'] : []),
     // RFC 4954 §4: PLAIN only where it cannot be overheard.
-    ...(isSubmission && takesPasswords ? ['AUTH PLAIN LOGIN'] : []),
+    ...(isSubmission && takesPasswords ? [['AUTH PLAIN LOGIN', ...bearerMechanisms(edge.core)].join(' ')] : []),
     'HELP',
   ];
   return { code: 250, enhanced: '', lines };

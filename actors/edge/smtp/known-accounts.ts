@@ -38,8 +38,12 @@ export class KnownAccounts {
   get(account: Account): Account | null {
     const known = this.#known.get(account.facts.accountId);
     if (known === undefined || known.account.credential.id !== account.credential.id) return null;
-    const { expiresMs } = known.account.credential;
-    const isOver = expiresMs !== null && expiresMs <= this.#clock.nowMs();
+    // Sessions with different OpenID Connect tokens share a credential id, but not the expiry.
+    const expiresMs = Math.min(
+      known.account.credential.expiresMs ?? Infinity,
+      account.credential.expiresMs ?? Infinity,
+    );
+    const isOver = expiresMs <= this.#clock.nowMs();
     if (!isOver && this.#clock.monotonicMs() < known.untilMs) return known.account;
     this.#known.delete(account.facts.accountId);
     return null;

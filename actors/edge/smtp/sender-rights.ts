@@ -3,6 +3,7 @@ import { accounts } from '../../account/protocol.ts';
 import { type Authors, resendersOf } from '../../mail/authors.ts';
 import { foreignAddress } from '../../routing/own-address.ts';
 import { authorsToOwn } from '../../routing/redirect.ts';
+import { currentCredential } from '../listener/current-credential.ts';
 import type { Account, Edge } from './dialogue.ts';
 import { refusalReply, type Reply, replies } from './replies.ts';
 
@@ -44,13 +45,13 @@ export async function authorRefusal(
 export async function freshAccount(edge: Edge, account: Account): Promise<Account | null> {
   const { core, limits, knownAccounts } = edge;
   const known = knownAccounts.get(account);
-  if (known !== null) return { ...account, facts: known.facts, credential: known.credential };
+  if (known !== null) return { ...account, facts: known.facts };
   const { changes } = knownAccounts;
   const options = { principal: account.principal, timeoutMs: limits.queryMsMax };
   const ref = accounts.ref(account.facts.accountId);
   const [facts, credential] = await Promise.all([
     core.query(ref, { kind: 'facts' } as const, options),
-    core.query(ref, { kind: 'credential', credentialId: account.credential.id } as const, options),
+    currentCredential(edge, account, limits.queryMsMax),
   ]);
   if (!facts.enabled || credential === null) return null;
   const fresh = { ...account, facts, credential };

@@ -10,6 +10,7 @@
  * `session-state.ts` holds what is known about the client. `verbs.ts` implements the commands. `timeouts.ts` disconnects slow clients.
  */
 import type { Socket } from 'node:net';
+import { bearerLineBytesMax, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import type { BodyCollector } from './body-collector.ts';
 import { isHttpRequest, parseCommandLine, verbOf } from './command-line.ts';
 import { DataScan } from './data-scan.ts';
@@ -78,6 +79,10 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
   askLine(challenge: string, take: (line: string) => void): void {
     this.#awaitsLine = take;
     this.reply({ code: 334, enhanced: '', lines: [challenge] });
+  }
+
+  expectLine(take: (line: string) => void): void {
+    this.#awaitsLine = take;
   }
 
   receiveData(collector: BodyCollector, whenReceived: (problem: DataProblem | null) => void): void {
@@ -263,8 +268,9 @@ export class SmtpSession extends SessionState implements Dialogue, LineHost, Rep
 
   override _createParser(): LineReader {
     // Runs inside the library's constructor, before any field of this class exists.
-    const { limits } = (this._server as SmtpListenerServer).edge;
-    const reader = new LineReader(this, limits.commandBytesMax, limits.commandSkipBytesMax);
+    const { limits, core } = (this._server as SmtpListenerServer).edge;
+    const lineBytesMax = Math.max(limits.commandBytesMax, bearerMechanisms(core).length > 0 ? bearerLineBytesMax : 0);
+    const reader = new LineReader(this, lineBytesMax, limits.commandSkipBytesMax);
     reader.on('error', () => this._socket.destroy());
     return reader;
   }

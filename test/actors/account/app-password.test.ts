@@ -4,9 +4,11 @@ import { type TestContext, test } from 'node:test';
 import { authenticate, type Login } from '../../../actors/account/authenticate.ts';
 import { LoginThrottle, throttleLimits } from '../../../actors/account/login-throttle.ts';
 import { hashPassword } from '../../../actors/account/password.ts';
-import { accounts } from '../../../actors/account/protocol.ts';
+import { accounts, bearerCredentialId } from '../../../actors/account/protocol.ts';
 import { accountOf } from '../../../actors/admin/directory.ts';
 import { currentCredential } from '../../../actors/edge/listener/current-credential.ts';
+import { followOidcSettings } from '../../../actors/edge/listener/sasl-bearer.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { adminWorld } from '../admin/admin-world.ts';
 
 const ann = 'ann@example.org';
@@ -75,4 +77,25 @@ void test('with a second factor, the main password works only in the browser, wh
   assert.equal((await logIn(password))?.facts.appPasswordsOnly, true);
   await setSwitch(false);
   assert.equal((await logIn(password))?.facts.appPasswordsOnly, undefined);
+});
+
+void test('the session of an OpenID Connect token is valid until the token expires or OAuth is turned off', async (t) => {
+  const { context, logIn } = await accountWorld(t);
+  const session = (await logIn(main))!;
+  let publish: (settings: unknown) => void = () => undefined;
+  const subscribe = (_topic: string, listener: typeof publish) => {
+    publish = listener;
+    return () => undefined;
+  };
+  const core = { query: context.core.query, subscribe } as CoreApi;
+  followOidcSettings(core);
+  const isValid = async (leftMs: number): Promise<boolean> => {
+    const credential = { ...session.credential, id: bearerCredentialId, expiresMs: context.clock.nowMs() + leftMs };
+    return (await currentCredential({ core, clock: context.clock }, { ...session, credential }, 5_000)) !== null;
+  };
+  const on = { 'oidc.issuer': { value: 'https://id.example.org' }, 'oidc.audience': { value: 'mail' } };
+  publish(on);
+  assert.deepEqual([await isValid(600_000), await isValid(-1)], [true, false]);
+  publish({ ...on, 'oidc.accounts': { value: 'off' } });
+  assert.equal(await isValid(600_000), false);
 });

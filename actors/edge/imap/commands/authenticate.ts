@@ -1,8 +1,10 @@
-/** AUTHENTICATE PLAIN and LOGIN (RFC 9051 §6.2.2), with an initial response (RFC 4959). */
+/** AUTHENTICATE PLAIN, LOGIN, OAUTHBEARER and XOAUTH2 (RFC 9051 §6.2.2), with an initial response (RFC 4959). */
+import { authenticateBearer } from '../../listener/bearer-login.ts';
+import { bearerErrorChallenge, bearerMechanisms } from '../../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain } from '../../listener/sasl-plain.ts';
 import { command, type Dialogue, Refusal } from '../dialogue.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
-import { logIn, type LoginNames, requirePrivacy } from './log-in.ts';
+import { concludeLogin, logIn, type LoginNames, requirePrivacy } from './log-in.ts';
 
 type Mechanism = (dialogue: Dialogue, initial: string | null) => Promise<LoginNames>;
 
@@ -31,12 +33,23 @@ export const authenticate = command({
     return { mechanism, initial: reader.take(' ') ? reader.astring() : null };
   },
   async run(dialogue, { mechanism, initial }) {
+    if (bearerMechanisms(dialogue.edge.core).includes(mechanism)) return await bearer(dialogue, mechanism, initial);
     const names = mechanisms.get(mechanism);
     if (names === undefined) throw new Refusal('CANNOT', 'Unsupported mechanism; use PLAIN or LOGIN');
     requirePrivacy(dialogue);
     return await logIn(dialogue, await names(dialogue, initial));
   },
 });
+
+async function bearer(dialogue: Dialogue, mechanism: string, initial: string | null): Promise<string> {
+  requirePrivacy(dialogue);
+  const { edge, clientAddress } = dialogue;
+  const attempt = { mechanism, response: await response(dialogue, initial, ''), clientAddress };
+  const answer = await authenticateBearer(edge, attempt);
+  if (answer.kind !== 'refused') return concludeLogin(dialogue, answer);
+  await response(dialogue, null, bearerErrorChallenge);
+  throw new Refusal('AUTHENTICATIONFAILED', 'Invalid or expired access token');
+}
 
 /** @param initial what came with the command; `=` is an empty one */
 async function response(dialogue: Dialogue, initial: string | null, challenge: string): Promise<string> {

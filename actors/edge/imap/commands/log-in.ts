@@ -1,5 +1,5 @@
 /** The login step shared by LOGIN and AUTHENTICATE. `account/authenticate.ts` verifies the password and throttles failures. */
-import { authenticate } from '../../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../../account/authenticate.ts';
 import { capabilitiesOf } from '../capabilities.ts';
 import { type Dialogue, Refusal } from '../dialogue.ts';
 
@@ -12,12 +12,17 @@ export function requirePrivacy({ takesPasswords }: Dialogue): void {
   if (!takesPasswords) throw new Refusal('PRIVACYREQUIRED', 'Login requires TLS; send STARTTLS first');
 }
 
-/** @returns what stands behind OK */
+/** Returns the text of the OK response. */
 export async function logIn(dialogue: Dialogue, names: LoginNames): Promise<string> {
   const { core, throttle, logins } = dialogue.edge;
   const { clientAddress } = dialogue;
   const answer = await authenticate(core, { ...names, scope: 'mail', clientAddress }, throttle);
   logins.record({ clientAddress, login: names.login }, answer);
+  return concludeLogin(dialogue, answer);
+}
+
+/** Returns the text of the OK response. @throws {Refusal} unless the client is authenticated */
+export function concludeLogin(dialogue: Dialogue, answer: Authentication): string {
   if (answer.kind === 'authenticated') {
     dialogue.account = answer;
     return `[CAPABILITY ${capabilitiesOf(dialogue)}] Logged in`;

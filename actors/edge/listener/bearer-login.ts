@@ -1,0 +1,76 @@
+/**
+ * Authenticates a mail client by an access token of the OpenID Connect provider.
+ *
+ * Failures count against the client before the provider is asked, so that a client cannot flood the provider through this node.
+ * They do not count against the account: a token cannot be guessed, and an expired one is routine.
+ */
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { accountIdOfLogin, type Authentication } from '../../account/authenticate.ts';
+import type { LoginThrottle } from '../../account/login-throttle.ts';
+import { bearerCredentialId, type Credential } from '../../account/protocol.ts';
+import type { LoginLog } from './login-log.ts';
+import { type BearerResponse, parseBearer } from './sasl-bearer.ts';
+
+interface BearerEdge {
+  readonly core: CoreApi;
+  readonly throttle: LoginThrottle;
+  readonly logins: LoginLog;
+}
+
+interface BearerAttempt {
+  readonly mechanism: string;
+  /** Decoded from base64. */
+  readonly response: string;
+  readonly clientAddress: string;
+}
+
+/** Also logs a failure. @throws {OperationError} transient, if the provider or the cluster cannot be reached */
+export async function authenticateBearer(edge: BearerEdge, attempt: BearerAttempt): Promise<Authentication> {
+  const { mechanism, response, clientAddress } = attempt;
+  const bearer = parseBearer(mechanism, response);
+  const answer = await throttled(edge, bearer, clientAddress);
+  edge.logins.record({ clientAddress, login: bearer?.login ?? '' }, answer);
+  return answer;
+}
+
+async function throttled(
+  { core, throttle }: BearerEdge,
+  bearer: BearerResponse | null,
+  clientAddress: string,
+): Promise<Authentication> {
+  const attempt = await throttle.start(clientAddress, `bearer ${clientAddress} ${bearer?.login?.slice(0, 320) ?? ''}`);
+  if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
+  let found: Authentication | null;
+  try {
+    found = bearer === null ? null : await match(core, throttle, bearer);
+  } catch (error) {
+    attempt.undecided();
+    throw error;
+  }
+  if (found !== null) {
+    attempt.succeeded();
+    return found;
+  }
+  attempt.failed();
+  await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));
+  return { kind: 'refused' };
+}
+
+async function match(core: CoreApi, { clock }: LoginThrottle, bearer: BearerResponse): Promise<Authentication | null> {
+  const { accountOfBearerToken } = await import('../../oidc/bearer.ts');
+  const opened = await accountOfBearerToken(core, clock, bearer.token);
+  if (opened === null) return null;
+  const { facts, expiresMs } = opened;
+  // A client that names another account would store this account's mail under that name.
+  if (bearer.login !== null && (await accountIdOfLogin(core, bearer.login)) !== facts.accountId) return null;
+  const credential: Credential = {
+    id: bearerCredentialId,
+    kind: 'token',
+    label: 'OpenID Connect',
+    scopes: ['mail', 'submit'],
+    hash: '',
+    createdMs: clock.nowMs(),
+    expiresMs,
+  };
+  return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
+}

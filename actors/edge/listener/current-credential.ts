@@ -1,0 +1,23 @@
+/** Checks whether the credential of an open session is still valid. */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { Authentication } from '../../account/authenticate.ts';
+import { accounts, bearerCredentialId, type Credential } from '../../account/protocol.ts';
+import { bearerMechanisms } from './sasl-bearer.ts';
+
+/**
+ * Returns null when it was revoked or has expired, or when the account is disabled.
+ * @throws {OperationError} transient, if the account cannot be reached
+ */
+export async function currentCredential(
+  { core, clock }: { readonly core: CoreApi; readonly clock: Clock },
+  { facts, credential, principal }: Extract<Authentication, { readonly kind: 'authenticated' }>,
+  timeoutMs: number,
+): Promise<Credential | null> {
+  const [ref, options] = [accounts.ref(facts.accountId), { principal, timeoutMs }];
+  if (credential.id !== bearerCredentialId) {
+    return await core.query(ref, { kind: 'credential', credentialId: credential.id } as const, options);
+  }
+  if ((credential.expiresMs ?? Infinity) <= clock.nowMs() || bearerMechanisms(core).length === 0) return null;
+  return (await core.query(ref, { kind: 'facts' } as const, options)).enabled ? credential : null;
+}
