@@ -37,12 +37,15 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'openid-client': 'actors/oidc/',
   'ordered-binary': 'runtime/store/keys.ts',
   pino: 'runtime/observe/',
+  preact: 'web/',
   'prom-client': 'runtime/observe/',
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
   saxes: 'actors/reports/receive/xml-sections.ts',
   'smol-toml': 'runtime/config/',
   'smtp-server': 'actors/edge/smtp/',
   tldts: ['actors/routing/redirect.ts', 'actors/reports/domains.ts'],
+  uplot: 'web/console/chart.ts',
+  uqr: 'web/sign-in/enrolment.ts',
   ws: 'cluster/mesh/lane-socket.ts',
   // Vocabulary rather than a part that could be changed: a schema stands beside what it checks, at each way in.
   zod: [

@@ -114,9 +114,18 @@ class Gate {
   }
 }
 
-/** The code comes from the URL, so only a plain word is repeated. */
+const providerProblems = new Map([
+  ['oidcOff', 'Single sign-on is not set up for this page.'],
+  ['oidcUnavailable', 'The identity provider cannot be reached.'],
+  ['oidcNoRole', 'Your groups have no role here, or your operator is disabled.'],
+  ['oidcNoAccount', 'No mail account belongs to your user at the identity provider.'],
+]);
+
+/** Anyone can put a code into a URL, so it is never shown. */
 function providerProblem(code: string): Error {
-  const known = /^[a-zA-Z]{1,40}$/.test(code) ? code : 'unknown';
-  const text = `The sign-in through your identity provider failed (${known}).`;
-  return new ApiError({ code: known, text, fix: 'try again, or ask your administrator for access.' }, 0);
+  const text = providerProblems.get(code) ?? 'The sign-in through the identity provider failed.';
+  return new ApiError(
+    { code, text, fix: 'try again, or ask an administrator. The log of the node has the reason.' },
+    0,
+  );
 }

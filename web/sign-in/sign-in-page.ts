@@ -62,6 +62,6 @@ export function SignInPage({ realm, state, problem, update, signOut }: SignInPag
 }
 
 const lockedOutHints: Readonly<Record<Realm, ComponentChildren>> = {
-  operator: ['Locked out? Run ', h('code', null, 'ringpost sign-in link'), ' on a node.'],
+  operator: ['Locked out? Run ', h('code', null, 'ringpost sign-in-link'), ' on a node.'],
   account: 'Forgot your password? Ask your administrator.',
 };

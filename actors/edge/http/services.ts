@@ -29,6 +29,7 @@ import { mtaStsApp } from './mta-sts-app.ts';
 import { selfServiceRoutes } from './self-service/routes.ts';
 import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
+import { webApp } from './web/web-app.ts';
 import type { HttpWorkerConfig } from './worker.ts';
 
 export interface Services {
@@ -85,7 +86,7 @@ export async function makeServices(
   const auth = authApp({ ...common, throttle, logins, log, bug });
   const admin = adminApp({ commands, throttle, logins, bug });
   const selfService = selfServiceRoutes({ node: commands, throttle, logins, bug });
-  const apps: readonly Hono<any>[] = [setup, mtaSts, auth, admin, selfService, api];
+  const apps: readonly Hono<any>[] = [setup, mtaSts, auth, admin, selfService, webApp(core), api];
   return {
     alerts,
     stopAudit: startAudit(common, log),
