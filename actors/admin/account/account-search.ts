@@ -8,7 +8,7 @@ import { domainToASCII, domainToUnicode } from 'node:url';
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { holds } from '../../access/roles.ts';
-import { byAccount, seesAddress, seesDomain } from '../../access/scope.ts';
+import { byAccount, seesAddress } from '../../access/scope.ts';
 import { accounts } from '../../account/protocol.ts';
 import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
@@ -67,7 +67,6 @@ async function searchPage(context: AdminContext, args: z.output<typeof searchArg
   const { after, limit } = args;
   const { start, domainStart } = splitPrefix(args.prefix);
   const isWanted = (name: string): boolean =>
-    seesDomain(context.caller, name) &&
     (after === null || name >= after.domain) &&
     (name.startsWith(domainStart) ||
       domainToUnicode(name).startsWith(domainStart) ||

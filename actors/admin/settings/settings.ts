@@ -60,7 +60,7 @@ const settingsPatterns = adminRow({
   run: (context) => query(context, clusterSettings, { kind: 'patterns' }),
 });
 
-export const settingsHistory = adminRow({
+const settingsHistory = adminRow({
   name: 'settings-history',
   permission: 'settings.read',
   summary: 'Show the history of setting changes',

@@ -24,6 +24,17 @@ export const wordsOf = (text: string): string[] => text.split(/[\s,]+/).filter((
 
 export const orNull = (text: string): string | null => (text.trim() === '' ? null : text.trim());
 
+/** The choices of a period filter, in hours. */
+export const periods = [
+  { value: '', label: 'Any time' },
+  { value: '1', label: 'Last hour' },
+  { value: '24', label: 'Last 24 hours' },
+  { value: '168', label: 'Last 7 days' },
+];
+
+export const sinceMsOf = (hours: string): number =>
+  Number(hours) > 0 ? Math.max(0, Math.floor(Date.now() - Number(hours) * 3_600_000)) : 0;
+
 /** A small button in a table row. Its accessible name includes the row. */
 export const rowButton = (text: string, row: string, onClick: () => unknown, kind: 'normal' | 'danger' = 'normal') =>
   h(Button, { isSmall: true, kind, label: `${text} ${row}`, onClick }, text);
@@ -52,7 +63,9 @@ interface FormSpec<Name extends string, Result> {
 function fieldView({ options, isMultiple, ...field }: Field, value: string, onChange: (value: string) => void) {
   const props = { ...field, value, onChange };
   if (options === undefined) return h(field.input?.['rows'] === undefined ? TextField : TextArea, props);
-  if (isMultiple !== true) return h(SelectField, { ...props, options });
+  if (isMultiple !== true) {
+    return h(SelectField, { hint: options.find((option) => option.value === value)?.hint, ...props, options });
+  }
   const chosen = wordsOf(value);
   const boxes = options.map((option) =>
     h(CheckField, {

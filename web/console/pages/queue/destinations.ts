@@ -5,7 +5,8 @@ import { Badge, Card } from '../../../common/layout.ts';
 import { loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, call, useMay } from '../endpoints.ts';
+import { useWhoami } from '../../whoami.ts';
+import { type Answer, call } from '../endpoints.ts';
 import { muted, rowButton } from '../parts.ts';
 import { domainOf } from './queue-entries.ts';
 
@@ -18,7 +19,7 @@ interface Props {
 }
 
 export function Destinations({ version, onSelect }: Props): VNode<any> | null {
-  const may = useMay();
+  const { may, domains: own } = useWhoami();
   const paging = usePaging('');
   const load = useLoad(() => call('queue-domains', { after: paging.cursor ?? null }), [version, paging.cursor]);
   const actions = ({ domain: queue, isPaused }: Summary) => {
@@ -28,9 +29,11 @@ export function Destinations({ version, onSelect }: Props): VNode<any> | null {
       onSelect(domain);
       scrollTo(0, 0);
     };
+    // A pause holds the mail of all senders, so a domain admin can pause only its own relay domains.
+    const mayPause = may(endpoint) && (own?.includes(domain) ?? true);
     return [
       rowButton('Show', domain, show),
-      may(endpoint) && rowButton(verb, domain, () => call(endpoint, { domain }).then(load.reload)),
+      mayPause && rowButton(verb, domain, () => call(endpoint, { domain }).then(load.reload)),
     ];
   };
   const columns: readonly Column<Summary>[] = [

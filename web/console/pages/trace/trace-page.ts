@@ -10,7 +10,7 @@ import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { type Column, table } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call } from '../endpoints.ts';
-import { itemLink, muted, orNull, pathOf } from '../parts.ts';
+import { itemLink, muted, orNull, pathOf, periods, sinceMsOf } from '../parts.ts';
 import { describeEvent, replyOf, textOf } from './event-words.ts';
 import { Timelines } from './timeline.ts';
 
@@ -24,12 +24,6 @@ interface Search {
 }
 
 const hitsMax = 100;
-const periods = [
-  { value: '1', label: 'Last hour' },
-  { value: '24', label: 'Last 24 hours' },
-  { value: '168', label: 'Last 7 days' },
-  { value: '', label: 'Any time' },
-];
 
 export function TracePage({ rest: [id = ''] }: PageProps): VNode<any> {
   const { href, searchParams } = useLocation();
@@ -110,7 +104,7 @@ const columns: readonly Column<Hit>[] = [
 ];
 
 function Results({ search: { from, to, hours } }: { readonly search: Search }): VNode<any> {
-  const sinceMs = Number(hours) > 0 ? Date.now() - Number(hours) * 3_600_000 : 0;
+  const sinceMs = sinceMsOf(hours);
   const load = useLoad(() => call('trace-search', { from: orNull(from), to: orNull(to), sinceMs, limit: hitsMax }), []);
   const isFiltered = from + to + hours !== '';
   const empty = isFiltered

@@ -1,0 +1,83 @@
+/** The DNS records that a domain needs. They appear at once, and their state follows when the node has looked them up. */
+import { h, type VNode } from 'preact';
+import { Button, Copyable } from '../../../common/button.ts';
+import { capitalized, formatCount } from '../../../common/format.ts';
+import { Badge, Card } from '../../../common/layout.ts';
+import { ErrorNotice, loaded, Notice } from '../../../common/states.ts';
+import { useLoad } from '../../../common/use-load.ts';
+import { type Answer, call } from '../endpoints.ts';
+
+type Checked = Answer<'dns-check'>['records'][number];
+type Shown = Answer<'dns-records'>['records'][number] & Partial<Checked>;
+
+const recheckMs = 30_000;
+
+const states = {
+  published: { tone: 'good', text: 'Published' },
+  missing: { tone: 'bad', text: 'Missing' },
+  differs: { tone: 'bad', text: 'Differs' },
+  unknown: { tone: 'warning', text: 'Unknown' },
+} as const;
+
+function recordView({ type, name, value, why, isNeeded, state, found = [], cure }: Shown): VNode<any> {
+  const { tone, text } = state === undefined ? ({ tone: 'neutral', text: 'Not checked' } as const) : states[state];
+  // For a missing record the fix only repeats the record.
+  const fix = state === 'differs' || state === 'unknown' || type === 'PTR' ? cure : null;
+  return h(
+    'li',
+    null,
+    h(
+      'div',
+      { class: 'row spread' },
+      h('span', null, h('strong', null, type), ' ', h('code', null, name)),
+      h(
+        'span',
+        { class: 'row' },
+        !isNeeded && h('small', { class: 'muted' }, 'Optional'),
+        h(Badge, { tone: !isNeeded && tone === 'bad' ? 'neutral' : tone }, text),
+      ),
+    ),
+    h('small', { class: 'muted' }, capitalized(why)),
+    value !== null && h(Copyable, { text: value, label: `the ${type} record of ${name}` }),
+    found.length > 0 &&
+      (state !== 'published' || value === null) &&
+      h('small', null, 'Found: ', h('code', null, found.join(', '))),
+    fix != null && h('small', { class: 'wraps' }, capitalized(fix)),
+  );
+}
+
+function verdictOf({ isComplete, records }: Answer<'dns-check'>): VNode<any> {
+  if (isComplete) return h(Notice, { tone: 'good' }, 'All required records are published.');
+  const open = records.filter(({ isNeeded, state }) => isNeeded && state !== 'published').length;
+  const text = `${formatCount(open, 'required record is', 'required records are')} not confirmed yet. This page checks again every ${recheckMs / 1000} seconds.`;
+  return h(Notice, { tone: 'warning' }, text);
+}
+
+export function DnsRecords({ domain }: { readonly domain: string }): VNode<any> {
+  const planned = useLoad(() => call('dns-records', { domain }), []);
+  const check = useLoad(() => call('dns-check', { domain }), [], { everyMs: recheckMs });
+  const actions = h(Button, { isSmall: true, onClick: check.reload }, check.isLoading ? 'Checking…' : 'Check again');
+  return h(
+    Card,
+    { title: 'DNS records', description: 'Publish these at the DNS provider of the domain.', actions },
+    h(ErrorNotice, { error: check.error }),
+    check.value && verdictOf(check.value),
+    loaded(planned, (unchecked) => {
+      const { notes } = check.value ?? unchecked;
+      const records: readonly Shown[] = check.value?.records ?? unchecked.records;
+      const required = records.filter(({ isNeeded }) => isNeeded);
+      const optional = records.filter(({ isNeeded }) => !isNeeded);
+      return [
+        notes.map((note) => h(Notice, null, `${capitalized(note)}.`)),
+        h('ul', { class: 'records', 'aria-label': 'Required records' }, required.map(recordView)),
+        optional.length > 0 &&
+          h(
+            'details',
+            null,
+            h('summary', null, formatCount(optional.length, 'optional record')),
+            h('ul', { class: 'records' }, optional.map(recordView)),
+          ),
+      ];
+    }),
+  );
+}

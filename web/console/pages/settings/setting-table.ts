@@ -1,0 +1,69 @@
+/** A table of settings with their help texts, and the dialog that changes one. The backup page uses it too. */
+import { type ComponentChildren, h } from 'preact';
+import { Badge } from '../../../common/layout.ts';
+import { type Column, table } from '../../../common/table.ts';
+import { toast } from '../../../common/toast.ts';
+import { type Answer, call } from '../endpoints.ts';
+import { askForm, muted, rowButton, twoLines } from '../parts.ts';
+
+export type Setting = Answer<'settings-describe'>['settings'][number];
+
+async function editSetting({ key, text, does, allowed, defaultText, isSecret }: Setting): Promise<void> {
+  const byDefault = defaultText === null || isSecret ? '' : ` The default is ${defaultText || 'none'}.`;
+  const input = isSecret
+    ? { type: 'password', autocomplete: 'new-password', required: true }
+    : { autocapitalize: 'off', autocomplete: 'off' };
+  const saved = await askForm({
+    title: key,
+    text: does,
+    submitLabel: 'Save',
+    fields: {
+      value: {
+        label: isSecret ? 'New value' : 'Value',
+        value: isSecret ? '' : text,
+        hint: `Use ${allowed}.${byDefault}`,
+        input,
+      },
+    },
+    submit: ({ value }) => call('settings-set', { key, value }),
+  });
+  if (saved !== null) toast(saved.changed ? `Changed ${key} on all nodes.` : `${key} already had that value.`);
+}
+
+function resetSetting({ key, defaultText }: Setting): Promise<unknown> {
+  return askForm({
+    title: `Reset ${key}?`,
+    text:
+      defaultText === null
+        ? 'The general setting applies to this domain again.'
+        : `The value returns to its default, ${defaultText || 'none'}.`,
+    submitLabel: 'Reset setting',
+    fields: {},
+    submit: () => call('settings-set', { key, value: null }),
+  });
+}
+
+function valueCell({ text, isSecret, isDefault }: Setting): ComponentChildren {
+  const value = text === '' ? muted('None') : isSecret ? muted('Hidden') : h('code', null, text);
+  return [value, ' ', !isDefault && h(Badge, { tone: 'info' }, 'Changed')];
+}
+
+/** @param onChange null for an operator who may only read */
+export function settingTable(
+  label: string,
+  rows: readonly Setting[],
+  onChange: (() => void) | null,
+): ComponentChildren {
+  const columns: Column<Setting>[] = [
+    { title: 'Setting', cell: ({ key, does }) => twoLines(h('strong', null, key), does) },
+    { title: 'Value', cell: valueCell },
+  ];
+  if (onChange !== null) {
+    const cell = (setting: Setting) => [
+      !setting.isDefault && rowButton('Reset', setting.key, () => resetSetting(setting).then(onChange)),
+      rowButton('Edit', setting.key, () => editSetting(setting).then(onChange)),
+    ];
+    columns.push({ title: 'Actions', kind: 'actions', cell });
+  }
+  return h('div', { class: 'settings' }, table({ label, columns, rows, keyOf: ({ key }) => key, empty: null }));
+}
