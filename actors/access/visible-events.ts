@@ -12,8 +12,8 @@ import { domainOfAddress } from './scope.ts';
 type Fields = Readonly<Record<string, unknown>>;
 type TraceEvent = MessageTrace['events'][number];
 
-/** The fields by which a log line can belong to a domain. `user` is that of a failed login. */
-export const ownerFields = ['from', 'to', 'account', 'user'];
+/** The fields by which a log line can belong to a domain. */
+export const ownerFields = ['from', 'to', 'account'];
 
 const standardFolders: ReadonlySet<unknown> = new Set(['INBOX', 'Junk', 'Sent', 'Drafts', 'Trash', 'Archive']);
 /** An address of one domain can lead to a mailbox of another, and these fields describe the mailbox. */
@@ -64,7 +64,7 @@ export class EventView {
 
   #ownsLine({ from, to, event, ...rest }: Fields): boolean {
     if (!this.domains.isLimited) return true;
-    if (event === undefined) return this.domains.ownsAddress(rest['account'] ?? rest['user']);
+    if (event === undefined) return this.domains.ownsAddress(rest['account']);
     if (typeof to === 'string' && to !== '') return this.domains.ownsDelivery(from, domainOfAddress(to));
     return this.domains.ownsAddress(from) && rest['mailboxId'] === undefined;
   }

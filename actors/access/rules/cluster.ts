@@ -1,5 +1,4 @@
 /** The endpoints that concern the whole cluster, and are closed to a caller that is limited to domains. */
-import { settingOf } from '../../settings/lookup.ts';
 import { clusterWide } from '../access.ts';
 import { rule, type Rules } from './rules.ts';
 
@@ -18,7 +17,7 @@ const recovery = ['cluster-promote', 'authority-change'];
 const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
 
 /** These settings decide who is signed in, so changing them makes one any operator. */
-const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./.test(settingOf(key).key);
+const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./i.test(key.trim());
 
 export const clusterRules: Rules = {
   ...rule([monitoring, settings, doctor, certificates, deadLetters, store].flat(), clusterWide),

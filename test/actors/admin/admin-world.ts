@@ -13,6 +13,7 @@ import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { kinds } from '../../../actors/kinds.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
+import type { EventListener } from '../../../runtime/actor/watchers.ts';
 import { type Clock, systemClock } from '../../../runtime/base/clock.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
@@ -75,14 +76,16 @@ function pairOf({ privateKey, publicKey }: KeyPairKeyObjectResult): KeyPair {
 export interface AdminWorldOptions {
   readonly dnsServers?: readonly string[];
   readonly isOpenToMail?: boolean;
+  /** Receives the events of each committed turn, as the log thread does. */
+  readonly onEvents?: EventListener;
 }
 
 export async function adminWorld(
   inspections: Readonly<Record<string, Inspection>> = {},
-  { dnsServers = [], isOpenToMail = true }: AdminWorldOptions = {},
+  { dnsServers = [], isOpenToMail = true, onEvents }: AdminWorldOptions = {},
 ): Promise<AdminWorld> {
   const directory = await mkdtemp(join(tmpdir(), 'ringpost-admin-'));
-  const { api: core, close } = await realCore(directory, inspections);
+  const { api: core, close } = await realCore(directory, inspections, onEvents);
   let asksLeft = Number.POSITIVE_INFINITY;
   const failing = new Proxy(core, {
     get(target, name) {
@@ -195,7 +198,11 @@ interface OpenedCore {
   close(): Promise<void>;
 }
 
-async function realCore(directory: string, inspections: Readonly<Record<string, Inspection>>): Promise<OpenedCore> {
+async function realCore(
+  directory: string,
+  inspections: Readonly<Record<string, Inspection>>,
+  onEvents?: EventListener,
+): Promise<OpenedCore> {
   const fatal = (error: unknown): never => {
     throw error;
   };
@@ -218,6 +225,7 @@ async function realCore(directory: string, inspections: Readonly<Record<string, 
     fatal,
   });
   const { store, engine } = core;
+  if (onEvents !== undefined) engine.watchEvents(onEvents);
   const { shardCount } = core.directory.header;
   const known: Readonly<Record<string, Inspection>> = {
     actors: (argument) =>

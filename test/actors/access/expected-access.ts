@@ -1,0 +1,50 @@
+/**
+ * Which built-in roles may use each admin endpoint with at least some arguments.
+ *
+ * It is written from the description of the roles in docs/roles.md, and must not be derived from permissions or declarations.
+ * A new endpoint fails the test until it is listed here.
+ */
+
+const groups: readonly (readonly [roles: string, endpoints: string])[] = [
+  ['admin support observer domain-admin none', 'whoami own-password-set'],
+  [
+    'admin support observer domain-admin',
+    `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
+     account-list account-search account-show account-send-as account-limit address-list token-list app-password-list
+     queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
+  ],
+  ['admin support domain-admin', 'account-passwd queue-control queue-change queue-pause queue-resume'],
+  ['admin support observer', 'status stats top alerts-list doctor-process'],
+  ['admin observer domain-admin', 'audit'],
+  [
+    'admin domain-admin',
+    `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
+     account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota
+     address-add address-remove token-revoke app-password-revoke`,
+  ],
+  [
+    'admin observer',
+    `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-filters
+     certificate-list spam-status dead-letters-list store-compact-state backup-status cluster-report cluster-status drain-status
+     operator-list operator-token-list role-list permission-list`,
+  ],
+  [
+    'admin',
+    `alerts-silence alerts-test log-shipping-test settings-set setup-settings setup-account certificate-renew reports-import
+     account-switch token-create app-password-create send
+     sieve-put sieve-get sieve-list sieve-activate sieve-remove sieve-test
+     mailbox-summary mailbox-list mailbox-message mailbox-raw mailbox-import mailbox-import-folders mailbox-export mailbox-owner
+     mailbox-sync-state mailbox-sync-link mailbox-sync-origins mailbox-sync-digests mailbox-sync-append mailbox-sync-update
+     mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
+     mailbox-kept mailbox-identities mailbox-undelete mailbox-purge-deleted
+     spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
+     backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
+     backup-record backup-record-verify
+     join-token-create member-order node-drain replica-rebuild cluster-promote authority-change
+     operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove`,
+  ],
+];
+
+export const expectedRoles: ReadonlyMap<string, readonly string[]> = new Map(
+  groups.flatMap(([roles, endpoints]) => endpoints.split(/\s+/).map((name) => [name, roles.split(' ')] as const)),
+);
