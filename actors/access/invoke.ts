@@ -70,5 +70,3 @@ async function invokeRemotely(row: AdminRow, context: AdminContext, act: Audited
 function principalOf({ kind, name }: Caller): Principal {
   return { kind: kind === 'account' ? 'account' : 'operator', id: name };
 }
-
-export { mayCall } from './authorise.ts';

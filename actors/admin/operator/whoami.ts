@@ -19,7 +19,7 @@ export const whoami = adminRow({
   access: { scope: 'filtered', isUnmasked: true },
   async run({ caller, hostname, rows = [] }): Promise<Identity> {
     // Imported here, because the command line loads this file too and does not need the access rules.
-    const { mayCall } = await import('../../access/invoke.ts');
+    const { mayCall } = await import('../../access/authorise.ts');
     const endpoints = rows.filter((row) => mayCall(row, caller)).map(({ name }) => name);
     return { ...caller, hostname, endpoints };
   },

@@ -116,6 +116,7 @@ void describe('content and notices', () => {
       [domainAdmin, 'account-import', (own) => ({ accounts: [{ address: own.replace('@', '+bank@') }] }), /\+bank@/],
       [domainAdmin, 'address-remove', (own) => ({ address: `alias-${own}` }), /remove the address/],
       [domainAdmin, 'domain-set', () => ({ domain: 'a.example', policy: { catchAll: 'ann@a.example' } }), /catch-all/],
+      [operator('support'), 'account-second-factor-reset', (address) => ({ address }), /second factors/],
       [admin, 'token-create', (address) => ({ address, scope: 'mail', label: '', expiresInMs: null }), /token/],
       [admin, 'app-password-create', (address) => ({ address, label: 'x' }), /app password/],
       [admin, 'sieve-put', (address) => ({ address, name: 'x', source: 'discard;', activates: true }), /filters/],

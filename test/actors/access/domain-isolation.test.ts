@@ -38,6 +38,7 @@ function namedRequests(domain: string, address: string): Request[] {
     'domain-remove',
   ];
   const ofAccount = ['account-show', 'account-limit', 'account-vacation', 'token-list', 'app-password-list'];
+  const ofSignIn = ['account-session-list', 'account-second-factor-show', 'account-second-factor-reset'];
   return [
     ...ofDomain.map((name): Request => [name, { domain }]),
     ...['dkim-activate', 'dkim-retire', 'dkim-remove'].map((name): Request => [name, { domain, selector }]),
@@ -47,8 +48,10 @@ function namedRequests(domain: string, address: string): Request[] {
     ['domain-recipients-change', { domain, add: [], remove: [] }],
     ['reports-list', { ...reportPage, domain, type: null }],
     ['reports-summary', { ...reportPage, domain }],
-    ...ofAccount.map((name): Request => [name, { address }]),
-    ...['token-revoke', 'app-password-revoke'].map((name): Request => [name, { address, id: 'none' }]),
+    ...[...ofAccount, ...ofSignIn].map((name): Request => [name, { address }]),
+    ...['token-revoke', 'account-session-revoke', 'app-password-revoke'].map(
+      (name): Request => [name, { address, id: 'none' }],
+    ),
     ['account-passwd', { address, password: null }],
     ['account-enable', { address, enabled: true }],
     ['account-set', { address, savesSent: true }],

@@ -11,9 +11,14 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
      account-list account-search account-show account-send-as account-limit address-list token-list app-password-list
+     account-session-list account-second-factor-show
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
-  ['admin support domain-admin', 'account-passwd queue-control queue-change queue-pause queue-resume'],
+  [
+    'admin support domain-admin',
+    `account-passwd account-session-revoke account-second-factor-reset
+     queue-control queue-change queue-pause queue-resume`,
+  ],
   ['admin support observer', 'status stats top alerts-list doctor-process'],
   ['admin observer domain-admin', 'audit'],
   [
@@ -26,7 +31,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin observer',
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-filters
      certificate-list spam-status dead-letters-list store-compact-state backup-status cluster-report cluster-status drain-status
-     operator-list operator-token-list role-list permission-list`,
+     operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,
   ],
   [
     'admin',
@@ -41,8 +46,10 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-record backup-record-verify
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change
-     operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove`,
+     operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove
+     operator-session-revoke operator-second-factor-reset`,
   ],
+  ['socket', 'sign-in-link'],
 ];
 
 export const expectedRoles: ReadonlyMap<string, readonly string[]> = new Map(
