@@ -5,7 +5,7 @@ import { combineFlags, normaliseFlags } from './flag-names.ts';
 import { isTeachingItem, type MayTeach, meaningOfAnswer, teach } from './lessons.ts';
 import { changeFlags } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
-import type { MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
+import { allRights, type MailboxAnswers, type MailboxCommand, mayChangeFlag, permittedFlags, type Uid } from './protocol.ts';
 import { type MessageRow, messageKey } from './rows.ts';
 
 /** UIDs that are not there are passed over (RFC 9051 §6.4.9), and a message that has the flags already is not changed. */
@@ -13,10 +13,10 @@ export function setFlags(
   turn: Turn,
   command: MailboxCommand & { readonly kind: 'setFlags' } & MayTeach,
 ): MailboxAnswers['setFlags'] | Continue<MailboxCommand> {
-  const { folderId, mode, unchangedSince } = command;
+  const { folderId, mode, unchangedSince, rights = allRights } = command;
   const box = openMailbox(turn);
   const folder = box.folder(folderId);
-  const given = normaliseFlags(command.flags);
+  const given = normaliseFlags(permittedFlags(rights, command.flags));
   const progress = command.progress ?? { at: 0, changed: [], modified: [] };
   const uids = command.progress === undefined ? distinct(command.uids) : command.uids;
   const answered: BodyRef[] = [];
@@ -28,7 +28,9 @@ export function setFlags(
       progress.modified.push(uid);
       return 0;
     }
-    const flags = combineFlags(message.flags, mode, given);
+    const isPartial = mode === 'replace' && rights !== allRights;
+    const wanted = isPartial ? [...given, ...message.flags.filter((flag) => !mayChangeFlag(rights, flag))] : given;
+    const flags = combineFlags(message.flags, mode, wanted);
     if (flags === null) return 0;
     changeFlags(box, folder, uid, message, flags);
     progress.changed.push(uid);

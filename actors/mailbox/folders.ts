@@ -21,6 +21,7 @@ import {
   tooManyFolders,
 } from './refusals.ts';
 import { adoptRetention, keepMessage } from './retention.ts';
+import { forgetRights, inheritRights } from './rights.ts';
 import { folderNameKey, inboxId, type MessageRow, rootId, sweepKey, type SweepRow } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
@@ -65,6 +66,7 @@ export function folderNamed(box: OpenMailbox, name: string): OpenFolder {
 export function newFolder(box: OpenMailbox, parentId: FolderId, name: string, specialUse: string | null): OpenFolder {
   const { turn, head } = box;
   if (head.folders >= foldersMax) throw tooManyFolders();
+  inheritRights(turn, parentId, head.nextFolderId);
   head.folders++;
   const id = head.nextFolderId++;
   turn.put(folderNameKey(parentId, foldName(name)), id);
@@ -113,6 +115,7 @@ export function deleteFolder(turn: Turn, { folderId, keepMs = 0 }: Command<'dele
   // RFC 9051 §6.3.5 leaves the choice; without them the names below would hang in the air.
   if (turn.range({ prefix: ['fn', folderId], limit: 1 }).length > 0) throw folderHasChildren();
   turn.delete(folderNameKey(folder.row.parentId, foldName(folder.row.name)));
+  forgetRights(turn, folderId);
   if (folder.row.messages === 0) {
     box.dropFolder(folder);
   } else {

@@ -9,6 +9,7 @@ import { type CommandTable, runCommand } from '../command-table.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
 import { identities, keptMessages, restore, restoreFolder, undelete } from './bring-back.ts';
+import { copyIn } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
 import { feed, vanished } from './feed-columns.ts';
@@ -34,6 +35,8 @@ import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota
 import { folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
+import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
+import { linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
 import { subscribe, subscriptions } from './subscriptions.ts';
 import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
 import { transfer } from './transfer.ts';
@@ -73,6 +76,12 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   removeScript,
   renameScript,
   setVacation,
+  setRights,
+  revokeRights,
+  linkShare,
+  unlinkShare,
+  subscribeShared,
+  copyIn,
 };
 
 const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
@@ -95,6 +104,11 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   script,
   filter,
   filterMarks,
+  listing,
+  grants,
+  sharedFolders,
+  folderAccess,
+  folderRights,
 };
 
 const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([

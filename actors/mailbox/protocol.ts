@@ -3,9 +3,24 @@ import { type BodyRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { HeaderFacts, IncomingMessage, Recipient } from '../mail/message.ts';
 import type { PackedStructure } from '../mail/mime/packed.ts';
 import type { FilterAnswers, FilterCommand, FilterQuery } from './filter-protocol.ts';
+import type { Rights, RightsAnswers, RightsCommand, RightsQuery } from './rights-protocol.ts';
 import type { SyncAnswers, SyncCommand, SyncQuery } from './sync-protocol.ts';
 
 export { type FilterChange, type ScriptEntry, scriptLimits, type VacationNotice } from './filter-protocol.ts';
+export {
+  allRights,
+  entireMailbox,
+  type FolderAccess,
+  type Grant,
+  hasAnyRight,
+  mayChangeFlag,
+  permittedFlags,
+  type Rights,
+  type RightsChange,
+  rightsIn,
+  rightsOn,
+  type ShareLink,
+} from './rights-protocol.ts';
 export {
   digestOfBody,
   type Origin,
@@ -148,6 +163,7 @@ export interface MessageIdentity extends Pick<Message, 'folderId' | 'uid' | 'mod
 export type MailboxCommand =
   | SyncCommand
   | FilterCommand
+  | RightsCommand
   /** `quotaBytes` 0: no limit. Who asks takes it from the setting `mailbox.quotaBytes` where nobody said otherwise. */
   | {
       readonly kind: 'create';
@@ -184,6 +200,8 @@ export type MailboxCommand =
       readonly flags: readonly string[];
       /** RFC 7162 UNCHANGEDSINCE; null for always. */
       readonly unchangedSince: ModSeq | null;
+      /** Set for another account than the owner. Flags that these rights do not cover stay as they are. */
+      readonly rights?: Rights;
       readonly progress?: Progress & { readonly changed: Uid[]; readonly modified: Uid[] };
     }
   | {
@@ -191,6 +209,8 @@ export type MailboxCommand =
       readonly folderId: FolderId;
       readonly uids: readonly Uid[];
       readonly toFolderId: FolderId;
+      /** Set for another account than the owner: its rights on the target. Flags that they do not cover are dropped. */
+      readonly rights?: Rights;
       readonly progress?: Progress & { readonly pairs: (readonly [Uid, Uid])[] };
     }
   /** `uids` null: all messages that have \Deleted. */
@@ -245,6 +265,7 @@ interface Progress {
 export type MailboxQuery =
   | SyncQuery
   | FilterQuery
+  | RightsQuery
   | { readonly kind: 'summary'; readonly withAddresses?: true }
   | { readonly kind: 'folders' }
   /** Messages of a folder in UID order, behind `afterUid`; however large their rows are: `messagesBehind` asks better. */
@@ -292,7 +313,7 @@ export interface Uids {
   readonly uidValidity: number;
 }
 
-export interface MailboxAnswers extends SyncAnswers, FilterAnswers {
+export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswers {
   create: { readonly created: boolean };
   /** `mailId` of the first delivery when this is a resend of it. */
   deliver: { readonly uid: Uid; readonly folderId: FolderId; readonly mailId: string; readonly resend: boolean };

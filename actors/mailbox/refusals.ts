@@ -81,3 +81,27 @@ export const tooManyAddresses = (): OperationError =>
     problem: 'Too many addresses point to this mailbox.',
     fix: 'add an alias that points to one of its existing addresses.',
   });
+
+export const ownerRights = (): OperationError =>
+  refused('ownerRights', {
+    problem: 'The owner of a mailbox always has all rights on it.',
+    fix: 'name another account.',
+  });
+
+export const tooManyGrantees = (max: number): OperationError =>
+  refused('tooManyGrantees', {
+    problem: `At most ${max} accounts can have rights on one mailbox.`,
+    fix: 'revoke the rights of another account first.',
+  });
+
+export const tooManyFolderRights = (max: number): OperationError =>
+  refused('tooManyFolderRights', {
+    problem: `An account can have separate rights on at most ${max} folders of one mailbox.`,
+    fix: 'grant rights on the entire mailbox instead, or remove the rights on other folders.',
+  });
+
+export const tooManyShares = (max: number): OperationError =>
+  refused('tooManyShares', {
+    problem: `An account can have rights on at most ${max} mailboxes.`,
+    fix: 'revoke its rights on another mailbox first.',
+  });

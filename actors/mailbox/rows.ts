@@ -9,7 +9,7 @@ import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import type { HeaderFacts } from '../mail/message.ts';
 import type { PackedStructure } from '../mail/mime/packed.ts';
-import type { FolderId, KeptId, Message, ModSeq, OriginId, Uid } from './protocol.ts';
+import type { FolderId, Grant, KeptId, Message, ModSeq, OriginId, ShareLink, Uid } from './protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -51,6 +51,10 @@ export const adoptedKey = (uidValidity: number, nameDigest: string): Key => ['v'
 export const linkKey = (link: string): Key => ['sl', link];
 /** A message of another server -> where it was stored. */
 export const originKey = (link: string, id: OriginId): Key => ['so', link, ...id];
+/** The rights of another account on this mailbox. */
+export const grantKey = (accountId: string): Key => ['acl', accountId];
+/** Another mailbox on which the owner of this one may have rights. */
+export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
 
 export const bodyTag = (folderId: FolderId, uid: Uid): string => `${folderId}:${uid}`;
 export const keptTag = ([, folderId, uid]: KeptId): string => `kept ${folderId}:${uid}`;
@@ -90,6 +94,8 @@ export interface HeadRow {
   readonly hasAdoptedUids?: boolean;
   /** The sum of the UID gaps of all restores and quorum recoveries. A lost folder may have used that many UIDs. */
   readonly skippedUids?: number;
+  /** Counts the changes of rights, so that each one is published as a change of the head. */
+  readonly rightsChanges?: number;
 }
 
 export interface FolderRow {
@@ -145,6 +151,8 @@ export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: str
 export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
 export type ThreadRow = readonly [threadId: string, messages: number];
 export type SubscriptionRow = readonly [name: string, isSubscribed: boolean];
+export type GrantRow = Omit<Grant, 'accountId'>;
+export type ShareRow = Omit<ShareLink, 'mailboxId'>;
 export type LinkRow = readonly [folderId: FolderId, isSubscribed: boolean];
 export type OriginRow = readonly [
   folderId: FolderId,

@@ -7,7 +7,7 @@
 import type { Turn, View } from '../../runtime/actor/actor.ts';
 import { findFolder, foldName, parseFolderName } from './folder-names.ts';
 import { openMailbox } from './open-mailbox.ts';
-import type { MailboxCommand } from './protocol.ts';
+import type { Folder, MailboxCommand } from './protocol.ts';
 import { folders } from './queries.ts';
 import { badFolderName, noSuchFolder, tooManySubscriptions } from './refusals.ts';
 import { inboxId, type SubscriptionRow, subscriptionKey } from './rows.ts';
@@ -46,9 +46,12 @@ export function chosenSubscription(view: View, name: string): boolean | null {
   return view.get<SubscriptionRow>(subscriptionKey(folded))?.[1] ?? null;
 }
 
-export function subscriptions(view: View): readonly string[] {
+export const subscriptions = (view: View): readonly string[] => subscriptionsAmong(view, folders(view));
+
+/** @param all the folders of the mailbox */
+export function subscriptionsAmong(view: View, all: readonly Folder[]): readonly string[] {
   const names = new Map<string, string>();
-  for (const { folderId, name, specialUse } of folders(view)) {
+  for (const { folderId, name, specialUse } of all) {
     if (folderId === inboxId || specialUse !== null) names.set(foldName(name), name);
   }
   for (const { key, value } of view.range<SubscriptionRow>({ prefix: ['s'], limit: subscriptionsMax })) {

@@ -9,7 +9,7 @@ import { knownTransfer, rememberTransfer } from './fingerprints.ts';
 import { isTeachingItem, type MayTeach, meaningOfTransfer, teach } from './lessons.ts';
 import { addMessage, removeMessage } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
-import type { MailboxCommand, Uid, Uids } from './protocol.ts';
+import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
 import { checkRoom } from './quota.ts';
 import { type MessageRow, messageKey, sizeOf } from './rows.ts';
 
@@ -38,7 +38,8 @@ export function transfer(
     if (message === undefined) return 0;
     if (command.kind === 'copy') checkRoom(box.head, sizeOf(message));
     else removeMessage(box, from, uid, message);
-    pairs.push([uid, addMessage(box, to, message)]);
+    const flags = permittedFlags(command.rights ?? allRights, message.flags);
+    pairs.push([uid, addMessage(box, to, { ...message, flags })]);
     if (isTeachingItem(item, uids.length)) taught.push(message.body);
     return rowBytes(message);
   });

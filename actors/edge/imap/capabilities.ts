@@ -9,7 +9,7 @@ const afterLogin = [
   ...['LIST-EXTENDED', 'LIST-STATUS', 'STATUS=SIZE', 'ESEARCH', 'SEARCHRES', 'CONDSTORE', 'QRESYNC', 'BINARY'],
   ...['MULTIAPPEND', 'OBJECTID', 'UTF8=ACCEPT', 'QUOTA', 'QUOTA=RES-STORAGE'],
   ...['SORT', 'SORT=DISPLAY', 'ESORT', 'THREAD=REFERENCES', 'THREAD=REFS', 'THREAD=ORDEREDSUBJECT', 'WITHIN'],
-  'PREVIEW',
+  ...['PREVIEW', 'ACL', 'RIGHTS=texk'],
 ];
 
 export function capabilitiesOf(dialogue: Dialogue): string {

@@ -1,5 +1,6 @@
 /** Every IMAP command: to add one, add a row and a file. */
 import type { Command } from './dialogue.ts';
+import { deleteAcl, getAcl, listRights, myRights, setAcl } from './commands/acl.ts';
 import { append } from './commands/append.ts';
 import { authenticate } from './commands/authenticate.ts';
 import { capability } from './commands/capability.ts';
@@ -53,6 +54,11 @@ export const commands: ReadonlyMap<string, Command> = new Map([
   ['GETQUOTA', getQuota],
   ['GETQUOTAROOT', getQuotaRoot],
   ['SETQUOTA', setQuota],
+  ['SETACL', setAcl],
+  ['DELETEACL', deleteAcl],
+  ['GETACL', getAcl],
+  ['LISTRIGHTS', listRights],
+  ['MYRIGHTS', myRights],
   ['COMPRESS', compress],
 
   ['CHECK', check],

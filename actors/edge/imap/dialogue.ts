@@ -6,6 +6,7 @@ import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../account/authenticate.ts';
 import type { LoginThrottle } from '../../account/login-throttle.ts';
+import type { Rights } from '../../mailbox/protocol.ts';
 import type { LoginLog } from '../listener/login-log.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
@@ -50,8 +51,11 @@ export interface Selection {
   readonly folder: SelectedFolder;
   readonly flags: FlagResponses;
   readonly name: string;
-  /** By EXAMINE. */
+  /** Opened by EXAMINE, or without any right to change the folder. */
   readonly isReadOnly: boolean;
+  rights: Rights;
+  /** When `rights` was last read, on the monotonic clock. Null in the user's own mailbox, where it never changes. */
+  rightsReadMs: number | null;
   /** `$`: UIDs of the last SEARCH that saved some (RFC 5182). */
   saved: readonly NumberRange[];
   /** The count in the last RECENT response. */

@@ -2,6 +2,7 @@
  * Formats the flags of messages for one session, and announces each keyword in `* FLAGS` before the client sees it on a message
  * (RFC 9051 §7.3.5).
  */
+import { permittedFlags, type Rights } from '../../mailbox/protocol.ts';
 import type { SelectedFolder } from './mirror/selected-folder.ts';
 import { formatFlags } from './syntax/response.ts';
 
@@ -11,17 +12,24 @@ const keywordsMax = 1_000;
 
 export class FlagResponses {
   readonly #folder: SelectedFolder;
-  readonly #isReadOnly: boolean;
+  #rights: Rights;
   /** By lower-case name. */
   readonly #keywords = new Map<string, string>();
   /** Most messages share a few flag lists. */
   readonly #texts = new WeakMap<readonly string[], string>();
   #isAnnounced = false;
 
-  constructor(folder: SelectedFolder, isReadOnly: boolean) {
+  /** @param rights decide which flags are permanent; empty for a read-only folder */
+  constructor(folder: SelectedFolder, rights: Rights) {
     this.#folder = folder;
-    this.#isReadOnly = isReadOnly;
+    this.#rights = rights;
     for (const flags of folder.flagLists()) this.#format(flags);
+  }
+
+  /** A change of the rights is announced with the next response. */
+  permit(rights: Rights): void {
+    if (rights !== this.#rights) this.#isAnnounced = false;
+    this.#rights = rights;
   }
 
   /** `FLAGS (\Seen Work)`. Send `takeAnnouncement()` before the response that contains it. */
@@ -36,7 +44,7 @@ export class FlagResponses {
     if (this.#isAnnounced) return '';
     this.#isAnnounced = true;
     const flags = [...systemFlags, ...this.#keywords.values()];
-    const permanent = this.#isReadOnly ? [] : [...flags, '\\*'];
+    const permanent = permittedFlags(this.#rights, [...flags, '\\*']);
     return `* FLAGS ${formatFlags(flags)}\r\n* OK [PERMANENTFLAGS ${formatFlags(permanent)}] Flags permitted\r\n`;
   }
 

@@ -1,32 +1,81 @@
-/** Resolves a folder name from a client to the folder. */
-import { type Folder, mailboxes } from '../../mailbox/protocol.ts';
+/** Resolves a folder name from a client to a folder of the user's own or of another mailbox, and checks the rights on it. */
+import {
+  allRights,
+  type Folder,
+  type FolderId,
+  hasAnyRight,
+  mailboxes,
+  type Rights,
+} from '../../mailbox/protocol.ts';
 import { type Dialogue, Refusal, requireAccount } from './dialogue.ts';
+import { accessTo, parseSharedName, type SharedName } from './sharing/namespace.ts';
 
-/** INBOX first, the others by name. */
-export function foldersOf(dialogue: Dialogue): Promise<readonly Folder[]> {
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
-  return dialogue.edge.core.query(ref, { kind: 'folders' }, dialogue.options);
+/** A folder, with the user's rights on it. */
+export interface FoundFolder extends Folder {
+  readonly mailboxId: string;
+  readonly rights: Rights;
+}
+
+type MissingCode = 'NONEXISTENT' | 'TRYCREATE';
+
+export const ownMailboxId = (dialogue: Dialogue): string => requireAccount(dialogue).facts.mailboxId;
+
+export const missingFolder = (code: MissingCode = 'NONEXISTENT'): Refusal => new Refusal(code, 'Folder does not exist');
+
+export const lacksRight = (right: string): Refusal =>
+  new Refusal('NOPERM', `You lack the right "${right}" on this folder; ask its owner or an operator`);
+
+/** Returns null for a name in the user's own mailbox. Costs no query unless the name looks shared. */
+export async function sharedNameOf(dialogue: Dialogue, name: string): Promise<SharedName | null> {
+  const shared = parseSharedName(name);
+  return shared === null || (await ownFolder(dialogue, shared.root)) !== null ? null : shared;
 }
 
 /**
- * @param code TRYCREATE where the client may make it and try again (RFC 9051 §6.3.12, §6.4.7)
+ * @param needed the user must have one of these rights (RFC 4314 §4)
+ * @param code TRYCREATE where the client may create the folder and try again (RFC 9051 §6.3.12, §6.4.7)
  * @throws {Refusal}
  */
 export async function requireFolder(
   dialogue: Dialogue,
   name: string,
-  code: 'NONEXISTENT' | 'TRYCREATE' = 'NONEXISTENT',
-): Promise<Folder> {
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
-  // No change is after this one: only the folder is told, at the price of one, however many there are.
-  const query = { kind: 'feed', since: Number.MAX_SAFE_INTEGER, removedSince: null, limit: 1, folder: name } as const;
-  const { folder } = await dialogue.edge.core.query(ref, query, dialogue.options);
-  if (folder === null) throw new Refusal(code, 'Folder does not exist');
-  return folder;
+  needed: string,
+  code?: MissingCode,
+): Promise<FoundFolder> {
+  const shared = await sharedNameOf(dialogue, name);
+  if (shared !== null) return await requireSharedFolder(dialogue, shared, needed, code);
+  const folder = await ownFolder(dialogue, name);
+  if (folder === null) throw missingFolder(code);
+  return { ...folder, mailboxId: ownMailboxId(dialogue), rights: allRights };
 }
 
-/** Names are alike in any case of letters (`mailbox/folder-names.ts`). */
+/** RFC 4314 §6: without the right `l`, a refusal must not reveal that the folder exists. @throws {Refusal} */
+export async function requireSharedFolder(
+  dialogue: Dialogue,
+  shared: SharedName,
+  needed: string,
+  code?: MissingCode,
+): Promise<FoundFolder> {
+  const access = await accessTo(dialogue, shared);
+  if (access?.folder == null) throw missingFolder(code);
+  const { folder, mailboxId, rights } = access;
+  if (!hasAnyRight(rights, needed)) throw rights.includes('l') ? lacksRight(needed) : missingFolder(code);
+  return { ...folder, mailboxId, rights };
+}
+
+async function ownFolder(dialogue: Dialogue, name: string): Promise<Folder | null> {
+  // No change follows this position, so the answer has only the folder.
+  const query = { kind: 'feed', since: Number.MAX_SAFE_INTEGER, removedSince: null, limit: 1, folder: name } as const;
+  return (await dialogue.edge.core.query(mailboxes.ref(ownMailboxId(dialogue)), query, dialogue.options)).folder;
+}
+
+/** Names are case-insensitive (`mailbox/folder-names.ts`). */
 export const foldName = (name: string): string => name.replace(/\/$/, '').normalize('NFC').toLowerCase();
 
-/** RFC 8474 §4: unique among the folders of a mailbox, and the same for ever. */
-export const mailboxIdOf = (folderId: number): string => `F${folderId}`;
+/** The MAILBOXID of RFC 8474 §4: permanent, and unique among all folders that the user can see. */
+export function objectIdOf(
+  dialogue: Dialogue,
+  { mailboxId, folderId }: { readonly mailboxId: string; readonly folderId: FolderId },
+): string {
+  return mailboxId === ownMailboxId(dialogue) ? `F${folderId}` : `F${folderId}-${mailboxId}`;
+}

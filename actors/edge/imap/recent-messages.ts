@@ -6,7 +6,7 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type FolderId, mailboxes, type Uid } from '../../mailbox/protocol.ts';
-import { type Dialogue, requireAccount, type Selection } from './dialogue.ts';
+import type { Dialogue, Selection } from './dialogue.ts';
 
 /** Short, because a client waits for new mail behind this request. */
 const timeoutMs = 2_000;
@@ -18,7 +18,7 @@ const timeoutMs = 2_000;
 export async function updateRecent(dialogue: Dialogue, { folder, isReadOnly }: Selection): Promise<number> {
   const uid = folder.undecidedRecentUid;
   if (uid !== null) {
-    const claimed = await claimedUid(dialogue, folder.folderId, isReadOnly ? null : uid);
+    const claimed = await claimedUid(dialogue, folder, isReadOnly ? null : uid);
     folder.decideRecent(claimed, uid, !isReadOnly);
   }
   return folder.recentCount;
@@ -30,11 +30,11 @@ export async function updateRecent(dialogue: Dialogue, { folder, isReadOnly }: S
  */
 export async function claimedUid(
   dialogue: Dialogue,
-  folderId: FolderId,
+  { mailboxId, folderId }: { readonly mailboxId: string; readonly folderId: FolderId },
   claimThrough: Uid | null,
 ): Promise<Uid | null> {
   const { core } = dialogue.edge;
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const ref = mailboxes.ref(mailboxId);
   const options = { ...dialogue.options, timeoutMs };
   try {
     const answer = await (claimThrough === null

@@ -31,6 +31,7 @@ import {
 import { failureText } from './failures.ts';
 import { highestModSeqCode, updateLines } from './update-lines.ts';
 import { updateRecent } from './recent-messages.ts';
+import { confirmRights, confirmRightsOrLeave, rightsAgeMsMax } from './sharing/selection-rights.ts';
 import { countFailure, countIn } from './stats.ts';
 import { ArgumentReader } from './syntax/argument-reader.ts';
 import { BadSyntax } from './syntax/bad-syntax.ts';
@@ -176,6 +177,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
   async rest(): Promise<void> {
     if (this.#connection.isFull && !(await this.#connection.drained())) throw new SessionOver();
     if (this.#isOver) throw new SessionOver();
+    if (this.#hasStaleRights()) await confirmRightsOrLeave(this);
     const { clock } = this.edge;
     if (clock.monotonicMs() - this.#restedMs < turnMsMax) return;
     await new Promise<void>((resolve) => clock.soon(resolve));
@@ -194,6 +196,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
     // What is not told now is told later: to whom does not read, nothing is added.
     const selection = this.#selection;
     if (selection === null || this.#connection.isFull) return;
+    if (selection.rightsReadMs !== null) this.send(selection.flags.takeAnnouncement());
     let characters = 0;
     for (const line of updateLines(selection, options, this.enabled)) {
       this.send(line);
@@ -315,6 +318,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
         const { tag } = input.command;
         await this.#answer(tag, 'APPEND', async () => {
           const said = await appendMail(this, input, this.#stream, () => this.#next());
+          await confirmRightsOrLeave(this);
           await this.sendUpdates({ mayExpunge: true });
           return said;
         });
@@ -350,8 +354,9 @@ export class ImapSession implements Dialogue, ConnectionHost {
       const reader = new ArgumentReader(text, this.hasUtf8);
       const args = row.parse?.(reader, isUid);
       reader.end();
-      const said = await row.run(this, args, isUid);
       const { updates = 'all' } = row;
+      if (this.#selection?.rightsReadMs != null && (row.needs === 'selection' || updates !== 'none')) await confirmRights(this);
+      const said = await row.run(this, args, isUid);
       await this.rest();
       if (updates !== 'none') await this.sendUpdates({ mayExpunge: updates === 'all' || isUid, withUid: isUid });
       return said;
@@ -384,6 +389,11 @@ export class ImapSession implements Dialogue, ConnectionHost {
     this.#afterAnswer = null;
     await after?.();
     if (this.#isLeaving) this.#end();
+  }
+
+  #hasStaleRights(): boolean {
+    const readMs = this.#selection?.rightsReadMs ?? null;
+    return readMs !== null && this.edge.clock.monotonicMs() - readMs > rightsAgeMsMax;
   }
 
   #tellHighestModSeq(): void {

@@ -7,7 +7,7 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
-import { type AppendedMessage, mailboxes, withoutForeignFlags } from '../../../mailbox/protocol.ts';
+import { allRights, type AppendedMessage, mailboxes, permittedFlags, type Rights, withoutForeignFlags } from '../../../mailbox/protocol.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
 import { commitMsFor } from '../../listener/commit-time.ts';
@@ -15,7 +15,7 @@ import { type Pace, watchPace } from '../../listener/pace.ts';
 import { BodyCollector, type CollectedBody } from '../../smtp/body-collector.ts';
 import { normalizedMessage } from '../appended-bytes.ts';
 import { command, type Dialogue, Refusal, requireAccount } from '../dialogue.ts';
-import { requireFolder } from '../folder-names.ts';
+import { ownMailboxId, requireFolder, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
 import { type AppendOptions, parseAppendOptions } from '../syntax/append-options.ts';
 import { ArgumentReader } from '../syntax/argument-reader.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
@@ -125,7 +125,7 @@ class AppendReceiver {
 
   async #admit({ command: sent, sizeBytes, isWaiting }: Upload): Promise<AppendOptions> {
     const dialogue = this.#dialogue;
-    const { accountId, mailboxId } = requireAccount(dialogue).facts;
+    const { accountId } = requireAccount(dialogue).facts;
     const isFirst = this.messages.length === 0;
     const reader = this.#readerAfterMessage(sent.arguments);
     if (isFirst) this.folder = reader.mailboxName();
@@ -136,7 +136,7 @@ class AppendReceiver {
     if (!isFirst && (this.messages.length >= messagesMax || this.#totalBytes + sizeBytes > totalBytesMax))
       throw tooLargeBatch();
     if (!dialogue.edge.uploads.findRoom(accountId, sizeBytes)) throw tooMany();
-    await requireRoom(dialogue, this.folder, mailboxId, sizeBytes, isWaiting);
+    await requireRoom(dialogue, this.folder, sizeBytes, isWaiting);
     return options;
   }
 
@@ -184,16 +184,12 @@ function bodyOf(collector: BodyCollector): CollectedBody {
 async function requireRoom(
   dialogue: Dialogue,
   name: string,
-  mailboxId: string,
   sizeBytes: number,
   isWaiting: boolean,
 ): Promise<void> {
   if (!isWaiting || sizeBytes < roomAskedBytesMin) return;
-  const ref = mailboxes.ref(mailboxId);
-  const [{ quotaBytes, usedBytes }] = await Promise.all([
-    dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options),
-    requireFolder(dialogue, name, 'TRYCREATE'),
-  ]);
+  const ref = mailboxes.ref((await requireFolder(dialogue, name, 'i', 'TRYCREATE')).mailboxId);
+  const { quotaBytes, usedBytes } = await dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options);
   if (quotaBytes > 0 && usedBytes + sizeBytes > quotaBytes)
     throw new Refusal('OVERQUOTA', 'Mailbox is over quota; delete messages or ask for a larger quota');
 }
@@ -210,10 +206,19 @@ const tooLargeBatch = (): Refusal =>
       'Nothing was stored; send them in smaller batches',
   );
 
-async function commit(dialogue: Dialogue, folder: string, received: readonly Received[]): Promise<string> {
+/** Called after the upload, so that it sees a revocation during it. The user's own mailbox checks the name at the commit. */
+async function targetOf(dialogue: Dialogue, name: string): Promise<{ mailboxId: string; name: string; rights: Rights }> {
+  const shared = await sharedNameOf(dialogue, name);
+  if (shared === null) return { mailboxId: ownMailboxId(dialogue), name, rights: allRights };
+  return await requireSharedFolder(dialogue, shared, 'i', 'TRYCREATE');
+}
+
+async function commit(dialogue: Dialogue, name: string, received: readonly Received[]): Promise<string> {
   const { core, limits } = dialogue.edge;
-  const messages = await describe(dialogue, received);
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const described = await describe(dialogue, received);
+  const { mailboxId, name: folder, rights } = await targetOf(dialogue, name);
+  const messages = described.map((each) => ({ ...each, flags: permittedFlags(rights, each.flags) }));
+  const ref = mailboxes.ref(mailboxId);
   const bodies = [...new Map(received.map(({ body }) => [body.hash, body])).values()];
   const sizeBytes = bodies.reduce((sum, { bytes }) => sum + bytes.length, 0);
   const options = { ...dialogue.options, timeoutMs: commitMsFor(limits.addingMsMax, sizeBytes), bodies };
@@ -229,7 +234,9 @@ async function commit(dialogue: Dialogue, folder: string, received: readonly Rec
   const { uidValidity, folderId } = added[0]!;
   // RFC 9051 §6.3.12: a client that has the folder open is told of the mail.
   const selected = dialogue.selection?.folder;
-  if (selected?.folderId === folderId) await selected.syncIfPossible();
+  if (selected?.mailboxId === mailboxId && selected.folderId === folderId) await selected.syncIfPossible();
+  // RFC 4315 §3: UIDs are not revealed to a user who may not select the folder.
+  if (!rights.includes('r')) return 'APPEND completed';
   return `[APPENDUID ${uidValidity} ${formatRanges(rangesOf(added.map(({ uid }) => uid)))}] APPEND completed`;
 }
 

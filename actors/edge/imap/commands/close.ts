@@ -7,7 +7,8 @@ export const close = command({
   updates: 'none',
   async run(dialogue) {
     const selection = requireSelection(dialogue);
-    if (!selection.isReadOnly) await expungeAll(dialogue, selection);
+    // RFC 4314 §4: without the right to expunge, CLOSE only closes.
+    if (!selection.isReadOnly && selection.rights.includes('e')) await expungeAll(dialogue, selection);
     dialogue.selection = null;
   },
 });

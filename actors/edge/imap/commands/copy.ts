@@ -1,9 +1,11 @@
 /** COPY and MOVE, with and without UID (RFC 9051 §6.4.7, §6.4.8): COPYUID says which message became which. */
-import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { allRights, mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
-import { command, type Command, type Dialogue, Refusal, requireAccount, requireSelection } from '../dialogue.ts';
-import { requireFolder } from '../folder-names.ts';
+import { command, type Command, type Dialogue, Refusal, requireSelection } from '../dialogue.ts';
+import { type FoundFolder, requireFolder } from '../folder-names.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
+import { transferAcross } from '../sharing/cross-copy.ts';
+import { requireWritable } from '../sharing/selection-rights.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 import { reportExpunges } from './expunge.ts';
 
@@ -23,41 +25,56 @@ function transferring(kind: 'copy' | 'move'): Command {
     async run(dialogue, { set, name }, isUid) {
       const selection = requireSelection(dialogue);
       const { folder } = selection;
-      if (kind === 'move' && selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
-      const target = await requireFolder(dialogue, name, 'TRYCREATE');
-      const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
-      const pairs: (readonly [Uid, Uid])[] = [];
+      if (kind === 'move') requireWritable(selection, 'te');
+      const target = await requireFolder(dialogue, name, 'i', 'TRYCREATE');
       const chosen = chosenMessages(selection, set, isUid);
-      if (kind === 'copy') await requireRoom(dialogue, chosen);
-      const { core, limits } = dialogue.edge;
-      const options = { ...dialogue.options, timeoutMs: limits.addingMsMax };
-      const where = { folderId: folder.folderId, toFolderId: target.folderId };
-      for (const uids of uidLists(dialogue, chosen)) {
-        pairs.push(...(await core.ask(ref, { kind, uids, ...where } as const, options)).pairs);
-      }
+      const isAcross = target.mailboxId !== folder.mailboxId;
+      if (kind === 'copy' || isAcross) await requireRoom(dialogue, chosen, target);
+      const pairs = isAcross
+        ? await transferAcross(dialogue, kind, [...uidLists(dialogue, chosen)].flat(), target)
+        : await transferWithin(dialogue, kind, chosen, target);
       // It may have happened in the folder that is open here.
       await folder.syncIfPossible();
       const uids = pairs.map(([from]) => from);
       const copies = pairs.map(([, to]) => to);
       const said = `[COPYUID ${target.uidValidity} ${formatRanges(rangesOf(uids))} ${formatRanges(rangesOf(copies))}]`;
-      if (kind === 'copy') return pairs.length === 0 ? undefined : `${said} Copied`;
+      // RFC 4315 §3: UIDs are not revealed to a user who may not select the target.
+      const hasUids = pairs.length > 0 && target.rights.includes('r');
+      if (kind === 'copy') return hasUids ? `${said} Copied` : undefined;
       // RFC 9051 §6.4.8: in front of the EXPUNGEs.
-      if (pairs.length > 0) dialogue.untagged(`OK ${said} Moved`);
+      if (hasUids) dialogue.untagged(`OK ${said} Moved`);
       return await reportExpunges(dialogue, selection, isUid, 'Moved');
     },
   });
+}
+
+async function transferWithin(
+  dialogue: Dialogue,
+  kind: 'copy' | 'move',
+  chosen: readonly NumberRange[],
+  { mailboxId, folderId: toFolderId, rights }: FoundFolder,
+): Promise<readonly (readonly [Uid, Uid])[]> {
+  const { core, limits } = dialogue.edge;
+  const { folderId } = requireSelection(dialogue).folder;
+  const options = { ...dialogue.options, timeoutMs: limits.addingMsMax };
+  const transfer = { kind, folderId, toFolderId, ...(rights === allRights ? {} : { rights }) } as const;
+  const pairs: (readonly [Uid, Uid])[] = [];
+  for (const uids of uidLists(dialogue, chosen)) {
+    pairs.push(...(await core.ask(mailboxes.ref(mailboxId), { ...transfer, uids }, options)).pairs);
+  }
+  return pairs;
 }
 
 /**
  * RFC 9051 §6.4.7: all are copied or none. The mailbox looks again at each message, but in several turns, and what the first ones
  * have copied stays: a client that tries again would have it twice. @throws {Refusal}
  */
-async function requireRoom(dialogue: Dialogue, chosen: readonly NumberRange[]): Promise<void> {
+async function requireRoom(dialogue: Dialogue, chosen: readonly NumberRange[], target: FoundFolder): Promise<void> {
   const { folder } = requireSelection(dialogue);
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const ref = mailboxes.ref(target.mailboxId);
   const { quotaBytes, usedBytes } = await dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options);
   // Nothing in the mailbox is larger than all of it.
-  if (quotaBytes === 0 || 2 * usedBytes <= quotaBytes) return;
+  if (quotaBytes === 0 || (target.mailboxId === folder.mailboxId && 2 * usedBytes <= quotaBytes)) return;
   let bytes = usedBytes;
   for await (const page of folder.read(chosen)) for (const { sizeBytes } of page) bytes += sizeBytes;
   if (bytes > quotaBytes)

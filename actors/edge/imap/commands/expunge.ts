@@ -1,9 +1,10 @@
 /** EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9). */
-import { type FolderId, mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
-import type { NumberRange } from '../mirror/selected-folder.ts';
+import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
+import { requireWritable } from '../sharing/selection-rights.ts';
 import { highestModSeqCode } from '../update-lines.ts';
-import { command, type Dialogue, Refusal, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
+import { command, type Dialogue, requireSelection, type Selection } from '../dialogue.ts';
 
 export const expunge = command({
   needs: 'selection',
@@ -12,11 +13,11 @@ export const expunge = command({
   parse: (reader, isUid) => (isUid ? reader.sequenceSet() : null),
   async run(dialogue, set) {
     const selection = requireSelection(dialogue);
-    if (selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
+    requireWritable(selection, 'e');
     if (set === null) await expungeAll(dialogue, selection);
     else {
       const ranges = chosenMessages(selection, set, true);
-      for (const uids of uidLists(dialogue, ranges)) await remove(dialogue, selection.folder.folderId, uids);
+      for (const uids of uidLists(dialogue, ranges)) await remove(dialogue, selection.folder, uids);
     }
     await selection.folder.sync();
     return await reportExpunges(dialogue, selection, set !== null, 'Expunged');
@@ -48,12 +49,12 @@ export async function expungeAll(dialogue: Dialogue, { folder }: Selection): Pro
     if (folder.flagsAt(number).includes('\\Deleted')) deleted.push([number, number]);
   }
   for (const uids of uidLists(dialogue, deleted)) {
-    if (uids.length === dialogue.edge.limits.uidsAskedMax) await remove(dialogue, folder.folderId, uids);
+    if (uids.length === dialogue.edge.limits.uidsAskedMax) await remove(dialogue, folder, uids);
   }
-  await remove(dialogue, folder.folderId, null);
+  await remove(dialogue, folder, null);
 }
 
-async function remove(dialogue: Dialogue, folderId: FolderId, uids: readonly Uid[] | null): Promise<void> {
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+async function remove(dialogue: Dialogue, { mailboxId, folderId }: SelectedFolder, uids: readonly Uid[] | null): Promise<void> {
+  const ref = mailboxes.ref(mailboxId);
   await dialogue.edge.core.ask(ref, { kind: 'expunge', folderId, uids, onlyDeleted: true }, dialogue.options);
 }

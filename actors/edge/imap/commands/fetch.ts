@@ -6,7 +6,7 @@
  */
 import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf } from '../chosen-messages.ts';
-import { command, type Dialogue, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
+import { command, type Dialogue, requireSelection, type Selection } from '../dialogue.ts';
 import { tellMessages } from '../message-answers.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
@@ -94,15 +94,15 @@ function folderFactWriter({ folder, flags }: Selection, items: readonly FetchIte
 }
 
 /** What was read is seen. The client is told with the other news. */
-async function markSeen(dialogue: Dialogue, { folder, isReadOnly }: Selection, chosen: readonly NumberRange[]) {
-  if (isReadOnly) return;
+async function markSeen(dialogue: Dialogue, { folder, isReadOnly, rights }: Selection, chosen: readonly NumberRange[]) {
+  if (isReadOnly || !rights.includes('s')) return;
   const uids: Uid[] = [];
   for (const number of numbersOf(chosen)) {
     if (!folder.flagsAt(number).includes('\\Seen')) uids.push(folder.uidAt(number));
   }
   if (uids.length === 0) return;
   const { core, limits } = dialogue.edge;
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const ref = mailboxes.ref(folder.mailboxId);
   const change = { kind: 'setFlags', folderId: folder.folderId, mode: 'add', flags: ['\\Seen'] } as const;
   for (let at = 0; at < uids.length; at += limits.uidsAskedMax) {
     const some = uids.slice(at, at + limits.uidsAskedMax);

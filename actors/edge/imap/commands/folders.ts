@@ -1,11 +1,22 @@
 /** CREATE, DELETE, RENAME, SUBSCRIBE and UNSUBSCRIBE (RFC 9051 §6.3.4 to §6.3.8). */
 import { mailboxes } from '../../../mailbox/protocol.ts';
-import { command, type Command, type Dialogue, Refusal, requireAccount } from '../dialogue.ts';
-import { mailboxIdOf, requireFolder } from '../folder-names.ts';
+import { command, type Command, type Dialogue, Refusal } from '../dialogue.ts';
+import { objectIdOf, ownMailboxId, requireFolder, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
+import { accessTo } from '../sharing/namespace.ts';
 import type { ArgumentReader } from '../syntax/argument-reader.ts';
 import { BadSyntax, shown } from '../syntax/bad-syntax.ts';
 
-const refOf = (dialogue: Dialogue) => mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+const refOf = (dialogue: Dialogue) => mailboxes.ref(ownMailboxId(dialogue));
+
+/** Resolves the name of a folder to be created. RFC 4314 §4: that needs the right `k` on the nearest existing parent. */
+async function requireCreatable(dialogue: Dialogue, name: string): Promise<{ mailboxId: string; name: string }> {
+  const shared = await sharedNameOf(dialogue, name);
+  if (shared === null) return { mailboxId: ownMailboxId(dialogue), name };
+  const access = await accessTo(dialogue, shared);
+  if (access?.parentRights.includes('k') !== true)
+    throw new Refusal('NOPERM', 'Creating a folder of a shared mailbox needs the right "k" on its parent');
+  return { mailboxId: access.mailboxId, name: shared.name };
+}
 
 export const create = command({
   needs: 'login',
@@ -13,11 +24,14 @@ export const create = command({
     const name = reader.mailboxName();
     return { name, specialUse: reader.take(' ') ? readSpecialUse(reader) : null };
   },
-  async run(dialogue, args) {
-    const { core } = dialogue.edge;
-    const { folderId } = await core.ask(refOf(dialogue), { kind: 'createFolder', ...args }, dialogue.options);
+  async run(dialogue, { name: given, specialUse }) {
+    const { mailboxId, name } = await requireCreatable(dialogue, given);
+    if (specialUse !== null && mailboxId !== ownMailboxId(dialogue))
+      throw new Refusal('USEATTR', 'Only a folder of your own mailbox can have a special use');
+    const creation = { kind: 'createFolder', name, specialUse } as const;
+    const { folderId } = await dialogue.edge.core.ask(mailboxes.ref(mailboxId), creation, dialogue.options);
     // RFC 8474 §4.1.
-    return `[MAILBOXID (${mailboxIdOf(folderId)})] Created`;
+    return `[MAILBOXID (${objectIdOf(dialogue, { mailboxId, folderId })})] Created`;
   },
 });
 
@@ -38,8 +52,13 @@ export const deleteFolder = command({
   needs: 'login',
   parse: (reader) => reader.mailboxName(),
   async run(dialogue, name) {
-    const { folderId } = await requireFolder(dialogue, name);
-    await dialogue.edge.core.ask(refOf(dialogue), { kind: 'deleteFolder', folderId }, dialogue.options);
+    const { mailboxId, folderId } = await requireFolder(dialogue, name, 'x');
+    await dialogue.edge.core.ask(mailboxes.ref(mailboxId), { kind: 'deleteFolder', folderId }, dialogue.options);
+    const selected = dialogue.selection?.folder;
+    if (mailboxId === ownMailboxId(dialogue) || selected?.mailboxId !== mailboxId || selected.folderId !== folderId) return;
+    // Its rights are gone with it, which would end the session at the next command.
+    dialogue.selection = null;
+    dialogue.untagged('OK [CLOSED] The selected folder was deleted');
   },
 });
 
@@ -51,9 +70,13 @@ export const rename = command({
     return { from, to: reader.mailboxName() };
   },
   async run(dialogue, { from, to }) {
-    const { folderId, name } = await requireFolder(dialogue, from);
-    if (name === 'INBOX') return await emptyInboxInto(dialogue, to);
-    await dialogue.edge.core.ask(refOf(dialogue), { kind: 'renameFolder', folderId, name: to }, dialogue.options);
+    const { mailboxId, folderId, name } = await requireFolder(dialogue, from, 'x');
+    const target = await requireCreatable(dialogue, to);
+    if (target.mailboxId !== mailboxId)
+      throw new Refusal('CANNOT', 'A folder cannot move to another mailbox; create one there and move the messages');
+    if (name === 'INBOX' && mailboxId === ownMailboxId(dialogue)) return await emptyInboxInto(dialogue, to);
+    const renaming = { kind: 'renameFolder', folderId, name: target.name } as const;
+    await dialogue.edge.core.ask(mailboxes.ref(mailboxId), renaming, dialogue.options);
   },
 });
 
@@ -82,7 +105,18 @@ function subscribing(kind: 'subscribe' | 'unsubscribe'): Command {
     needs: 'login',
     parse: (reader) => reader.mailboxName(),
     async run(dialogue, name) {
-      await dialogue.edge.core.ask(refOf(dialogue), { kind, name } as const, dialogue.options);
+      const { core } = dialogue.edge;
+      const shared = await sharedNameOf(dialogue, name);
+      if (shared === null) return void (await core.ask(refOf(dialogue), { kind, name } as const, dialogue.options));
+      const isSubscribed = kind === 'subscribe';
+      const found = await requireSharedFolder(dialogue, shared, 'l').catch((error: unknown) => {
+        // RFC 4314 §4: UNSUBSCRIBE needs no rights.
+        if (isSubscribed || !(error instanceof Refusal)) throw error;
+        return null;
+      });
+      if (found === null) return;
+      const { mailboxId, folderId } = found;
+      await core.ask(refOf(dialogue), { kind: 'subscribeShared', mailboxId, folderId, isSubscribed }, dialogue.options);
     },
   });
 }

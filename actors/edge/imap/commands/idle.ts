@@ -1,5 +1,7 @@
 /** IDLE (RFC 9051 §6.3.13): sends updates as they happen, until the client sends DONE. */
+import { updatesTopicOf } from '../../../mailbox/protocol.ts';
 import { command, type Dialogue, SessionOver } from '../dialogue.ts';
+import { confirmRightsOrLeave } from '../sharing/selection-rights.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
 
 export const idle = command({
@@ -9,6 +11,9 @@ export const idle = command({
     await folder?.sync();
     const updates = new IdleUpdates(dialogue);
     const end = folder?.onUpdate(() => updates.tell());
+    // A change of rights changes no message, so the mirror does not report it.
+    const isShared = folder !== undefined && dialogue.selection?.rightsReadMs != null;
+    const endWatch = isShared ? dialogue.edge.core.subscribe(updatesTopicOf(folder.mailboxId), () => updates.tell()) : null;
     try {
       updates.tell();
       await updates.told;
@@ -16,6 +21,7 @@ export const idle = command({
       if (line.trim().toUpperCase() !== 'DONE') throw new BadSyntax('Expected DONE to end IDLE');
     } finally {
       end?.();
+      endWatch?.();
       await updates.told;
     }
   },
@@ -40,6 +46,7 @@ class IdleUpdates {
   async #tell(): Promise<void> {
     this.#isAsked = false;
     try {
+      await confirmRightsOrLeave(this.#dialogue);
       await this.#dialogue.sendUpdates({ mayExpunge: true });
     } catch (error) {
       // The session finds that out by itself.

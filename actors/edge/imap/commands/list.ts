@@ -1,7 +1,7 @@
 /** LIST (RFC 9051 §6.3.9) with all that RFC 5258, 5819 and 6154 add, and LSUB (RFC 3501 §6.3.9). */
-import { type Folder, mailboxes } from '../../../mailbox/protocol.ts';
-import { command, type Dialogue, requireAccount } from '../dialogue.ts';
-import { foldersOf, foldName } from '../folder-names.ts';
+import { command, type Dialogue } from '../dialogue.ts';
+import { foldName, type FoundFolder, ownMailboxId } from '../folder-names.ts';
+import { listFolders } from '../sharing/listed-folders.ts';
 import { type ListRequest, parseList } from '../syntax/list-options.ts';
 import { BadSyntax } from '../syntax/bad-syntax.ts';
 import { formatMailboxName } from '../syntax/response.ts';
@@ -12,7 +12,9 @@ const patternPartsMax = 64;
 /** A name that may be listed: of a folder, of one that is subscribed and gone, or of one in between. */
 interface Entry {
   readonly name: string;
-  readonly folder: Folder | null;
+  readonly folder: FoundFolder | null;
+  /** A level of the shared namespace that leads to visible folders, and is not one itself. */
+  readonly isLevel: boolean;
   readonly isSubscribed: boolean;
   readonly hasChildren: boolean;
   /** Something below it is subscribed or has a special use, and does not match the pattern. */
@@ -29,7 +31,7 @@ export const list = command({
       if (!isChosen(entry, request)) continue;
       dialogue.untagged(`LIST ${listed(dialogue, entry, request)}`);
       const { status } = request.returns;
-      if (status !== null && entry.folder !== null)
+      if (status !== null && entry.folder?.rights.includes('r') === true)
         dialogue.untagged(await statusLine(dialogue, entry.folder, status, entry.name));
       await dialogue.rest();
     }
@@ -59,27 +61,29 @@ async function entriesOf(
   dialogue: Dialogue,
   { reference, patterns, select }: Pick<ListRequest, 'reference' | 'patterns' | 'select'>,
 ): Promise<readonly Entry[]> {
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
-  const [folders, subscriptions] = await Promise.all([
-    foldersOf(dialogue),
-    dialogue.edge.core.query(ref, { kind: 'subscriptions' }, dialogue.options),
-  ]);
-  const byName = new Map(folders.map((folder) => [foldName(folder.name), folder]));
+  const { folders, subscriptions } = await listFolders(dialogue, patterns.map((pattern) => reference + pattern));
+  const byName = new Map(folders.map(({ name, folder }) => [foldName(name), folder]));
   const subscribed = new Set(subscriptions.map(foldName));
   const parents = namesAbove(byName.keys());
   const isMatching = matcher(reference, patterns);
   const gone = select.subscribed ? subscriptions.filter((name) => !byName.has(foldName(name))) : [];
-  const chosen = folders.filter(({ name, specialUse }) => {
+  const chosen = folders.filter(({ name, folder: { specialUse } }) => {
     return (select.subscribed && subscribed.has(foldName(name))) || (select.specialUse && specialUse !== null);
   });
   // RFC 5258 §3.5: a parent stands in only for descendants that are not listed themselves.
   const unlisted = [...chosen.map(({ name }) => name), ...gone].filter((name) => !isMatching(name));
   const chosenAbove = namesAbove(unlisted.map(foldName));
-  return [...folders.map(({ name }) => name), ...gone].filter(isMatching).map((name) => {
+  const own = ownMailboxId(dialogue);
+  const shared = folders.filter(({ folder }) => folder.mailboxId !== own).map(({ name }) => name);
+  const levels = new Set([...namesAbove(shared)].filter((name) => !byName.has(foldName(name))));
+  const ownNames = folders.filter(({ folder }) => folder.mailboxId === own).map(({ name }) => name);
+  // Sorted, so that each level precedes the folders below it.
+  return [...new Set([...ownNames, ...gone, ...[...levels, ...shared].sort()])].filter(isMatching).map((name) => {
     const folded = foldName(name);
     return {
       name,
       folder: byName.get(folded) ?? null,
+      isLevel: levels.has(name),
       isSubscribed: subscribed.has(folded),
       hasChildren: parents.has(folded),
       hasChosenBelow: chosenAbove.has(folded),
@@ -140,9 +144,11 @@ function isChosen({ folder, isSubscribed, hasChosenBelow }: Entry, { select }: L
 }
 
 function listed(dialogue: Dialogue, entry: Entry, { select, returns }: ListRequest): string {
-  const { name, folder, isSubscribed, hasChildren, hasChosenBelow } = entry;
+  const { name, folder, isLevel, isSubscribed, hasChildren, hasChosenBelow } = entry;
+  // RFC 5819 §2: a folder whose status is withheld is marked as not selectable.
+  const isWithheld = returns.status !== null && folder?.rights.includes('r') === false;
   const attributes = [
-    ...(folder === null ? ['\\NonExistent'] : []),
+    ...(isLevel || isWithheld ? ['\\Noselect'] : folder === null ? ['\\NonExistent'] : []),
     ...((select.subscribed || returns.subscribed) && isSubscribed ? ['\\Subscribed'] : []),
     hasChildren ? '\\HasChildren' : '\\HasNoChildren',
     ...(folder === null || folder.specialUse === null ? [] : [folder.specialUse]),

@@ -1,7 +1,8 @@
 /** SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3), with CONDSTORE and QRESYNC (RFC 7162 §3.1.8, §3.2.5). */
-import { command, type Command, type Dialogue, Refusal, requireAccount, type Selection } from '../dialogue.ts';
+import { allRights, hasAnyRight } from '../../../mailbox/protocol.ts';
+import { command, type Command, type Dialogue, type Selection } from '../dialogue.ts';
 import { FlagResponses } from '../flag-responses.ts';
-import { mailboxIdOf } from '../folder-names.ts';
+import { missingFolder, objectIdOf, ownMailboxId, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
 import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
 import { flagsLine } from '../update-lines.ts';
 import { updateRecent } from '../recent-messages.ts';
@@ -26,24 +27,26 @@ interface Arguments {
 export const select = opening(false);
 export const examine = opening(true);
 
-function opening(isReadOnly: boolean): Command {
+function opening(isExamine: boolean): Command {
   return command({
     needs: 'login',
     updates: 'none',
     parse: readArguments,
     async run(dialogue, args) {
-      const { edge, enabled } = dialogue;
+      const { enabled } = dialogue;
       if (args.known !== null && !enabled.has('QRESYNC'))
         throw new BadSyntax('Send ENABLE QRESYNC before using QRESYNC');
       // RFC 9051 §6.3.2: one that fails leaves nothing selected.
       const hadOne = dialogue.selection !== null;
       dialogue.selection = null;
       if (hadOne) dialogue.untagged('OK [CLOSED] Previous folder closed');
-      const folder = await edge.mirrors.select(requireAccount(dialogue).facts.mailboxId, args.name);
-      if (folder === null) throw new Refusal('NONEXISTENT', 'Folder does not exist');
+      const opened = await open(dialogue, args.name);
+      const { folder, rights } = opened;
+      // RFC 4314 §5.2. All flags are shared between the users of a folder.
+      const isReadOnly = isExamine || !hasAnyRight(rights, 'ieswt');
       if (args.hasCondStore) dialogue.enable('CONDSTORE');
-      const flags = new FlagResponses(folder, isReadOnly);
-      const selection: Selection = { folder, flags, name: args.name, isReadOnly, saved: [], reportedRecent: 0 };
+      const flags = new FlagResponses(folder, isReadOnly ? '' : rights);
+      const selection: Selection = { ...opened, flags, name: args.name, isReadOnly, saved: [], reportedRecent: 0 };
       dialogue.selection = selection;
       try {
         if (!enabled.has('IMAP4REV2')) selection.reportedRecent = await updateRecent(dialogue, selection);
@@ -59,6 +62,23 @@ function opening(isReadOnly: boolean): Command {
       return `[READ-${isReadOnly ? 'ONLY' : 'WRITE'}] Folder selected`;
     },
   });
+}
+
+async function open(dialogue: Dialogue, name: string): Promise<Pick<Selection, 'folder' | 'rights' | 'rightsReadMs'>> {
+  const { mirrors, clock } = dialogue.edge;
+  const shared = await sharedNameOf(dialogue, name);
+  if (shared === null) {
+    const folder = await mirrors.select(ownMailboxId(dialogue), name);
+    if (folder === null) throw missingFolder();
+    return { folder, rights: allRights, rightsReadMs: null };
+  }
+  const found = await requireSharedFolder(dialogue, shared, 'r');
+  const rightsReadMs = clock.monotonicMs();
+  const folder = await mirrors.select(found.mailboxId, found.name);
+  // The name may have passed to another folder since the rights were checked.
+  if (folder?.folderId === found.folderId) return { folder, rights: found.rights, rightsReadMs };
+  folder?.close();
+  throw missingFolder();
 }
 
 function readArguments(reader: ArgumentReader): Arguments {
@@ -110,7 +130,7 @@ function tellFolder(dialogue: Dialogue, { folder, flags, name, reportedRecent }:
   dialogue.untagged(`OK [UIDVALIDITY ${folder.uidValidity}] UIDs valid`);
   dialogue.untagged(`OK [UIDNEXT ${folder.uidNext}] Predicted next UID`);
   dialogue.untagged(`OK [HIGHESTMODSEQ ${folder.highestModSeq}] Highest mod-sequence`);
-  dialogue.untagged(`OK [MAILBOXID (${mailboxIdOf(folder.folderId)})] Folder id`);
+  dialogue.untagged(`OK [MAILBOXID (${objectIdOf(dialogue, folder)})] Folder id`);
   if (enabled.has('IMAP4REV2')) dialogue.untagged(`LIST () "/" ${formatMailboxName(name, hasUtf8)}`);
 }
 

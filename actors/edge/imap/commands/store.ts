@@ -1,8 +1,9 @@
 /** STORE and UID STORE (RFC 9051 §6.4.6), with UNCHANGEDSINCE (RFC 7162 §3.1.3). */
-import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { allRights, hasAnyRight, mailboxes, permittedFlags, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf, uidLists } from '../chosen-messages.ts';
-import { command, type Dialogue, Refusal, requireAccount, requireSelection, type Selection } from '../dialogue.ts';
+import { command, type Dialogue, Refusal, requireSelection, type Selection } from '../dialogue.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
+import { requireWritable } from '../sharing/selection-rights.ts';
 import { flagsLine } from '../update-lines.ts';
 import { parseStore, type StoreRequest } from '../syntax/store-items.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
@@ -18,7 +19,8 @@ export const store = command({
   },
   async run(dialogue, { set, request }, isUid) {
     const selection = requireSelection(dialogue);
-    if (selection.isReadOnly) throw new Refusal('CANNOT', 'Folder is open read-only');
+    requireFlagRights(selection, request);
+    requireWritable(selection, '');
     if (request.unchangedSince !== null) dialogue.enable('CONDSTORE');
     const chosen = chosenMessages(selection, set, isUid);
     // RFC 7162 §3.1.3: a conditional STORE reports each message even with .SILENT.
@@ -35,17 +37,25 @@ export const store = command({
   },
 });
 
+/** RFC 4314 §4: STORE fails only if the user may change none of its flags. The mailbox leaves the others as they are. */
+function requireFlagRights({ rights }: Selection, { mode, flags }: StoreRequest): void {
+  const isPermitted =
+    mode === 'replace' || flags.length === 0 ? hasAnyRight(rights, 'swt') : permittedFlags(rights, flags).length > 0;
+  if (!isPermitted) throw new Refusal('NOPERM', 'You lack the right to change these flags; ask the owner of the folder or an operator');
+}
+
 /** @returns UIDs of those that had changed since UNCHANGEDSINCE */
 async function change(
   dialogue: Dialogue,
-  { folder }: Selection,
+  { folder, rights }: Selection,
   chosen: readonly NumberRange[],
   { mode, flags, unchangedSince }: StoreRequest,
 ): Promise<Uid[]> {
-  const ref = mailboxes.ref(requireAccount(dialogue).facts.mailboxId);
+  const ref = mailboxes.ref(folder.mailboxId);
+  const limited = rights === allRights ? {} : { rights };
   const modified: Uid[] = [];
   for (const uids of uidLists(dialogue, chosen)) {
-    const wanted = { kind: 'setFlags', folderId: folder.folderId, uids, mode, flags, unchangedSince } as const;
+    const wanted = { kind: 'setFlags', folderId: folder.folderId, uids, mode, flags, unchangedSince, ...limited } as const;
     modified.push(...(await dialogue.edge.core.ask(ref, wanted, dialogue.options)).modified);
   }
   return modified;

@@ -46,6 +46,7 @@ export interface FolderSource {
 const pageMessages = 500;
 
 export class SelectedFolder {
+  readonly mailboxId: string;
   readonly folderId: FolderId;
   readonly uidValidity: number;
   /** HIGHESTMODSEQ of the folder as it is shown here: never beyond a removal that is not told yet (RFC 7162 §3.2). */
@@ -70,6 +71,7 @@ export class SelectedFolder {
   /** @param facts of the moment that the mirror shows, or of one before */
   constructor(source: FolderSource, { folderId, uidValidity, uidNext, highestModSeq }: Folder) {
     this.#source = source;
+    this.mailboxId = source.mirror.mailboxId;
     this.folderId = folderId;
     this.uidValidity = uidValidity;
     this.#folder = source.mirror.folder(folderId);

@@ -1,6 +1,6 @@
 /** The responses to SEARCH and SORT: plain, ESEARCH (RFC 4731, RFC 5267 §3), and the saved result `$` (RFC 5182). */
 import type { Uid } from '../../../mailbox/protocol.ts';
-import { type Dialogue, requireAccount, requireSelection } from '../dialogue.ts';
+import { type Dialogue, requireSelection } from '../dialogue.ts';
 import { hasSequenceNumbers, type SearchKey, type SearchRequest, type SearchReturn } from '../syntax/search-keys.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 import type { SearchContext } from './search.ts';
@@ -14,7 +14,7 @@ interface AnswerForm extends SearchRequest {
 export function searchContextOf(dialogue: Dialogue): SearchContext {
   const { core, searches: memory, structures, clock } = dialogue.edge;
   const { folder, saved } = requireSelection(dialogue);
-  const { mailboxId } = requireAccount(dialogue).facts;
+  const { mailboxId } = folder;
   return { core, mailboxId, folder, saved, memory, structures, nowMs: clock.nowMs(), rest: () => dialogue.rest() };
 }
 
