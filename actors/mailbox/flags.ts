@@ -5,7 +5,14 @@ import { combineFlags, normaliseFlags } from './flag-names.ts';
 import { isTeachingItem, type MayTeach, meaningOfAnswer, teach } from './lessons.ts';
 import { changeFlags } from './messages.ts';
 import { openMailbox } from './open-mailbox.ts';
-import { allRights, type MailboxAnswers, type MailboxCommand, mayChangeFlag, permittedFlags, type Uid } from './protocol.ts';
+import {
+  allRights,
+  type MailboxAnswers,
+  type MailboxCommand,
+  mayChangeFlag,
+  permittedFlags,
+  type Uid,
+} from './protocol.ts';
 import { type MessageRow, messageKey } from './rows.ts';
 
 /** UIDs that are not there are passed over (RFC 9051 §6.4.9), and a message that has the flags already is not changed. */

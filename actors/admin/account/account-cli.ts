@@ -15,6 +15,7 @@ import {
   accountRemove,
   type ListedAccount,
 } from './account-admin.ts';
+import type { RemovedAccount } from './account-lifecycle.ts';
 import { accountRenameCli } from './account-rename.ts';
 import { accountSendAsCli } from './account-send-as.ts';
 
@@ -175,28 +176,32 @@ const remove: CliRow = {
   examples: ['ringpost account remove ann@example.org'],
   needs: 'node',
   async run(cli, input) {
-    const text = input.argument('address');
-    const question = `This permanently deletes ${text} and all its mail. Type the address to confirm:`;
-    if (!input.flag('yes') && !(await isConfirmed(cli.io, question, text))) {
-      throw refused('notConfirmed', {
-        problem: 'The removal was not confirmed, so nothing was removed.',
-        fix: 'type the address at the prompt, or use --yes.',
-      });
-    }
-    const answer = await cli.node.call(accountRemove, { address: text });
-    await cli.print(answer, (gone) => {
-      const messages = formatPlural(gone.removedMessages, 'message');
-      return [
-        `Removed ${gone.releasedAddresses.join(', ')} and ${messages}.`,
-        ...gone.danglingAliases.map((alias) => `The alias or forward ${alias} still points to it.`),
-        ...gone.danglingDomains.map(
-          (domain) =>
-            `The catch-all or postmaster of ${domain} still points to it. To change that: ringpost domain set ${domain} --help`,
-        ),
-      ].join('\n');
-    });
+    await confirmRemoval(cli, input);
+    await cli.print(await cli.node.call(accountRemove, { address: input.argument('address') }), removalText);
   },
 };
+
+/** @throws {OperationError} `notConfirmed` */
+export async function confirmRemoval(cli: Cli, input: Input): Promise<void> {
+  const text = input.argument('address');
+  const question = `This permanently deletes ${text} and all its mail. Type the address to confirm:`;
+  if (input.flag('yes') || (await isConfirmed(cli.io, question, text))) return;
+  throw refused('notConfirmed', {
+    problem: 'The removal was not confirmed, so nothing was removed.',
+    fix: 'type the address at the prompt, or use --yes.',
+  });
+}
+
+export function removalText(gone: RemovedAccount): string {
+  return [
+    `Removed ${gone.releasedAddresses.join(', ')} and ${formatPlural(gone.removedMessages, 'message')}.`,
+    ...gone.danglingAliases.map((alias) => `The alias or forward ${alias} still points to it.`),
+    ...gone.danglingDomains.map(
+      (domain) =>
+        `The catch-all or postmaster of ${domain} still points to it. To change that: ringpost domain set ${domain} --help`,
+    ),
+  ].join('\n');
+}
 
 export const accountCli: readonly CliRow[] = [
   add,

@@ -51,6 +51,8 @@ export const feature = {
   spamLearning: 'spamLearning',
   /** Operators, sessions and the audit log are kept by actors (`actors/operators/` and others) that older nodes lack. */
   accessControl: 'accessControl',
+  /** Mailboxes grant rights to other accounts (`actors/mailbox/rights.ts`). Older nodes would neither show nor inherit them. */
+  sharedMailboxes: 'sharedMailboxes',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

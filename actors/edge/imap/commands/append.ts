@@ -7,7 +7,14 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
-import { allRights, type AppendedMessage, mailboxes, permittedFlags, type Rights, withoutForeignFlags } from '../../../mailbox/protocol.ts';
+import {
+  allRights,
+  type AppendedMessage,
+  mailboxes,
+  permittedFlags,
+  type Rights,
+  withoutForeignFlags,
+} from '../../../mailbox/protocol.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
 import { commitMsFor } from '../../listener/commit-time.ts';
@@ -181,12 +188,7 @@ function bodyOf(collector: BodyCollector): CollectedBody {
 }
 
 /** Asked in front of the mail only where the client waits: it costs a question, and the commit looks again. */
-async function requireRoom(
-  dialogue: Dialogue,
-  name: string,
-  sizeBytes: number,
-  isWaiting: boolean,
-): Promise<void> {
+async function requireRoom(dialogue: Dialogue, name: string, sizeBytes: number, isWaiting: boolean): Promise<void> {
   if (!isWaiting || sizeBytes < roomAskedBytesMin) return;
   const ref = mailboxes.ref((await requireFolder(dialogue, name, 'i', 'TRYCREATE')).mailboxId);
   const { quotaBytes, usedBytes } = await dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options);
@@ -207,7 +209,10 @@ const tooLargeBatch = (): Refusal =>
   );
 
 /** Called after the upload, so that it sees a revocation during it. The user's own mailbox checks the name at the commit. */
-async function targetOf(dialogue: Dialogue, name: string): Promise<{ mailboxId: string; name: string; rights: Rights }> {
+async function targetOf(
+  dialogue: Dialogue,
+  name: string,
+): Promise<{ mailboxId: string; name: string; rights: Rights }> {
   const shared = await sharedNameOf(dialogue, name);
   if (shared === null) return { mailboxId: ownMailboxId(dialogue), name, rights: allRights };
   return await requireSharedFolder(dialogue, shared, 'i', 'TRYCREATE');

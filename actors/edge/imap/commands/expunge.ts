@@ -54,7 +54,11 @@ export async function expungeAll(dialogue: Dialogue, { folder }: Selection): Pro
   await remove(dialogue, folder, null);
 }
 
-async function remove(dialogue: Dialogue, { mailboxId, folderId }: SelectedFolder, uids: readonly Uid[] | null): Promise<void> {
+async function remove(
+  dialogue: Dialogue,
+  { mailboxId, folderId }: SelectedFolder,
+  uids: readonly Uid[] | null,
+): Promise<void> {
   const ref = mailboxes.ref(mailboxId);
   await dialogue.edge.core.ask(ref, { kind: 'expunge', folderId, uids, onlyDeleted: true }, dialogue.options);
 }

@@ -55,7 +55,8 @@ export const deleteFolder = command({
     const { mailboxId, folderId } = await requireFolder(dialogue, name, 'x');
     await dialogue.edge.core.ask(mailboxes.ref(mailboxId), { kind: 'deleteFolder', folderId }, dialogue.options);
     const selected = dialogue.selection?.folder;
-    if (mailboxId === ownMailboxId(dialogue) || selected?.mailboxId !== mailboxId || selected.folderId !== folderId) return;
+    if (mailboxId === ownMailboxId(dialogue) || selected?.mailboxId !== mailboxId || selected.folderId !== folderId)
+      return;
     // Its rights are gone with it, which would end the session at the next command.
     dialogue.selection = null;
     dialogue.untagged('OK [CLOSED] The selected folder was deleted');

@@ -13,7 +13,9 @@ export const idle = command({
     const end = folder?.onUpdate(() => updates.tell());
     // A change of rights changes no message, so the mirror does not report it.
     const isShared = folder !== undefined && dialogue.selection?.rightsReadMs != null;
-    const endWatch = isShared ? dialogue.edge.core.subscribe(updatesTopicOf(folder.mailboxId), () => updates.tell()) : null;
+    const endWatch = isShared
+      ? dialogue.edge.core.subscribe(updatesTopicOf(folder.mailboxId), () => updates.tell())
+      : null;
     try {
       updates.tell();
       await updates.told;

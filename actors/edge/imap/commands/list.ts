@@ -61,7 +61,10 @@ async function entriesOf(
   dialogue: Dialogue,
   { reference, patterns, select }: Pick<ListRequest, 'reference' | 'patterns' | 'select'>,
 ): Promise<readonly Entry[]> {
-  const { folders, subscriptions } = await listFolders(dialogue, patterns.map((pattern) => reference + pattern));
+  const { folders, subscriptions } = await listFolders(
+    dialogue,
+    patterns.map((pattern) => reference + pattern),
+  );
   const byName = new Map(folders.map(({ name, folder }) => [foldName(name), folder]));
   const subscribed = new Set(subscriptions.map(foldName));
   const parents = namesAbove(byName.keys());

@@ -10,8 +10,10 @@ export const getQuota = command({
   parse: (reader) => reader.astring(),
   async run(dialogue, root) {
     const shared = await sharedNameOf(dialogue, root);
-    const mailboxId = root === '' ? ownMailboxId(dialogue) : shared?.name === '' ? await readableMailbox(dialogue, shared) : null;
-    if (mailboxId === null) throw new Refusal('NONEXISTENT', 'No such quota root; GETQUOTAROOT returns the root of a folder');
+    const mailboxId =
+      root === '' ? ownMailboxId(dialogue) : shared?.name === '' ? await readableMailbox(dialogue, shared) : null;
+    if (mailboxId === null)
+      throw new Refusal('NONEXISTENT', 'No such quota root; GETQUOTAROOT returns the root of a folder');
     await tellQuota(dialogue, root, mailboxId);
   },
 });
@@ -59,5 +61,7 @@ async function tellQuota(dialogue: Dialogue, root: string, mailboxId: string): P
   const { usedBytes, quotaBytes } = await dialogue.edge.core.query(ref, { kind: 'summary' }, dialogue.options);
   // RFC 9208 §5.1: in units of 1,024 bytes.
   const used = Math.ceil(usedBytes / 1024);
-  dialogue.untagged(`QUOTA ${formatString(root, dialogue.hasUtf8)} (${quotaBytes === 0 ? '' : `STORAGE ${used} ${Math.floor(quotaBytes / 1024)}`})`);
+  dialogue.untagged(
+    `QUOTA ${formatString(root, dialogue.hasUtf8)} (${quotaBytes === 0 ? '' : `STORAGE ${used} ${Math.floor(quotaBytes / 1024)}`})`,
+  );
 }

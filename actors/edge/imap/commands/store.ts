@@ -41,7 +41,8 @@ export const store = command({
 function requireFlagRights({ rights }: Selection, { mode, flags }: StoreRequest): void {
   const isPermitted =
     mode === 'replace' || flags.length === 0 ? hasAnyRight(rights, 'swt') : permittedFlags(rights, flags).length > 0;
-  if (!isPermitted) throw new Refusal('NOPERM', 'You lack the right to change these flags; ask the owner of the folder or an operator');
+  if (!isPermitted)
+    throw new Refusal('NOPERM', 'You lack the right to change these flags; ask the owner of the folder or an operator');
 }
 
 /** @returns UIDs of those that had changed since UNCHANGEDSINCE */
@@ -55,7 +56,15 @@ async function change(
   const limited = rights === allRights ? {} : { rights };
   const modified: Uid[] = [];
   for (const uids of uidLists(dialogue, chosen)) {
-    const wanted = { kind: 'setFlags', folderId: folder.folderId, uids, mode, flags, unchangedSince, ...limited } as const;
+    const wanted = {
+      kind: 'setFlags',
+      folderId: folder.folderId,
+      uids,
+      mode,
+      flags,
+      unchangedSince,
+      ...limited,
+    } as const;
     modified.push(...(await dialogue.edge.core.ask(ref, wanted, dialogue.options)).modified);
   }
   return modified;

@@ -153,7 +153,7 @@ void test('news of very many messages wait for a client that reads slowly', asyn
     recentCount: 0,
     close: () => undefined,
   } as unknown as SelectedFolder;
-  const responses = new FlagResponses(folder, false);
+  const responses = new FlagResponses(folder, 'lrswt');
   session.selection = { folder, flags: responses, name: 'INBOX', isReadOnly: false, saved: [], reportedRecent: 0 };
   await session.sendUpdates({ mayExpunge: true });
   assert.equal(said, count);
