@@ -196,7 +196,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
     // What is not told now is told later: to whom does not read, nothing is added.
     const selection = this.#selection;
     if (selection === null || this.#connection.isFull) return;
-    if (selection.rightsReadMs != null) this.send(selection.flags.takeAnnouncement());
+    if (selection.rightsReadMs !== null) this.send(selection.flags.takeAnnouncement());
     let characters = 0;
     for (const line of updateLines(selection, options, this.enabled)) {
       this.send(line);
