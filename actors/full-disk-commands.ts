@@ -12,6 +12,7 @@ import { localDomains } from './local-domain/protocol.ts';
 import { mailboxes } from './mailbox/protocol.ts';
 import { clusterOperators } from './operators/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
+import { sharedDirectory } from './shared-directory/protocol.ts';
 import { signIns } from './sign-in/protocol.ts';
 
 type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
@@ -44,11 +45,13 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
       'purge',
       'purgeKept',
       'setRetention',
+      'revokeRights',
     ),
   ],
   // Access must be revocable at any time.
   [clusterOperators.kind, only('update', 'remove', 'revokeTokens', 'removeRole')],
   // Its rows are few and small, and a full disk must not keep a session from being revoked or an operator from looking.
   [signIns.kind, () => true],
+  [sharedDirectory.kind, only('remove')],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
 ]);

@@ -18,6 +18,7 @@ import { reportArchive } from './report-archive/report-archive.ts';
 import { reportOutboxKind } from './report-outbox/report-outbox.ts';
 import { sendLimit } from './send-limit/send-limit.ts';
 import { settings } from './settings/settings.ts';
+import { sharedDirectoryKind } from './shared-directory/shared-directory.ts';
 import { signInKind } from './sign-in/sign-in.ts';
 import { spamLessonsKind } from './spam-lessons/spam-lessons.ts';
 import { spamModelKind } from './spam-model/spam-model.ts';
@@ -43,6 +44,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     schedule,
     sendLimit,
     settings,
+    sharedDirectoryKind,
     signInKind,
     spamLessonsKind,
     spamModelKind,

@@ -31,6 +31,7 @@ import { sendAdmin } from './send/send.ts';
 import { settingsAdmin } from './settings/settings.ts';
 import { settingsDescribe } from './settings/settings-describe.ts';
 import { setupAdmin } from './setup/setup-admin.ts';
+import { sharedAdmin } from './shared/shared-admin.ts';
 import { signInAdmin } from './sign-in/sign-in-admin.ts';
 import { spamAdmin } from './spam/spam-admin.ts';
 import { accountVacationAdmin } from './sieve/account-vacation.ts';
@@ -61,6 +62,7 @@ export const adminRows: readonly AdminRow[] = [
   ...accountSetAdmin,
   ...accountLimitAdmin,
   ...accountVacationAdmin,
+  ...sharedAdmin,
   ...sieveAdmin,
   ...addressAdmin,
   ...tokenAdmin,

@@ -25,6 +25,7 @@ import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
 import { sendmailCli } from './sendmail/sendmail-cli.ts';
 import { settingsCli } from './settings/settings.ts';
+import { sharedCli } from './shared/shared-cli.ts';
 import { signInCli } from './sign-in/sign-in-cli.ts';
 import { spamCli } from './spam/spam-cli.ts';
 import { accountVacationCli } from './sieve/account-vacation.ts';
@@ -52,6 +53,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...accountVacationCli,
   ...accountImportCli,
   ...addressCli,
+  ...sharedCli,
   ...sieveCli,
   ...tokenCli,
   ...signInCli,
@@ -85,6 +87,7 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'account',
     'Manage accounts: add, list, passwd, set, send-as, vacation, rename, switch, disable, enable, remove, import',
   ],
+  ['shared', 'Manage shared mailboxes and rights: create, list, show, grant, revoke, remove'],
   ['sieve', 'Manage Sieve scripts: put, get, list, activate, deactivate, remove, test'],
   ['token', 'Manage access tokens: create, list, revoke'],
   ['app-password', 'Manage the passwords of single mail clients: create, list, revoke'],

@@ -18,6 +18,7 @@ import { reportArchives } from '../../actors/report-archive/protocol.ts';
 import { reportOutbox } from '../../actors/report-outbox/protocol.ts';
 import { sendLimits } from '../../actors/send-limit/protocol.ts';
 import { clusterSettings } from '../../actors/settings/protocol.ts';
+import { sharedDirectory } from '../../actors/shared-directory/protocol.ts';
 import { signIns } from '../../actors/sign-in/protocol.ts';
 import { spamLessons } from '../../actors/spam-lessons/protocol.ts';
 import { spamModel } from '../../actors/spam-model/protocol.ts';
@@ -33,6 +34,7 @@ void test('every kind that a protocol names is in the table, under that name', (
     refusalLogs,
     deliveryDomains,
     localDomains,
+    sharedDirectory,
     mailboxes,
     clusterSettings,
     clusterOperators,

@@ -35,6 +35,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
   ['actors/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
   ['actors/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
+  ['actors/mailbox/sharing.ts', 'a grant changes two mailboxes, in the same order for IMAP and the admin API'],
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/account/authenticate-token.ts', 'API token authentication'],

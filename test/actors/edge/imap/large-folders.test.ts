@@ -154,7 +154,16 @@ void test('news of very many messages wait for a client that reads slowly', asyn
     close: () => undefined,
   } as unknown as SelectedFolder;
   const responses = new FlagResponses(folder, 'lrswt');
-  session.selection = { folder, flags: responses, name: 'INBOX', isReadOnly: false, saved: [], reportedRecent: 0, rights: 'lrswt', rightsReadMs: null };
+  session.selection = {
+    folder,
+    flags: responses,
+    name: 'INBOX',
+    isReadOnly: false,
+    saved: [],
+    reportedRecent: 0,
+    rights: 'lrswt',
+    rightsReadMs: null,
+  };
   await session.sendUpdates({ mayExpunge: true });
   assert.equal(said, count);
   assert.ok(most < 128 * 1024, `${most} characters waited`);
