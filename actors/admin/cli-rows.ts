@@ -20,6 +20,7 @@ import { mailboxExportCli } from './mailbox/mailbox-export.ts';
 import { mailboxImportCli } from './mailbox/mailbox-import.ts';
 import { mailboxRecoveryCli } from './mailbox/recovery/recovery-cli.ts';
 import { mailboxSyncCli } from './mailbox/sync/sync-cli.ts';
+import { operatorCli } from './operator/commands.ts';
 import { queueCli } from './queue/queue-cli.ts';
 import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
@@ -57,6 +58,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...sieveCli,
   ...tokenCli,
   ...signInCli,
+  ...operatorCli,
   ...appPasswordCli,
   ...mailboxCli,
   ...mailboxImportCli,
@@ -93,6 +95,8 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ['app-password', 'Manage the passwords of single mail clients: create, list, revoke'],
   ['session', 'Manage browser sessions: list, revoke'],
   ['second-factor', 'Manage the second factors of operators and accounts: show, reset'],
+  ['operator', 'Manage operators and their tokens: add, list, set, remove, token, tokens, revoke'],
+  ['role', 'Manage the roles of operators: list, permissions, add, set, remove'],
   ['address', 'Manage aliases and forwards: add, list, remove, import'],
   ['mailbox', 'Manage stored mail: list, show, folders, quota, import, export, sync, undelete, purge-deleted, restore'],
   [

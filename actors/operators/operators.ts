@@ -6,6 +6,7 @@
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
+import { signInOf } from '../sign-in/protocol.ts';
 import {
   badOperatorName,
   noSuchOperator,
@@ -65,6 +66,7 @@ const commands: CommandTable<Turn, OperatorsCommand, OperatorsAnswers> = {
     turn.delete(keys.password(operator.id));
     turn.delete(keys.name(operator.name));
     turn.delete(keys.operator(operator.id));
+    turn.tell(signInOf({ realm: 'operator', id: operator.id }), { kind: 'erase' });
     return operator;
   },
 
@@ -184,6 +186,8 @@ function change(turn: Turn, before: Operator, changes: OperatorChanges): Operato
     revision: before.revision + 1,
   };
   turn.put(keys.operator(after.id), after);
+  // The epoch already invalidates the sessions. The notice removes them from the lists.
+  if (before.enabled && !enabled) turn.tell(signInOf({ realm: 'operator', id: after.id }), { kind: 'endSessions' });
   if (passwordHash === null) turn.delete(keys.password(after.id));
   else if (passwordHash !== undefined) turn.put(keys.password(after.id), passwordHash);
   return after;
