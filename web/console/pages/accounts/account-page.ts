@@ -10,8 +10,10 @@ import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { type Answer, call, useMay } from '../endpoints.ts';
 import { muted, pathOf, rowButton } from '../parts.ts';
+import { SignInCard } from '../sign-in-card.ts';
 import { stateBadge, storageText } from './account-cells.ts';
 import { addAlias, changeName, changeQuota, removeAccount, removeAlias, resetPassword } from './account-dialogs.ts';
+import { RecentMessages } from './recent-messages.ts';
 
 interface Props {
   readonly account: Answer<'account-show'>;
@@ -19,6 +21,7 @@ interface Props {
 }
 
 export function AccountPage({ address }: { readonly address: string }): VNode<any> {
+  const may = useMay();
   const { reload, ...load } = useLoad(() => call('account-show', { address }), [address]);
   const description = h(Link, { href: pathOf('accounts') }, 'All accounts');
   const actions = load.value && h(Actions, { account: load.value, reload });
@@ -33,7 +36,13 @@ export function AccountPage({ address }: { readonly address: string }): VNode<an
           'Adding, renaming or removing this account was interrupted. Repeat that step to finish it.',
         ),
       h('div', { class: 'columns' }, h(Details, { account, reload }), h(Storage, { account, reload })),
-      h(Aliases, { account, reload }),
+      h(
+        'div',
+        { class: 'columns' },
+        h(Aliases, { account, reload }),
+        account.state !== 'unfinished' && h(SignInCard, { realm: 'account', name: account.address, version: account }),
+      ),
+      may('mailbox-list') && h(RecentMessages, { address: account.address }),
     ]),
   );
 }
@@ -50,7 +59,7 @@ function Actions({ account, reload }: Props): ComponentChildren {
     if ((await removeAccount(account)) !== null) navigate(pathOf('accounts'));
   };
   return [
-    may('account-passwd') && h(Button, { onClick: () => resetPassword(address) }, 'Reset password'),
+    may('account-passwd') && h(Button, { onClick: () => resetPassword(address).then(reload) }, 'Reset password'),
     may('account-enable') &&
       h(Button, { onClick: () => setEnabled(state === 'disabled') }, state === 'disabled' ? 'Enable' : 'Disable'),
     may('account-remove') && h(Button, { kind: 'danger', onClick: remove }, 'Remove'),

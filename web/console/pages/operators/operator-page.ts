@@ -9,6 +9,7 @@ import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { call, useMay } from '../endpoints.ts';
 import { muted, pathOf } from '../parts.ts';
+import { SignInCard } from '../sign-in-card.ts';
 import { changeRights, disableOperator, type Operator, removeOperator, resetPassword } from './operator-dialogs.ts';
 import { Tokens } from './tokens.ts';
 
@@ -66,6 +67,7 @@ export function OperatorPage({ name }: { readonly name: string }): VNode<any> {
         facts: [...operatorFacts.map(({ title, cell }) => [title, cell(operator)] as const), ['Activity', activity]],
       }),
     ),
+    h(SignInCard, { realm: 'operator', name, version: operator }),
     may('operator-token-list') && h(Tokens, { name }),
   ];
   return h(
