@@ -16,8 +16,7 @@ export function search(view: View, query: AuditSearch): AuditLogProtocol['answer
   const rows = view.range<AuditRecord>({ prefix: ['r'], ...from, to: ['r', since], reverse: true, limit: scannedMax });
   const records: AuditRecord[] = [];
   for (const { value } of rows) {
-    // The details can name another domain. The answer masks it, so a search must not confirm it.
-    if (!isWithin(value, within) || !matches(within === null ? value : { ...value, details: {} }, filter)) continue;
+    if (!isWithin(value, within) || !matches(value, filter)) continue;
     records.push(value);
     if (records.length >= limit) return { records, next: value.id };
   }

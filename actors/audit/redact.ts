@@ -14,7 +14,7 @@ const harmlessFields: ReadonlySet<string> = new Set(
   [
     'account address addresses newAddress displayName domain domains from to targets forward forwardTo',
     'grant revoke add remove owner user identifier rights folder into name label key selector id ids',
-    'kind type action method factor scope scopes role roles permissions alert node by route relay reason cutId',
+    'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId',
   ].flatMap((line) => line.split(' ')),
 );
 /** Hides a number or a whole object in these fields too, such as a TOTP code. */

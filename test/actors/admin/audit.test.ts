@@ -79,7 +79,10 @@ void test('a domain admin pages through its own records, however many others lie
     [ann, 'a.example'],
   );
   assert.equal(second.next, null);
+  await json(['address', 'add', 'info@a.example', '--forward', 'bob@b.example']).catch(() => null);
+  assert.equal((await search({ text: 'bob@b.example', domain: 'a.example' })).records.length, 1);
   assert.deepEqual((await search({ text: 'b.example' }, dora)).records, []);
+  assert.doesNotMatch(JSON.stringify(await search({}, dora)), /b\.example/);
 });
 
 void test('no secret of a request that succeeds reaches the audit log', async (t) => {

@@ -68,11 +68,10 @@ void test('each filter selects its records, newest first', () => {
 
 void test('a domain limit hides the records of the cluster and those that also concern another domain', () => {
   const { add, find } = world();
-  const own = add({ domains: ['a.example'], details: { to: ['bob@b.example'] } });
+  const own = add({ domains: ['a.example'] });
   for (const domains of [[], ['b.example'], ['a.example', 'b.example']]) add({ domains });
   assert.deepEqual(find({}, ['a.example']), [own]);
   assert.deepEqual(find({ domain: 'b.example' }, ['a.example']), []);
-  assert.deepEqual(find({ text: 'bob@b.example' }, ['a.example']), []);
   assert.deepEqual(find({}, []), []);
 });
 

@@ -94,6 +94,10 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   const { id } = await cli.run<{ id: string }>(`token create ${ann} --scope api --label backup --expires 1d`);
   await cli.run(`token list ${ann}`);
   await cli.run(`token revoke ${ann} ${id}`);
+  const appPassword = await cli.run<{ id: string }>(`app-password create ${ann} phone`);
+  await cli.run(`app-password list ${ann}`);
+  await cli.run(`app-password revoke ${ann} ${appPassword.id}`);
+  await cli.run('audit --action app-password-create');
 }
 
 /** The relay host refuses connections. The domain is removed again, so that later commands do not see it. */
