@@ -84,6 +84,16 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run('sieve activate cy@example.org main');
   await cli.run('sieve deactivate cy@example.org');
   await cli.run('sieve remove cy@example.org main');
+  await cli.run('shared create desk@example.org');
+  await cli.run('shared grant desk@example.org cy@example.org read --folder INBOX --send-as');
+  await cli.run(`shared grant desk@example.org ${ann} write`);
+  for (const line of [
+    'list',
+    'show desk@example.org',
+    `revoke desk@example.org ${ann}`,
+    'remove desk@example.org --yes',
+  ])
+    await cli.run(`shared ${line}`);
   await cli.run('account list');
   await cli.run('account rename cy@example.org cyrus@example.org');
   await cli.run('account remove cyrus@example.org --yes');
