@@ -86,7 +86,11 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
   },
 
   setEnabled(turn, { enabled }) {
-    turn.put(accountKey, { ...accountOf(turn), enabled } satisfies AccountRow);
+    turn.put(accountKey, {
+      ...accountOf(turn),
+      enabled,
+      ...(enabled ? {} : { disabledMs: turn.nowMs }),
+    } satisfies AccountRow);
     return {};
   },
 

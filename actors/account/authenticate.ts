@@ -16,7 +16,7 @@ import type { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
 import { rehashIfImported } from './rehash.ts';
-import { type SharedAttempt, sharedThrottleOf } from './shared-throttle.ts';
+import { throttledLogin } from './throttled-login.ts';
 import { isTokenHash, parseToken, type Token } from './token.ts';
 import { matchToken } from './token-match.ts';
 
@@ -63,32 +63,12 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
   // Counted under its id, so that an account with many addresses cannot be guessed at so many times.
   const accountId = name === null ? null : await accountIdOf(core, name);
   const counted = accountId ?? name ?? login.login.slice(0, 320).toLowerCase();
-  const attempt = await throttle.start(login.clientAddress, counted);
-  if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
-  let shared: SharedAttempt;
-  let found: Extract<Authentication, { kind: 'authenticated' }> | null;
-  try {
-    shared = await sharedThrottleOf(core, clock).begin(login.clientAddress, counted);
-    found = shared.waitMs > 0 ? null : await match(core, accountId, login);
-  } catch (error) {
-    attempt.undecided();
-    throw error;
-  }
-  if (shared.waitMs > 0) {
-    attempt.undecided();
-    return { kind: 'tooManyFailures', retryAfterMs: shared.waitMs };
-  }
-  if (found !== null) {
-    attempt.succeeded();
-    await shared.succeeded();
-    await rehashIfImported(core, found, login);
-    return found;
-  }
-  // Recorded first, so that the attempts which wait for this one see it.
-  await shared.failed().finally(() => attempt.failed());
-  const leftMs = beganMs + attempt.failureMs - clock.monotonicMs();
-  if (leftMs > 0) await new Promise<void>((resolve) => clock.after(leftMs, resolve));
-  return { kind: 'refused' };
+  const { clientAddress } = login;
+  const result = await throttledLogin(core, throttle, { clientAddress, counted, beganMs }, () =>
+    match(core, accountId, login),
+  );
+  if (result.kind === 'authenticated') await rehashIfImported(core, result, login);
+  return result;
 }
 
 async function match(

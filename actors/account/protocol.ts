@@ -55,6 +55,8 @@ export interface AccountFacts {
   readonly renamedFrom?: string;
   /** Set while the account has a second factor. Its main password is then valid only in the browser. */
   readonly appPasswordsOnly?: true;
+  /** When it was last disabled. Browser sessions from before stay invalid after it is enabled again. */
+  readonly disabledMs?: number;
 }
 
 /** The credential id of a session that logged in with an OpenID Connect token. No such credential is stored. */

@@ -18,6 +18,9 @@ import { type Credential, accounts, renameUnfinished, hasOwnCost } from '../../a
 import { type AccountForward, addresses, onwardTargets } from '../../address/protocol.ts';
 import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
+import { FeatureCheck } from '../../feature-check.ts';
+import { accessControlFeature } from '../../operators/protocol.ts';
+import { signInOf } from '../../sign-in/protocol.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
@@ -169,6 +172,9 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     ? await ask(context, mailboxes.ref(mailboxId), { kind: 'purge' }, purgeMsMax)
     : { removed: 0 };
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
+  if (await new FeatureCheck(context.core, context.clock, accessControlFeature).isOn()) {
+    await ask(context, signInOf({ realm: 'account', id: accountId }), { kind: 'erase' });
+  }
   const danglingDomains = await domainsThatName(context, releasedAddresses, address);
   await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });
   return {

@@ -35,10 +35,8 @@ export const builtInUser: User = {
 export const operatorStamp = ({ sessionEpoch }: Operator): string => String(sessionEpoch);
 
 /** A new password is a credential with a new id. */
-export const accountStamp = (
-  { disabledMs = 0 }: AccountFacts & { readonly disabledMs?: number },
-  passwordId: string,
-): string => `${passwordId} ${disabledMs}`;
+export const accountStamp = ({ disabledMs = 0 }: AccountFacts, passwordId: string): string =>
+  `${passwordId} ${disabledMs}`;
 
 /** Returns null if the subject was removed or is disabled. */
 export async function userOf(core: CoreApi, subject: Subject): Promise<User | null> {
