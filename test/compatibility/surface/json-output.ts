@@ -12,6 +12,7 @@ import { programPath } from '../../../drill/harness/process-node.ts';
 import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { commandRows, runInProcess } from './command-line.ts';
 import { fieldPaths } from './names.ts';
+import { AuthClient, tokenOfLink } from '../../support/auth-client.ts';
 import { mboxAbout } from '../../support/spam-samples.ts';
 
 const ann = 'ann@example.org';

@@ -21,10 +21,8 @@ export async function userOfPassword(request: AuthRequest, name: string, passwor
     c.header('retry-after', String(Math.ceil(match.retryAfterMs / 1_000)));
     throw tooManySignInFailures(match.retryAfterMs);
   }
-  if (match.kind === 'refused') {
-    await recordFailedSignIn(request, 'signInFailed', (await isUser(request, name)) ? name : null);
-    throw signInFailed();
-  }
+  // A failure goes only to the login log, so that unauthenticated clients cannot fill the audit log.
+  if (match.kind === 'refused') throw signInFailed();
   const user = await userOf(core, { realm, id: match.id });
   if (user?.stamp !== match.stamp) throw signInFailed();
   return user;

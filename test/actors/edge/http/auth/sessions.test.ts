@@ -153,6 +153,7 @@ void test('failures look alike, are logged and throttled across nodes, and store
   assert.equal(await browser.outcome('password', { name: 'olga', password }), 'tooManyFailures');
   assert.equal(await browser.outcome('link', { token: `nobody.${'a'.repeat(32)}` }), 'linkExpired');
   assert.deepEqual(world.signInRows(), []);
+  assert.doesNotMatch(world.auditText(), /sign-in/);
   assert.ok(!world.core.calls.some((call) => call.startsWith('open')));
 });
 
