@@ -12,9 +12,9 @@ export const redacted = '[redacted]';
 
 const harmlessFields: ReadonlySet<string> = new Set(
   [
-    'account address addresses newAddress displayName domain domains from to targets forward forwardTo',
+    'account address addresses newAddress displayName domain domains from to target targets forward forwardTo',
     'grant revoke add remove owner user identifier rights folder into name label key selector id ids',
-    'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId',
+    'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId section',
   ].flatMap((line) => line.split(' ')),
 );
 /** Hides a number or a whole object in these fields too, such as a TOTP code. */

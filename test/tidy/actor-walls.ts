@@ -26,7 +26,7 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
 const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts', 'actors/live-settings.ts'];
 
 /** What stands in front of the actors and asks them; no actor and no vocabulary may know it. */
-const doorsteps = ['edge', 'admin', 'courier', 'alerts'];
+const doorsteps = ['edge', 'admin', 'courier', 'alerts', 'audit'];
 
 /** Beside its protocol: files of an actor that an edge or another doorstep may import, with the reason. */
 const openToEdges: ReadonlyMap<string, string> = new Map([
@@ -36,6 +36,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
   ['actors/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
   ['actors/mailbox/sharing.ts', 'a grant changes two mailboxes, in the same order for IMAP and the admin API'],
+  ['actors/settings/lookup.ts', 'the audit log must know which settings are secret'],
   ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/account/authenticate-token.ts', 'API token authentication'],
