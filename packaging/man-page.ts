@@ -33,6 +33,10 @@ export function manPage(rows: readonly CliRow[], version: string, date: Date): s
       'RINGPOST_DATA',
       'The data directory. Every configuration key has such a variable; see "ringpost config describe".',
     ),
+    ...item(
+      'RINGPOST_URL, RINGPOST_TOKEN, RINGPOST_CACERT',
+      'A remote node, the operator token for it, and the certificates to trust.',
+    ),
     '.SH FILES',
     ...item(configFile, 'The configuration of the installed node. It overrides ringpost.toml in the data directory.'),
     ...item(dataDirectory, 'The data directory, with all mail. Removing Ringpost never deletes it.'),

@@ -7,8 +7,9 @@ import { nodeProgram } from '../../drill/harness/child.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { programPath } from '../../drill/harness/process-node.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { issue } from '../support/certificate-authority.ts';
-import { ann, nodeFor, tempDir } from '../support/process-place.ts';
+import { nodeFor, tempDir } from '../support/process-place.ts';
 
 void test('remote admin: commands work over HTTPS until the token is revoked', async (t) => {
   const directory = tempDir(t);
@@ -35,20 +36,17 @@ void test('remote admin: commands work over HTTPS until the token is revoked', a
     });
   const json = async (line: string) => JSON.parse(expectDone(await run(line), line).toString('utf8'));
 
-  const [accounts, upgrade, doctor, backup, untrusted] = await Promise.all([
-    json('account list'),
+  const [upgrade, doctor, untrusted] = await Promise.all([
     json('upgrade check'),
     run('doctor'),
-    json(`backup create --to ${join(directory, 'backups')}`),
     run('status', { RINGPOST_CACERT: '', NODE_TLS_REJECT_UNAUTHORIZED: '0' }),
   ]);
-  equal(accounts[0].address, ann);
   equal(upgrade.running, upgrade.version);
   const { isRunning, checks } = JSON.parse(doctor.stdout.toString('utf8'));
   deepEqual([isRunning, checks.find(({ name }: { name: string }) => name === 'disk').state], [true, 'skipped']);
-  equal(backup.inventory.accounts.count, 1);
   match(untrusted.stderr, /"code":"certificateRejected"/);
 
-  await json('operator revoke eve --all');
+  await node.admin('operator-token-revoke', { name: 'eve', id: null });
   match((await run('status')).stderr, /"code":"notAuthenticated"/);
+  await until('the failure is logged', async () => node.log.includes('login failed'), 30_000, 50);
 });

@@ -3,8 +3,8 @@ import { type OperationError, refused, tryLater } from '../../../../runtime/base
 
 export const badToken = (): OperationError =>
   refused('notAuthenticated', {
-    problem: 'The operator token is invalid, expired or revoked, or its operator is disabled.',
-    fix: 'create a token with "ringpost operator token NAME" on a node, and send it as "Authorization: Bearer TOKEN".',
+    problem: 'The operator token is missing, invalid, expired or revoked, or its operator is disabled.',
+    fix: 'create a token with "ringpost operator token NAME" on a node. Put it in RINGPOST_TOKEN, or send it as "Authorization: Bearer TOKEN".',
   });
 
 export const tooManyBadTokens = (): OperationError =>
