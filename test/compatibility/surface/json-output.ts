@@ -60,6 +60,17 @@ export class JsonRecorder {
   }
 }
 
+async function recordOperators(cli: JsonRecorder): Promise<void> {
+  await cli.run('role add helpdesk --permission account.read');
+  await cli.run('role set helpdesk --grant queue.read');
+  await cli.run('operator add hal --role helpdesk --domain example.org,example.net');
+  await cli.run('operator set hal --generate-password');
+  await cli.run('operator token hal --scope queue.read');
+  for (const line of ['whoami', 'role list', 'role permissions', 'operator list', 'operator tokens hal'])
+    await cli.run(line);
+  for (const line of ['operator revoke hal --all', 'operator remove hal', 'role remove helpdesk']) await cli.run(line);
+}
+
 export async function recordDirectory(cli: JsonRecorder, scratch: string): Promise<void> {
   await cli.run('domain add example.org');
   await cli.run(`account add ${ann} --name Ann --quota 1GB`);
@@ -68,6 +79,7 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run('domain add example.com');
   await cli.run('domain remove example.com');
   await recordRelayDomain(cli);
+  await recordOperators(cli);
   const accounts = join(scratch, 'accounts.jsonl');
   writeFileSync(accounts, '{"address":"eve@example.org"}\n');
   await cli.run('account import', [accounts]);
