@@ -47,7 +47,10 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 
   recordVerify(turn, { verify }) {
     turn.put(stateKey, withVerify(stateOf(turn), { ...verify, finishedMs: turn.nowMs }));
-    addRun(turn, { job: 'verify', target: verify.target, backupId: verify.id, startedMs: null, error: null });
+    const { progress } = stateOf(turn);
+    const isScheduled = progress?.lease?.job === 'verify' && progress.target === verify.target;
+    const startedMs = isScheduled ? progress.lease.startedMs : null;
+    addRun(turn, { job: 'verify', target: verify.target, backupId: verify.id, startedMs, error: null });
     return null;
   },
 
@@ -84,7 +87,8 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
     const run = { job: lease.job, target: progress.target, startedMs: lease.startedMs };
     if (outcome.kind === 'failed') addRun(turn, { ...run, backupId: null, error: outcome.error });
     if (outcome.kind === 'done') {
-      if (!hasRecorded(state, progress, lease)) addRun(turn, { ...run, backupId: outcome.backupId || null, error: null });
+      if (!hasRecorded(state, progress, lease))
+        addRun(turn, { ...run, backupId: outcome.backupId || null, error: null });
       turn.put(stateKey, withSuccess(state, progress, lease, outcome.backupId, turn.nowMs));
     } else {
       const next = outcome.kind === 'failed' ? withFailure(progress, lease, outcome.error, turn.nowMs) : progress;

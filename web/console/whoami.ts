@@ -7,10 +7,17 @@ export interface Whoami {
   readonly roles: readonly string[];
   /** Null means all domains. */
   readonly domains: readonly string[] | null;
+  readonly permissions: 'all' | readonly string[];
   readonly endpoints: readonly string[];
 }
 
-export const WhoamiContext = createContext<Whoami>({ name: '', roles: [], domains: [], endpoints: [] });
+export const WhoamiContext = createContext<Whoami>({
+  name: '',
+  roles: [],
+  domains: [],
+  permissions: [],
+  endpoints: [],
+});
 
 export function useWhoami(): Whoami & { readonly may: (endpoint: string) => boolean } {
   const whoami = useContext(WhoamiContext);
