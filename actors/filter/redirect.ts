@@ -4,13 +4,16 @@
  * A redirect that would loop fails, so the message stays in the mailbox. Within the cluster, the path is known. A loop through
  * another server is detected by a header field, and if that server removes the field, by the mailbox's record of the Message-ID.
  */
-import { hasNonAsciiLocalPart } from '../mail/address.ts';
+import { localDomains } from '../local-domain/protocol.ts';
+import { hasNonAsciiLocalPart, parseSender } from '../mail/address.ts';
 import { nothingWished } from '../mail/dsn-wishes.ts';
 import type { Onward } from '../mail/filter-plan.ts';
 import { digest } from '../mail/fingerprint.ts';
 import { returnPathLine } from '../mail/received.ts';
 import { headerLines, originalOf, withoutSuccess } from '../routing/copies.ts';
+import { clusterSettings } from '../settings/protocol.ts';
 import { type Arrival, type FilterRun, isSpam } from './filtered-mail.ts';
+import { allowsForward, forwardPolicyOf } from './forward-policy.ts';
 import { headerValues } from './header-values.ts';
 import { actionFailed, onwardCopies, routeOnward } from './onward-route.ts';
 
@@ -24,6 +27,7 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   const { mail, recipient, through } = arrival;
   const { header, envelope } = mail.message;
   if (isSpam(arrival)) throw actionFailed('spam is not redirected');
+  await requireAllowed(run, address);
   // A digest, so that the field reveals nothing about the mailbox.
   const stamp = digest(['redirected', recipient.mailboxId, header.messageId ?? '']).slice(0, 22);
   const stamps = headerValues(mail.bytes)(fieldName.toLowerCase());
@@ -46,4 +50,15 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
     ...onwardCopies(mail, routed, lines),
     outgoing: { prefix: headerLines(signature + lines), dsn: mail.dsn, smtpUtf8 },
   };
+}
+
+/** Checked at delivery, because a script can compute its address and may be older than the limit. */
+async function requireAllowed({ core, options }: FilterRun, address: string): Promise<void> {
+  // Not the query for one setting: a leader of an earlier version refuses a key that it does not know.
+  const settings = await core.query(clusterSettings, { kind: 'all' }, options);
+  const policy = forwardPolicyOf((key) => settings[key]?.value ?? '');
+  const { domain } = parseSender(address);
+  const isHosted = async (): Promise<boolean> =>
+    (await core.query(localDomains.ref(domain), { kind: 'policy' }, options)).exists;
+  if (!(await allowsForward(policy, domain, isHosted))) throw actionFailed('selfService.forwards does not allow it');
 }

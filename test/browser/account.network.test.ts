@@ -98,12 +98,12 @@ async function emptyPages(site: Site): Promise<void> {
     'Forwarding',
     'Vacation reply',
     'Filters',
-    'Password and sign-in',
+    'Your sign-in',
     'App passwords',
     'Mail clients',
   ]) {
     await visit(site, title);
-    await check(site, `${title.split(' ')[0]!.toLowerCase()}-empty`);
+    await check(site, `${title.toLowerCase().replaceAll(' ', '-')}-empty`);
   }
   assert.match(
     await site.page.getByRole('row', { name: /IMAP/ }).innerText(),
@@ -170,7 +170,7 @@ async function password(site: Site, other: Tab): Promise<void> {
   await other.page.goto(`${originOf(site.node)}/account`);
   await enterPassword(other.page, user, firstPassword);
   await other.page.getByRole('navigation').waitFor();
-  await visit(site, 'Password and sign-in');
+  await visit(site, 'Your sign-in');
   await button(page, 'Change password').click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Current password').fill('not the password');
@@ -194,7 +194,7 @@ async function secondFactor(site: Site): Promise<void> {
   await confirmTotp(page);
   await saveRecoveryCodes(page);
   await button(page, 'Remove the authenticator app').waitFor();
-  await check(site, 'password');
+  await check(site, 'your-sign-in');
   assert.equal(await imapStatus(site, newPassword), null);
   await visit(site, 'App passwords');
   await button(page, 'New app password').click();
@@ -204,7 +204,7 @@ async function secondFactor(site: Site): Promise<void> {
   await check(site, 'app-dialog');
   await button(page, 'Done').click();
   await button(page, 'Revoke Phone').waitFor();
-  await check(site, 'app');
+  await check(site, 'app-passwords');
   assert.equal((await page.content()).includes(appPassword), false);
   assert.deepEqual(await imapStatus(site, appPassword), [3, 3]);
   await button(page, 'Revoke Phone').click();

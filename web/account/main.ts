@@ -40,7 +40,7 @@ const pages: readonly PageRow[] = [
   },
   {
     path: 'security',
-    title: 'Password and sign-in',
+    title: 'Your sign-in',
     icon: 'shield',
     group: 'Security',
     load: async () => (await import('./pages/security.ts')).SecurityPage,

@@ -52,7 +52,11 @@ export function AppPasswordsPage(): VNode<any> {
     },
     loaded(load, ({ appPasswords: rows, areRequired }) => [
       areRequired && h(Notice, null, 'You use a second factor, so mail clients can log in only with an app password.'),
-      h(Card, null, table({ label: 'App passwords', columns, rows, keyOf: ({ id }) => id, empty })),
+      h(
+        Card,
+        { title: 'Your app passwords' },
+        table({ label: 'App passwords', columns, rows, keyOf: ({ id }) => id, empty }),
+      ),
     ]),
     label !== null &&
       h(

@@ -42,6 +42,7 @@ function loginCard({ address, needsAppPassword }: ClientSetup): VNode<any> {
 function serversCard({ services }: ClientSetup): VNode<any> {
   // The server lists the services of each protocol in its order of preference.
   const preferred = ['imap', 'submission'].map((name) => services.find(({ protocol }) => protocol === name));
+  const hasChoice = services.some((service) => !preferred.includes(service));
   const rows = services.toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)));
   return h(
     Card,
@@ -56,7 +57,7 @@ function serversCard({ services }: ClientSetup): VNode<any> {
           cell: (row) => [
             purposes[row.protocol],
             ' ',
-            preferred.includes(row) && h(Badge, { tone: 'info' }, 'Recommended'),
+            hasChoice && preferred.includes(row) && h(Badge, { tone: 'info' }, 'Recommended'),
           ],
         },
         { title: 'Server', cell: ({ host }) => h('code', null, host) },

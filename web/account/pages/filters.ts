@@ -13,6 +13,7 @@ import { useLoad } from '../../common/use-load.ts';
 import { own } from '../api.ts';
 import { FilterEditor } from '../filter-editor.ts';
 import { describeRule } from '../filter-words.ts';
+import { describePolicy } from '../forward-policy.ts';
 
 type Save = (rules: readonly FilterRule[], deactivates?: string) => Promise<void>;
 
@@ -35,10 +36,13 @@ function FilterCards({ initial }: { readonly initial: Filters }): ComponentChild
   /** The index of the filter in the editor. The end of the list stands for a new one. */
   const [edited, setEdited] = useState<number | null>(null);
   const { rules, version } = filters;
+  const hasForward = rules.some(({ actions }) => actions.some(({ kind }) => kind === 'forward'));
+  const limit = hasForward ? describePolicy(filters.policy) : null;
   const save: Save = async (next, deactivates) =>
     setFilters(await own('filter-save', { rules: [...next], version, deactivates: deactivates ?? null }));
   return [
     inactiveNotice(filters, save),
+    limit !== null && h(Notice, null, `${limit} A forward that is not allowed is skipped.`),
     h(
       Card,
       {

@@ -17,7 +17,7 @@ export function SecurityPage(): VNode<any> {
   const appPassword = h(Link, { href: '/account/app-passwords' }, 'app password');
   return h(
     Page,
-    { title: 'Password and sign-in', description: `Signed in as ${useSession().state.name}.` },
+    { title: 'Your sign-in', description: `Signed in as ${useSession().state.name}.` },
     h(Card, {
       title: 'Password',
       description: 'A new password signs out your other browsers. App passwords keep working.',

@@ -7,12 +7,12 @@ import type { input as InputOf, output as OutputOf, ZodType } from 'zod';
 import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
 import type { AccountFacts } from '../../../account/protocol.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
+import type { SettingReader } from '../../../live-settings.ts';
 
 export interface OwnContext extends AdminContext {
   /** The account that is signed in. */
   readonly account: AccountFacts;
-  /** Returns the value that a cluster setting had when the request arrived. */
-  setting(key: string): string;
+  readonly setting: SettingReader;
   /** Counts as a login. @throws {OperationError} `wrongPassword`, `tooManyFailures` */
   requirePassword(password: string): Promise<void>;
   /** @throws {OperationError} `recentSignInRequired` */

@@ -82,10 +82,10 @@ async function checkActions(context: OwnContext, rules: readonly FilterRule[], b
       fix: 'remove a forward, or turn its filter off.',
     });
   }
-  // A forward that is already in effect must not block changes to other filters after the policy has become stricter.
-  const inEffect = before.isActive ? forwardsOf(before.rules) : [];
+  // A forward that is already saved must not block changes to other filters. Delivery checks the policy again.
+  const saved = before.isActive ? forwardsOf(before.rules) : [];
   const lookup = new AddressLookup(context.core, { principal: context.principal }, null);
-  for (const text of forwards.filter((address) => !inEffect.includes(address))) {
+  for (const text of forwards.filter((address) => !saved.includes(address))) {
     await requireAllowedTarget(context, text);
     const found = await lookup.find(parseSender(text));
     if (found.kind === 'unknown') throw noSuchAddress(text);

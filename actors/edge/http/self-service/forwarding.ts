@@ -4,33 +4,29 @@ import { refused } from '../../../../runtime/base/errors.ts';
 import { setAccountForward } from '../../../admin/account/account-forward.ts';
 import { namedTarget, targetOf } from '../../../admin/directory.ts';
 import type { AccountForward } from '../../../address/protocol.ts';
+import { allowsForward, type ForwardPolicy, forwardPolicyOf } from '../../../filter/forward-policy.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
-import type { ForwardPolicy } from './shapes.ts';
 
 /** Operators can set more. This bounds how far a stolen session can multiply mail. */
 const targetsMax = 10;
 
-export function forwardPolicy(context: OwnContext): ForwardPolicy {
-  const allowed = context.setting('selfService.forwards') as ForwardPolicy['allowed'];
-  const domains = allowed === 'internal' ? context.setting('selfService.forwardDomains').split(' ') : [];
-  return { allowed, domains: domains.filter((domain) => domain !== '') };
-}
+export const forwardPolicy = (context: OwnContext): ForwardPolicy => forwardPolicyOf(context.setting);
 
 /** @throws {OperationError} `forwardNotAllowed`, or what `namedTarget` throws for a malformed address */
 export async function requireAllowedTarget(context: OwnContext, text: string): Promise<void> {
-  const { allowed, domains } = forwardPolicy(context);
-  if (allowed === 'none') {
+  const policy = forwardPolicy(context);
+  if (policy.allowed === 'none') {
     throw refused('forwardNotAllowed', {
       problem: 'Forwarding is turned off on this server.',
       fix: 'ask your administrator to set up the forward.',
     });
   }
   const { address, isHere } = await namedTarget(context, text);
-  if (allowed === 'anywhere' || isHere || domains.includes(address.domain)) return;
+  if (await allowsForward(policy, address.domain, () => Promise.resolve(isHere))) return;
   throw refused('forwardNotAllowed', {
     problem: `Forwarding to ${address.domain} is not allowed.`,
-    fix: `choose an address on this server${domains.map((domain) => ` or at ${domain}`).join('')}.`,
+    fix: `choose an address on this server${policy.domains.map((domain) => ` or at ${domain}`).join('')}.`,
   });
 }
 

@@ -24,8 +24,8 @@ export const selfServiceSettings: SettingTable = {
     is: choice('anywhere', 'internal', 'none'),
     byDefault: 'anywhere',
     does:
-      'Where users may forward mail from /account, also in filters. With internal, only to hosted domains and those in ' +
-      'selfService.forwardDomains. Existing forwards, and scripts that are uploaded with ManageSieve, are not affected.',
+      'Where users may forward mail from /account, and where Sieve scripts may redirect it. With internal, only to hosted domains and those in ' +
+      'selfService.forwardDomains. The existing forwards of accounts are not affected.',
     permission,
   },
   'selfService.forwardDomains': {

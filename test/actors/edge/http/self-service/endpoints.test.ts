@@ -1,6 +1,6 @@
 /** The self-service endpoints on the real engine and actors. `test/browser/account.network.test.ts` adds sessions and pages. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { accounts } from '../../../../../actors/account/protocol.ts';
 import { accountOf, query } from '../../../../../actors/admin/directory.ts';
 import { callOwn } from '../../../../../actors/edge/http/self-service/call.ts';
@@ -58,114 +58,128 @@ async function signedIn(script: string | null = null) {
 const sourceOf = async (address: string, name: string): Promise<string> =>
   (await world.admin.json(['sieve', 'get', address, name])).source;
 
-void test('self-service endpoints', async (t) => {
+before(async () => {
   world = await FilterWorld.open();
-  t.after(() => world.admin.stop());
+});
+after(() => world.admin.stop());
 
-  await t.test('none accepts an address, or acts on an address that leads to another account', async () => {
-    const [user, other] = [await signedIn(), await signedIn()];
-    const valid: { [Name in keyof OwnCalls]?: OwnCalls[Name]['args'] } = {
-      'password-change': { current: 'current', password: 'a long new password' },
-      'app-password-create': { label: 'Phone' },
-      'app-password-revoke': { id: 'x' },
-      'forward-set': { targets: [], keepsCopy: true },
-      'vacation-set': { vacation: null },
-      'filter-save': { rules: [], version: '', deactivates: null },
-      'script-activate': { name: 'x' },
-    };
-    const moved = { ...user.context, account: { ...user.context.account, address: other.address } };
-    for (const [name, endpoint] of Object.entries(ownEndpoints)) {
-      const args = valid[name as keyof OwnCalls] ?? {};
-      await assert.rejects(
-        callOwn(user.context, name, endpoint, { ...args, address: other.address }),
-        { code: 'badArguments' },
-        name,
-      );
-      await assert.rejects(callOwn(moved, name, endpoint, args), { code: 'renameUnfinished' }, name);
-    }
-    const { id } = await other.call('app-password-create', { label: 'Phone' });
-    await assert.rejects(user.call('app-password-revoke', { id }), { code: 'noSuchAppPassword' });
-  });
+void test('none accepts an address, or acts on an address that leads to another account', async () => {
+  const [user, other] = [await signedIn(), await signedIn()];
+  const valid: { [Name in keyof OwnCalls]?: OwnCalls[Name]['args'] } = {
+    'password-change': { current: 'current', password: 'a long new password' },
+    'app-password-create': { label: 'Phone' },
+    'app-password-revoke': { id: 'x' },
+    'forward-set': { targets: [], keepsCopy: true },
+    'vacation-set': { vacation: null },
+    'filter-save': { rules: [], version: '', deactivates: null },
+    'script-activate': { name: 'x' },
+  };
+  const moved = { ...user.context, account: { ...user.context.account, address: other.address } };
+  for (const [name, endpoint] of Object.entries(ownEndpoints)) {
+    const args = valid[name as keyof OwnCalls] ?? {};
+    await assert.rejects(
+      callOwn(user.context, name, endpoint, { ...args, address: other.address }),
+      { code: 'badArguments' },
+      name,
+    );
+    await assert.rejects(callOwn(moved, name, endpoint, args), { code: 'renameUnfinished' }, name);
+  }
+  const { id } = await other.call('app-password-create', { label: 'Phone' });
+  await assert.rejects(user.call('app-password-revoke', { id }), { code: 'noSuchAppPassword' });
+});
 
-  await t.test('a new password needs the current one and must not be weak', async () => {
-    const { call, address } = await signedIn();
-    await assert.rejects(call('password-change', { current: 'other', password: 'a long new password' }), {
-      code: 'wrongPassword',
-    });
-    for (const password of ['short', 'aaaaaaaaaaaa', address, 'with a\nline break', `abc${'é'.repeat(600)}`]) {
-      await assert.rejects(call('password-change', { current: 'current', password }), { code: 'weakPassword' });
-    }
+void test('a new password needs the current one and must not be weak', async () => {
+  const { call, address } = await signedIn();
+  await assert.rejects(call('password-change', { current: 'other', password: 'a long new password' }), {
+    code: 'wrongPassword',
   });
+  for (const password of ['short', 'aaaaaaaaaaaa', address, 'with a\nline break', `abc${'é'.repeat(600)}`]) {
+    await assert.rejects(call('password-change', { current: 'current', password }), { code: 'weakPassword' });
+  }
+});
 
-  await t.test('loops and unknown targets are refused, with a fix that a user can follow', async () => {
-    const [ann, bob] = [await signedIn(), await signedIn()];
-    await bob.forward(ann.address);
-    const cases = [
-      ['aliasLoop', () => ann.forward(ann.address, true)],
-      ['aliasLoop', () => ann.forward(bob.address)],
-      ['aliasLoop', () => ann.save([rule({ kind: 'forward', address: ann.address })])],
-      ['noSuchAddress', () => ann.forward('nobody@example.org')],
-      ['noSuchAddress', () => ann.save([rule({ kind: 'forward', address: 'nobody@example.org' })])],
-    ] as const;
-    for (const [code, act] of cases) {
-      await assert.rejects(act, (error: OperationError) => error.code === code && !/ringpost|--/.test(error.message));
-    }
-  });
+void test('loops and unknown targets are refused, with a fix that a user can follow', async () => {
+  const [ann, bob] = [await signedIn(), await signedIn()];
+  await bob.forward(ann.address);
+  const cases = [
+    ['aliasLoop', () => ann.forward(ann.address, true)],
+    ['aliasLoop', () => ann.forward(bob.address)],
+    ['aliasLoop', () => ann.save([rule({ kind: 'forward', address: ann.address })])],
+    ['noSuchAddress', () => ann.forward('nobody@example.org')],
+    ['noSuchAddress', () => ann.save([rule({ kind: 'forward', address: 'nobody@example.org' })])],
+  ] as const;
+  for (const [code, act] of cases) {
+    await assert.rejects(act, (error: OperationError) => error.code === code && !/ringpost|--/.test(error.message));
+  }
+});
 
-  await t.test('the policy limits forwards, also those of filters, but not ending one', async () => {
-    const [{ state, forward, save, call }, local] = [await signedIn(), await world.account()];
-    const old = rule({ kind: 'forward', address: 'old@far.example' });
-    await save([old]);
-    state.settings = { 'selfService.forwards': 'internal', 'selfService.forwardDomains': 'partner.example' };
-    const notAllowed = { code: 'forwardNotAllowed' };
-    for (const target of ['a@far.example', 'a@sub.partner.example', '"a@partner.example"@far.example']) {
-      await assert.rejects(forward(target), notAllowed);
-      await assert.rejects(save([rule({ kind: 'forward', address: target })]), notAllowed);
-    }
-    await forward('a@Partner.Example');
-    await forward(local);
-    await save([old, rule({ kind: 'flag' })]);
-    await save([{ ...old, isEnabled: false }]);
-    await assert.rejects(save([old]), notAllowed);
-    state.settings = { 'selfService.forwards': 'none' };
-    await assert.rejects(forward(local), notAllowed);
-    assert.equal((await call('forward-set', { targets: [], keepsCopy: false })).forward, null);
-  });
+void test('the policy limits forwards, also those of filters, but not ending one', async () => {
+  const [{ state, forward, save, call }, local] = [await signedIn(), await world.account()];
+  const old = rule({ kind: 'forward', address: 'old@far.example' });
+  await save([old]);
+  state.settings = { 'selfService.forwards': 'internal', 'selfService.forwardDomains': 'partner.example' };
+  const notAllowed = { code: 'forwardNotAllowed' };
+  for (const target of ['a@far.example', 'a@sub.partner.example', '"a@partner.example"@far.example']) {
+    await assert.rejects(forward(target), notAllowed);
+    await assert.rejects(save([rule({ kind: 'forward', address: target })]), notAllowed);
+  }
+  await forward('a@Partner.Example');
+  await forward(local);
+  await save([old, rule({ kind: 'flag' })]);
+  await save([{ ...old, isEnabled: false }]);
+  await assert.rejects(save([old]), notAllowed);
+  state.settings = { 'selfService.forwards': 'none' };
+  await assert.rejects(forward(local), notAllowed);
+  assert.equal((await call('forward-set', { targets: [], keepsCopy: false })).forward, null);
+});
 
-  await t.test('every way to get at mail needs a recent sign-in', async () => {
-    const { state, forward, save, call } = await signedIn();
-    state.isRecent = false;
-    const tooOld = { code: 'recentSignInRequired' };
-    await assert.rejects(forward('a@far.example'), tooOld);
-    await assert.rejects(save([rule({ kind: 'forward', address: 'a@far.example' })]), tooOld);
-    await assert.rejects(call('app-password-create', { label: 'Phone' }), tooOld);
-    await assert.rejects(call('password-change', { current: 'current', password: 'a long new password' }), tooOld);
-    assert.equal((await save([rule({ kind: 'flag' })])).isActive, true);
-  });
+void test('the policy also stops the redirects of a script that was uploaded, and keeps the message', async () => {
+  const local = await world.account();
+  const address = await world.account(
+    `redirect "a@blocked.example"; redirect "a@partner.example"; redirect "${local}"; discard;`,
+  );
+  await world.admin.json(['set', 'selfService.forwards', 'internal']);
+  await world.admin.json(['set', 'selfService.forwardDomains', 'Partner.Example, other.example']);
+  await world.send([address]);
+  await soon(() => world.queued('partner.example'), ['a@partner.example']);
+  await soon(() => world.places(local), ['INBOX']);
+  assert.deepEqual([await world.queued('blocked.example'), await world.places(address)], [[], ['INBOX']]);
+  await world.admin.json(['set', 'selfService.forwards', 'anywhere']);
+});
 
-  await t.test("the user's own script stays active until the user switches, and is kept", async () => {
-    const { address, save, call } = await signedIn('fileinto :create "Mine";');
-    const name = (await call('filter-list', {})).otherScripts[0]!.name;
-    const source = await sourceOf(address, name);
-    const rules = [rule({ kind: 'move', folder: 'Built' }, { kind: 'flag' })];
-    assert.equal((await save(rules)).isActive, false);
-    await world.send([address]);
-    assert.equal((await save(rules, name)).isActive, true);
-    await world.send([address]);
-    await soon(() => world.places(address), ['Built \\Flagged', 'Mine']);
-    assert.equal(await sourceOf(address, name), source);
-    assert.deepEqual((await call('script-activate', { name })).otherScripts, [{ name, isActive: true }]);
-  });
+void test('every way to get at mail needs a recent sign-in', async () => {
+  const { state, forward, save, call } = await signedIn();
+  state.isRecent = false;
+  const tooOld = { code: 'recentSignInRequired' };
+  await assert.rejects(forward('a@far.example'), tooOld);
+  await assert.rejects(save([rule({ kind: 'forward', address: 'a@far.example' })]), tooOld);
+  await assert.rejects(call('app-password-create', { label: 'Phone' }), tooOld);
+  await assert.rejects(call('password-change', { current: 'current', password: 'a long new password' }), tooOld);
+  assert.equal((await save([rule({ kind: 'flag' })])).isActive, true);
+});
 
-  await t.test('a script of the builder that was edited elsewhere is not overwritten', async () => {
-    const { address, save, call } = await signedIn();
-    const { version } = await save([rule({ kind: 'flag' })]);
-    const edited = `${await sourceOf(address, 'account-filters')}fileinto "Junk";\n`;
-    await world.admin.json(['sieve', 'put', address, '-', '--name', 'account-filters'], edited);
-    await assert.rejects(call('filter-save', { rules: [], version, deactivates: null }), { code: 'filtersChanged' });
-    assert.equal((await save([rule({ kind: 'markRead' })], 'account-filters')).rules.length, 1);
-    assert.equal(await sourceOf(address, 'account-filters'), edited);
-  });
+void test("the user's own script stays active until the user switches, and is kept", async () => {
+  const { address, save, call } = await signedIn('fileinto :create "Mine";');
+  const name = (await call('filter-list', {})).otherScripts[0]!.name;
+  const source = await sourceOf(address, name);
+  const rules = [rule({ kind: 'move', folder: 'Built' }, { kind: 'flag' })];
+  assert.equal((await save(rules)).isActive, false);
+  await world.send([address]);
+  assert.equal((await save(rules, name)).isActive, true);
+  await world.send([address]);
+  await soon(() => world.places(address), ['Built \\Flagged', 'Mine']);
+  assert.equal(await sourceOf(address, name), source);
+  assert.deepEqual((await call('script-activate', { name })).otherScripts, [{ name, isActive: true }]);
+});
+
+void test('a script of the builder that was edited elsewhere is not overwritten', async () => {
+  const { address, save, call } = await signedIn();
+  const { version } = await save([rule({ kind: 'flag' })]);
+  const edited = `${await sourceOf(address, 'account-filters')}fileinto "Junk";\n`;
+  await world.admin.json(['sieve', 'put', address, '-', '--name', 'account-filters'], edited);
+  await assert.rejects(call('filter-save', { rules: [], version, deactivates: null }), { code: 'filtersChanged' });
+  assert.equal((await save([rule({ kind: 'markRead' })], 'account-filters')).rules.length, 1);
+  assert.equal(await sourceOf(address, 'account-filters'), edited);
 });
 
 void test('the changes of an account are limited for an hour', () => {
