@@ -47,7 +47,7 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['each role gets only the pages and buttons that it may use', checkRoles],
 ];
 
-void test('the pages of the console', requiresTool('chromium', 'oathtool'), async (t) => {
+void test('the pages of the console', requiresTool('chromium'), async (t) => {
   const world = await startWorld(t);
   for (const [title, step] of steps) {
     let hasPassed = false;

@@ -2,12 +2,12 @@
 import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { checkPage, openTab } from '../support/browser.ts';
-import { confirmTotp, enterPassword, originOf, saveRecoveryCodes } from '../support/sign-in.ts';
+import { originOf } from '../support/sign-in.ts';
 import { button, counts, open, rowsOf, shows, submit, takeSecret, type World } from './world.ts';
 
 const password = 'operator-password';
 
-export async function useOperators({ page, tab, node }: World): Promise<void> {
+export async function useOperators({ page, tab, node, browser }: World): Promise<void> {
   await open(page, 'Operators');
   await button(page, 'Add role').click();
   await page.getByRole('checkbox', { name: /^queue\.read/ }).check();
@@ -23,7 +23,17 @@ export async function useOperators({ page, tab, node }: World): Promise<void> {
   }
   await checkPage(tab, 'operators');
 
+  const other = await openTab(browser);
+  const link = await node.admin<{ readonly path: string }>('sign-in-link', { name: 'my-postman' });
+  await other.page.goto(`${originOf(node)}${link?.path}`);
+  // The role has nothing but the queue.
+  await shows(rowsOf(other.page, 'Queued messages'), 'bob@a.example');
+  deepEqual(other.errors, []);
+  await other.page.context().close();
+
   await page.getByRole('link', { name: 'my-postman' }).click();
+  await button(page, 'End all sessions').click();
+  await shows(page, 'Ended 1 session');
   await button(page, 'New token').click();
   await submit(page, 'Create token', { Label: 'Monitoring' });
   const headers = { authorization: `Bearer ${await takeSecret(page)}`, 'content-type': 'application/json' };
@@ -53,7 +63,7 @@ const paths = {
 
 /** The buttons that change something, by their text. */
 const changes =
-  /^(Add|Change|Reset|Edit|Remove|Disable|Generate|Activate|Retire|Delete|New|Revoke|Retry|Hold|Release|Drop|Pause)/;
+  /^(Add|Change|Reset|Edit|Remove|Disable|Generate|Activate|Retire|Delete|New|Revoke|Retry|Hold|Release|Drop|Pause|End|Show recent)/;
 
 const queueButtons = ['Drop', 'Hold', 'Release', 'Retry'];
 
@@ -79,11 +89,8 @@ async function buttonsOn(page: Page, role: string): Promise<string[]> {
 export async function checkRoles({ browser, node }: World): Promise<void> {
   for (const [role, pages] of Object.entries(expected)) {
     const { page, errors } = await openTab(browser);
-    await page.goto(`${originOf(node)}/console/trace`);
-    await enterPassword(page, `my-${role}`, password);
-    await page.getByRole('button', { name: /authenticator app/i }).click();
-    await confirmTotp(page);
-    await saveRecoveryCodes(page);
+    const link = await node.admin<{ readonly path: string }>('sign-in-link', { name: `my-${role}` });
+    await page.goto(`${originOf(node)}${link?.path.replace('#', '/trace#')}`);
     await rowsOf(page, 'Messages').first().waitFor();
     deepEqual(await buttonsOn(page, role), []);
     const found: Record<string, string[]> = {};

@@ -16,6 +16,9 @@ export async function useDomains({ page, tab, node, dns }: World): Promise<void>
   await shows(mx, 'Published');
   await shows(page, markup);
 
+  await button(page, 'Edit').click();
+  await submit(page, 'Save', { 'Subaddress separator': '-' });
+  await shows(page.locator('dd'), /^-$/);
   await button(page, 'Generate new keys').click();
   await counts(rowsOf(page, 'DKIM keys'), 4);
   await button(page, /^Activate .*rsa$/).click();
@@ -52,6 +55,13 @@ export async function useAccounts(world: World): Promise<void> {
   await takeSecret(page);
   await button(page, 'Disable').click();
   await shows(page, 'Disabled');
+  const sent = await node.cli(
+    ['send', '--from', 'ann@example.org', '--to', 'info@example.org', '--subject', markup],
+    'Hi',
+  );
+  equal(sent.status, 0, sent.stderr);
+  await button(page, 'Show recent messages').click();
+  await shows(rowsOf(page, 'Recent messages').first(), markup);
   await checkPage(tab, 'account');
   const shown = await node.admin<Record<string, unknown>>('account-show', { address: 'ann@example.org' });
   deepEqual([shown?.state, shown?.quotaBytes, shown?.aliases], ['disabled', 1.5 * 2 ** 30, ['info@example.org']]);

@@ -7,6 +7,7 @@ import { button, counts, markup, open, rowsOf, shows, submit, type World } from 
 interface Entry {
   readonly recipients: readonly string[];
   readonly state: string;
+  readonly attempts: number;
   readonly lastReply: string | null;
 }
 
@@ -42,6 +43,8 @@ export async function useQueue(world: World): Promise<void> {
   await open(page, 'Queue');
   const rows = rowsOf(page, 'Queued messages');
   await shows(rows, markup);
+  await button(page, 'Retry message to ed@d.example').click();
+  await until('the retry is deferred', async () => (await queued(world)).at(-1)?.attempts === 2, 60_000);
   await button(page, 'Hold message to cy@b.example').click();
   await shows(rows, 'Held');
   await checkPage(tab, 'queue');
@@ -99,6 +102,7 @@ export async function useTrace({ page, tab }: World): Promise<void> {
   ]) {
     await shows(timeline, text);
   }
+  for (const text of ['bob@a.example Deferred', 'cy@b.example Delivered']) await shows(page.locator('dd'), text);
   await checkPage(tab, 'trace');
   await page.getByRole('link', { name: 'Show in queue' }).click();
   await counts(rowsOf(page, 'Queued messages'), 2);

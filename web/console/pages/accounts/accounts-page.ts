@@ -57,7 +57,7 @@ function AccountList(): VNode<any> {
   };
   const empty =
     prefix === ''
-      ? h(Empty, { title: 'No accounts yet', icon: 'users' }, 'Add a domain first, then an account in it.')
+      ? h(Empty, { title: 'No accounts yet', icon: 'users' }, 'An account is a mailbox in one of your domains.')
       : h(Empty, { title: 'No address matches', icon: 'search' }, 'Type the start of an address, or @ and a domain.');
   return h(
     Page,

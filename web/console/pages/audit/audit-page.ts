@@ -50,16 +50,19 @@ function showRecord(record: AuditRecord): Promise<void> {
   return showDialog((close) => h(Dialog, { title: record.action, isWide: true, onClose: () => close() }, facts, args));
 }
 
+/** One endpoint can have several actions, such as those on the queue. */
+function actionCell({ action, details, count }: AuditRecord): VNode<any> {
+  const notes = [
+    typeof details['action'] === 'string' && details['action'],
+    count > 1 && `${formatNumber(count)} requests`,
+  ];
+  return twoLines(h('code', { class: 'nowrap' }, action), notes.filter(Boolean).join(', '));
+}
+
 const columns: readonly Column<AuditRecord>[] = [
   { title: 'Time', cell: ({ atMs }) => h('time', null, formatTime(atMs)) },
   { title: 'Who', cell: ({ actor }) => twoLines(actor.name, [actor.via, actor.clientAddress ?? ''].join(' ')) },
-  {
-    title: 'Action',
-    cell: ({ action, count }) => [
-      h('code', { class: 'nowrap' }, action),
-      count > 1 && muted(` ×${formatNumber(count)}`),
-    ],
-  },
+  { title: 'Action', cell: actionCell },
   { title: 'Target', cell: ({ target }) => h('span', { class: 'wraps' }, target ?? muted('–')) },
   { title: 'Outcome', cell: (record) => twoLines(outcomeBadge(record), record.errorCode) },
   {

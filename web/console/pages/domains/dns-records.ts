@@ -68,7 +68,6 @@ export function DnsRecords({ domain }: { readonly domain: string }): VNode<any> 
       const required = records.filter(({ isNeeded }) => isNeeded);
       const optional = records.filter(({ isNeeded }) => !isNeeded);
       return [
-        notes.map((note) => h(Notice, null, `${capitalized(note)}.`)),
         h('ul', { class: 'records', 'aria-label': 'Required records' }, required.map(recordView)),
         optional.length > 0 &&
           h(
@@ -76,6 +75,16 @@ export function DnsRecords({ domain }: { readonly domain: string }): VNode<any> 
             null,
             h('summary', null, formatCount(optional.length, 'optional record')),
             h('ul', { class: 'records' }, optional.map(recordView)),
+          ),
+        notes.length > 0 &&
+          h(
+            Notice,
+            null,
+            h(
+              'ul',
+              { class: 'notes' },
+              notes.map((note) => h('li', null, `${capitalized(note)}.`)),
+            ),
           ),
       ];
     }),

@@ -7,14 +7,15 @@ import { Link, navigate } from '../../../common/router.ts';
 import { Empty, loaded } from '../../../common/states.ts';
 import { toast } from '../../../common/toast.ts';
 import { useLoad } from '../../../common/use-load.ts';
-import { type Answer, call, useMay } from '../endpoints.ts';
+import { useWhoami } from '../../whoami.ts';
+import { type Answer, call } from '../endpoints.ts';
 import { askForm, muted, orNull, pathOf } from '../parts.ts';
 import { DkimKeys } from './dkim-keys.ts';
 import { DnsRecords } from './dns-records.ts';
 
 type Policy = Answer<'domain-list'>[number];
 
-const editPolicy = (before: Policy) =>
+const editPolicy = (before: Policy, mayReroute: boolean) =>
   askForm({
     title: `Addressing of ${before.domain}`,
     submitLabel: 'Save',
@@ -29,7 +30,7 @@ const editPolicy = (before: Policy) =>
         label: 'Subaddress separator',
         value: before.detailSeparator ?? '',
         hint: 'The + in ann+news@. If empty, subaddresses are off.',
-        input: { maxLength: 1 },
+        input: { maxLength: 1, disabled: !mayReroute },
       },
     },
     submit(values) {
@@ -57,7 +58,8 @@ async function removeDomain(domain: string): Promise<void> {
 }
 
 export function DomainPage({ domain }: { readonly domain: string }): VNode<any> {
-  const may = useMay();
+  const { may, permissions } = useWhoami();
+  const mayReroute = permissions === 'all' || permissions.includes('relay.write');
   // `domain-show` would contact the relay host and read every account.
   const load = useLoad(async () => (await call('domain-list', {})).find((each) => each.domain === domain) ?? null, []);
   const [keyChanges, setKeyChanges] = useState(0);
@@ -73,7 +75,7 @@ export function DomainPage({ domain }: { readonly domain: string }): VNode<any> 
         title: 'Addressing',
         actions:
           may('domain-set') &&
-          h(Button, { isSmall: true, onClick: () => editPolicy(policy).then(load.reload) }, 'Edit'),
+          h(Button, { isSmall: true, onClick: () => editPolicy(policy, mayReroute).then(load.reload) }, 'Edit'),
       },
       h(Facts, {
         facts: [

@@ -119,7 +119,7 @@ function Preview({ action, entries, hasMore, reload, onClose }: PreviewProps): V
     table({
       label: 'Affected messages',
       columns: [
-        { title: 'Sender', cell: ([first]) => first?.sender || muted('Bounce') },
+        { title: 'Sender', cell: ([first]) => first?.sender || muted('No sender') },
         { title: 'Destination', cell: ([first]) => domainOf(first?.domain ?? '') },
         { title: 'Messages', kind: 'number', cell: (group) => formatNumber(group.length) },
       ],

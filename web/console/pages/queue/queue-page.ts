@@ -9,7 +9,7 @@ import { Empty, loaded } from '../../../common/states.ts';
 import { type Column, pager, table, usePaging } from '../../../common/table.ts';
 import { useLoad } from '../../../common/use-load.ts';
 import { useMay } from '../endpoints.ts';
-import { itemLink, orNull, rowButton, twoLines } from '../parts.ts';
+import { itemLink, orNull, twoLines } from '../parts.ts';
 import { Destinations } from './destinations.ts';
 import { previewAction, runAction, wordings } from './queue-actions.ts';
 import { type Action, applies, type Entry, type Filter, keyOf, type Position, readEntries } from './queue-entries.ts';
@@ -59,7 +59,7 @@ function columnsOf(mayTrace: boolean, act: ((action: Action, entry: Entry) => Pr
       cell: (entry) =>
         twoLines(
           mayTrace ? itemLink('trace', entry.mailId, recipientsOf(entry)) : recipientsOf(entry),
-          entry.sender === '' ? 'bounce' : `from ${entry.sender}`,
+          entry.sender === '' ? 'no sender, as in a bounce' : `from ${entry.sender}`,
         ),
     },
     { title: 'State', cell: stateCell },
@@ -70,17 +70,21 @@ function columnsOf(mayTrace: boolean, act: ((action: Action, entry: Entry) => Pr
     { title: 'Last reply', cell: ({ lastReply }) => h('small', { class: 'reply' }, lastReply ?? '–') },
   ];
   if (act === null) return columns;
-  const buttons = (entry: Entry) =>
-    (Object.keys(wordings) as Action[])
-      .filter((action) => applies(action, entry))
-      .map((action) =>
-        rowButton(
-          wordings[action].verb,
-          `message to ${recipientsOf(entry)}`,
-          () => act(action, entry),
-          action === 'drop' ? 'danger' : 'normal',
-        ),
+  // Each button keeps its place, so that a double click on Hold cannot hit Release and send the message.
+  const buttons = (entry: Entry) => {
+    const actions: readonly Action[] =
+      entry.droppedUntilMs === null ? [entry.state === 'held' ? 'release' : 'retry', 'hold', 'drop'] : ['undrop'];
+    return actions.map((action) => {
+      const { verb } = wordings[action];
+      const label = `${verb} message to ${recipientsOf(entry)}`;
+      const kind = action === 'drop' ? 'danger' : 'normal';
+      return h(
+        Button,
+        { isSmall: true, kind, label, isDisabled: !applies(action, entry), onClick: () => act(action, entry) },
+        verb,
       );
+    });
+  };
   return [...columns, { title: 'Actions', kind: 'actions', cell: buttons }];
 }
 

@@ -25,7 +25,8 @@ async function editSetting({ key, text, does, allowed, defaultText, isSecret }: 
         input,
       },
     },
-    submit: ({ value }) => call('settings-set', { key, value }),
+    // The shown size may be rounded, so saving it unchanged could change the setting.
+    submit: async ({ value }) => (value === text && !isSecret ? null : call('settings-set', { key, value })),
   });
   if (saved !== null) toast(saved.changed ? `Changed ${key} on all nodes.` : `${key} already had that value.`);
 }

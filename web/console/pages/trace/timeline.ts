@@ -1,8 +1,8 @@
 /** The events of the messages that an id or a Message-ID names, in order of time. */
 import { h, type VNode } from 'preact';
 import { ApiError } from '../../../common/api.ts';
-import { formatTime } from '../../../common/format.ts';
-import { Card, Facts } from '../../../common/layout.ts';
+import { formatCount, formatTime } from '../../../common/format.ts';
+import { Badge, Card, Facts } from '../../../common/layout.ts';
 import { Link } from '../../../common/router.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
 import { useLoad } from '../../../common/use-load.ts';
@@ -34,16 +34,44 @@ export function Timelines({ subject }: { readonly subject: string }): VNode<any>
   );
 }
 
+/** These say nothing about where the message is. */
+const asides = new Set(['checked', 'accepted', 'vacationSent', 'filterSkipped', 'filterFailed', 'reportDropped']);
+
+/** Returns the latest state of each local recipient and each queue entry. */
+function latestOutcomes(events: Trace['events']) {
+  const placed = events.filter(({ kind }) => !asides.has(kind));
+  const groups = Map.groupBy(placed, ({ detail }) => textOf(detail, 'item', 'address', 'to'));
+  return [...groups].flatMap(([key, group]) => {
+    const [first, last] = [group[0], group.at(-1)];
+    if (key === '' || first === undefined || last === undefined) return [];
+    const count = Number(first.detail['recipients'] ?? 1);
+    const to =
+      textOf(first.detail, 'address', 'to') ||
+      `${formatCount(count, 'recipient')} at ${textOf(first.detail, 'domain')}`;
+    const isMixed = group.some(({ detail }) => Number(detail['recipients'] ?? count) < count);
+    return [
+      {
+        to,
+        ...(isMixed
+          ? ({ tone: 'warning', outcome: 'Differs by recipient' } as const)
+          : describeEvent(last.kind, last.detail)),
+      },
+    ];
+  });
+}
+
 function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { readonly trace: Trace }): VNode<any> {
   const first = (name: string): string | null =>
     events.map(({ detail }) => textOf(detail, name)).find((text) => text !== '') ?? null;
-  const recipients = new Set(events.map(({ detail }) => textOf(detail, 'address', 'to')).filter((text) => text !== ''));
   const queueLink = h(
     Link,
     { class: 'button small', href: `${pathOf('queue')}?id=${encodeURIComponent(mailId)}` },
     'Show in queue',
   );
   const actions = useMay()('queue-list') && events.some(({ kind }) => kind === 'queued') && queueLink;
+  const outcomes = latestOutcomes(events).map(({ to, tone, outcome }) =>
+    h('div', null, `${to} `, h(Badge, { tone }, outcome)),
+  );
   const relays = Object.entries(relayHosts).map(([domain, host]) => `${host} for ${domain}`);
   return h(
     Card,
@@ -52,7 +80,7 @@ function Timeline({ trace: { mailId, isWhole, events, relayHosts = {} } }: { rea
     h(Facts, {
       facts: [
         ['From', first('from')],
-        ['To', [...recipients].join(', ') || null],
+        ['To', outcomes.length === 0 ? null : outcomes],
         ['Message-ID', first('messageId')],
         ['Relay host', relays.join(', ') || null],
       ],

@@ -89,7 +89,7 @@ function outcomeCell(hit: Hit): VNode<any> {
 const columns: readonly Column<Hit>[] = [
   { title: 'Time', cell: ({ time }) => h(Time, { at: time }) },
   { title: 'Outcome', cell: outcomeCell },
-  { title: 'From', cell: (hit) => textOf(hit, 'from') || muted(hit['from'] === '' ? 'Bounce' : '–') },
+  { title: 'From', cell: (hit) => textOf(hit, 'from') || muted(hit['from'] === '' ? 'No sender' : '–') },
   { title: 'To', cell: (hit) => textOf(hit, 'to') || muted('–') },
   // The `text` of a log line only repeats the event.
   {
