@@ -54,6 +54,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/admin/',
     'actors/alerts/',
     'actors/certificates/acme/',
+    'actors/edge/http/self-service/',
     'actors/inspect/rspamd/',
     'cluster/admin/',
   ],
