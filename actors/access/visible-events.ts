@@ -43,13 +43,13 @@ export class EventView {
   /** Returns null for a line that the caller may not see. */
   line(record: LogRecord): LogRecord | null {
     if (record.event === auditEvent) return this.#readsAudit ? record : null;
-    return this.#ownsLine(record) ? (this.#reduced(record, record['from']) as LogRecord) : null;
+    return this.#ownsLine(record) ? (this.#reduced(record, senderOf(record)) as LogRecord) : null;
   }
 
   /** Returns the trace without events if the message does not concern the caller. */
   trace(trace: MessageTrace): MessageTrace {
     if (this.seesAll) return trace;
-    const sender = trace.events.find(({ detail }) => 'from' in detail)?.detail['from'];
+    const sender = senderOf(trace.events.find(({ detail }) => 'from' in detail)?.detail ?? {});
     const owned = trace.events.map((event) => this.#ownsEvent(event, sender));
     const isConcerned = owned.includes(true) || this.domains.ownsAddress(sender);
     const events = trace.events.filter((_, index) => owned[index] ?? isConcerned);
@@ -62,11 +62,12 @@ export class EventView {
     };
   }
 
-  #ownsLine({ from, to, event, ...rest }: Fields): boolean {
+  #ownsLine(fields: Fields): boolean {
     if (!this.domains.isLimited) return true;
-    if (event === undefined) return this.domains.ownsAddress(rest['account']);
-    if (typeof to === 'string' && to !== '') return this.domains.ownsDelivery(from, domainOfAddress(to));
-    return this.domains.ownsAddress(from) && rest['mailboxId'] === undefined;
+    const { to, event, account, mailboxId } = fields;
+    if (event === undefined) return this.domains.ownsAddress(account);
+    if (typeof to === 'string' && to !== '') return this.domains.ownsDelivery(senderOf(fields), domainOfAddress(to));
+    return this.domains.ownsAddress(senderOf(fields)) && mailboxId === undefined;
   }
 
   /** Returns null for an event that is about the message as a whole. */
@@ -102,6 +103,9 @@ export class EventView {
     return domains.masked(without(fields, hidden));
   }
 }
+
+/** A refused submission belongs to the account that tried it, whichever sender it claimed. */
+const senderOf = ({ account, from }: Fields): unknown => account ?? from;
 
 function without(fields: Fields, names: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));

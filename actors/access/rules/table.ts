@@ -14,5 +14,5 @@ export const tabledEndpoints: readonly string[] = [...declared.keys()];
 
 /** Returns undefined for an endpoint that has no declaration. */
 export function accessOf(row: AdminRow): Access | undefined {
-  return (row as { readonly access?: Access }).access ?? (declared.get(row.name) as Access | undefined);
+  return (row as { readonly access?: Access }).access ?? declared.get(row.name);
 }

@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { localCaller } from '../../../actors/access/caller.ts';
 import { DomainView } from '../../../actors/access/domain-view.ts';
 import { mapBounded } from '../../../actors/admin/map-bounded.ts';
+import { MailEventLines } from '../../../actors/mail-log/events.ts';
 import {
   type AccessWorld,
   accessWorld,
@@ -103,6 +104,8 @@ void describe('a domain admin', () => {
       await world.send(other.user, [own.user, 'zebra-friend@shared.test']),
       await world.send('fan@outside.test', ['link@alpha.example']),
     ];
+    const fields = { mailId: 'r1', from: own.user, to: 'zebra-pal@outside.test', account: other.user };
+    world.log([new MailEventLines('n1').ofEdge({ event: 'refused', atMs: Date.now(), fields }, 'smtp')]);
     await leaveInDoubt(world, 'shared.test');
     const { rows } = await local('queue-list', { ...queuePage, sender: other.user });
     const [report] = (await local('reports-list', { ...reportPage, domain: other.domain, type: null })).reports;
