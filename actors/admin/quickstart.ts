@@ -70,7 +70,7 @@ function instructions(
   const smtp = reached(options.smtp);
   const at = formatHostPort(smtp);
   const to = shellQuoted(address);
-  const data = dataDirectory === './data' ? '' : ` --data ${shellQuoted(dataDirectory)}`;
+  const data = dataOption(dataDirectory);
   const login =
     password === null
       ? `The password is unchanged. To reset it: ${program} account passwd ${to}${data}`
@@ -100,6 +100,10 @@ function instructions(
       : ['Show the DNS records to publish for internet mail:', `  ${program} dns ${domain}${data}`]),
   ].join('\n');
 }
+
+/** What a printed command needs to find the node. */
+export const dataOption = (dataDirectory: string): string =>
+  dataDirectory === './data' ? '' : ` --data ${shellQuoted(dataDirectory)}`;
 
 function imapLines(address: string, password: string | null, { imap }: QuickstartOptions): string[] {
   if (imap === null) return [];

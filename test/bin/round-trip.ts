@@ -1,4 +1,4 @@
-/** Checks that a `ringpost` command, however it was installed, takes a message by SMTP and returns it by IMAP. */
+/** Checks that a `ringpost` command, however it was installed, takes a message by SMTP, returns it by IMAP, and serves the web pages. */
 import assert from 'node:assert/strict';
 import { spawn, type SpawnOptions } from 'node:child_process';
 import { until } from '../../drill/harness/wait.ts';
@@ -7,6 +7,7 @@ import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { type Ending, ending } from './launch.ts';
+import { assertWebFiles } from './web-files.ts';
 
 export interface Installed {
   /** The program and its first arguments. */
@@ -66,13 +67,15 @@ export async function assertRoundTrip(installed: Installed, whileRunning?: () =>
     await expectSuccess(run(installed, ['account', 'passwd', address, '--password-stdin'], password));
     await send(ports.smtp);
     await assertReturned(ports.imap);
+    await assertWebFiles((path) => fetch(`http://127.0.0.1:${ports.http}${path}`));
     await whileRunning?.();
   } finally {
     node.kill(installed.cannotHandleSignals === true ? 'SIGKILL' : 'SIGTERM');
     await ended;
   }
-  const { code, errors } = await ended;
+  const { code, out, errors } = await ended;
   if (installed.cannotHandleSignals !== true) assert.equal(code, 0, errors);
+  assert.match(out, new RegExp(`http://localhost:${ports.http}/console#link=\\S+`));
   assert.doesNotMatch(errors, /Warning/);
 }
 

@@ -27,6 +27,9 @@ const send = (system: Container, subject: string): Promise<string> =>
 const untilStored = (system: Container, subject: string): Promise<void> =>
   system.until(`ringpost mailbox list ann@example.org | grep ${subject}`);
 
+const assertServesWebPages = (system: Container): Promise<string> =>
+  system.run('/usr/lib/ringpost/libexec/node /shared/web-files.mts http://127.0.0.1:8080');
+
 async function untilServing(system: Container): Promise<void> {
   await system.until('swaks --server 127.0.0.1:25 --from bob@example.net --to ann@example.org --quit-after RCPT');
 }
@@ -64,6 +67,7 @@ async function servesPort25(system: Container): Promise<void> {
   await untilServing(system);
   await send(system, 'before-upgrade');
   await untilStored(system, 'before-upgrade');
+  await assertServesWebPages(system);
   const pid = await system.run(mainPid);
   assert.equal(await system.run(`ps -o user= -p ${pid}`), 'ringpost');
   assert.match(await system.run('ss -Hltnp sport = :25'), new RegExp(`pid=${pid},`));
@@ -180,6 +184,7 @@ async function testTarball(t: TestContext, shared: string): Promise<void> {
   await untilServing(system);
   assert.equal(await system.run('ps -o user= -p $(systemctl show foreground --value --property MainPID)'), 'ringpost');
   await send(system, 'from-tarball');
+  await assertServesWebPages(system);
   await system.run('systemctl stop foreground; systemctl enable --now ringpost');
   await assertServiceOwnsData(system);
 
@@ -209,6 +214,7 @@ void test('packages', { ...tools, ...requiresMount(), concurrency: true }, async
   chmodSync(shared, 0o755);
   await writeCertificate(join(shared, 'mx1'), 'mx1.example.org');
   copyFileSync(join(import.meta.dirname, 'container/complete.zsh'), join(shared, 'complete.zsh'));
+  copyFileSync(join(root, 'test/bin/web-files.ts'), join(shared, 'web-files.mts'));
   await Promise.all([
     t.test('lintian and shellcheck find no errors', () => lint(shared)),
     t.test('the Debian package', (inner) => testDebianPackage(inner, shared)),

@@ -1,6 +1,8 @@
 /** Runs admin steps on the core thread. Only `quickstart` and `setup` load this file and its cryptography. */
 import { localCaller } from '../../access/caller.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
+import { minuteMs } from '../../../runtime/base/durations.ts';
+import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { clientServicesOf } from '../../edge/client-services.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
@@ -8,7 +10,9 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { hashPassword, requirePasswordHash } from '../../account/password.ts';
 import { makeKeyPair } from '../../dkim/key-pair.ts';
 import { isOpenToMail, type MailConfig } from '../../edge/config.ts';
-import { type QuickstartOptions, quickstart } from '../quickstart.ts';
+import { webOriginOf } from '../../edge/http/auth/web-origin.ts';
+import { dataOption, type QuickstartOptions, quickstart } from '../quickstart.ts';
+import { signInLink } from '../sign-in/sign-in-admin.ts';
 import type { AdminContext } from '../admin-context.ts';
 
 /** Creates the first domain and account unless they exist, and returns the instructions to print. */
@@ -18,14 +22,29 @@ export async function createFirstAccount(
   options: Pick<QuickstartOptions, 'address' | 'program'>,
 ): Promise<string> {
   const { data, smtp, imap, imaps, http } = config;
-  const { text } = await quickstart(localContext(core, config, 'quickstart'), {
+  const context = localContext(core, config, 'quickstart');
+  const { text } = await quickstart(context, {
     ...options,
     smtp: smtp.listen[0] ?? { host: '127.0.0.1', port: 25 },
     imap: imap.listen[0] ?? imaps.listen[0] ?? null,
     http: http.listen[0] ?? null,
     dataDirectory: data,
   });
-  return text;
+  const webOrigin = webOriginOf(http.listen, config.hostname);
+  if (webOrigin === '') return text;
+  const command = `${options.program} sign-in-link${dataOption(data)}`;
+  return `${text}\n\n${await consoleLines({ ...context, webOrigin }, command)}`;
+}
+
+/** The node starts without a link if none can be stored, as on a full disk or during a rolling upgrade. */
+async function consoleLines(context: AdminContext, command: string): Promise<string> {
+  try {
+    const { url } = await signInLink.handle(context, { expiresInMs: 15 * minuteMs }, new Uint8Array(0));
+    return `Open the web console. This link signs in once, within 15 minutes:\n  ${url}\nFor a new link, run: ${command}`;
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    return `Cannot create a link to the web console: ${problemOf(error.data)}\nTo try again, run: ${command}`;
+  }
 }
 
 /** Returns the context for admin steps that `command` runs in the process of the node. */

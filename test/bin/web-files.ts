@@ -1,0 +1,31 @@
+/**
+ * Fetches the web pages of a running node, with every file that they refer to, as a browser would.
+ *
+ * It imports nothing of the repository, so that the package test can run it on a machine that has only the package:
+ * `node web-files.ts ORIGIN`.
+ */
+import assert from 'node:assert/strict';
+import { stripTypeScriptTypes } from 'node:module';
+
+const references = /(?:(?:src|href)=|\bfrom ?|\bimport\(\s*)['"]([./][\w./-]+)['"]/g;
+const bareImport = /^import [^;]*?from ?['"][^./]/m;
+
+/** Returns the paths that were fetched. Fails if one is missing, or is not plain JavaScript that a browser can resolve. */
+export async function assertWebFiles(get: (path: string) => Response | Promise<Response>): Promise<string[]> {
+  const paths = new Set(['/console', '/account']);
+  for (const path of paths) {
+    const response = await get(path);
+    assert.equal(response.status, 200, path);
+    const text = await response.text();
+    if (path.endsWith('.js') && !path.startsWith('/web/lib/')) {
+      assert.ok(stripTypeScriptTypes(text) === text, `${path} still has types`);
+      assert.doesNotMatch(text, bareImport, path);
+    }
+    for (const [, target] of text.matchAll(references)) paths.add(new URL(target!, `http://node${path}`).pathname);
+  }
+  for (const library of ['preact', 'preact/hooks', 'uplot', 'uqr'])
+    assert.ok(paths.has(`/web/lib/${library}.js`), library);
+  return [...paths];
+}
+
+if (import.meta.main) await assertWebFiles((path) => fetch(`${process.argv[2]}${path}`));
