@@ -9,9 +9,9 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { enterOwnNetwork } from '../peers/own-network.ts';
 import { type Remote, startRemote } from '../support/courier-remote.ts';
+import { startOidcProvider } from '../support/oidc-provider.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
 import { checkPage, launchBrowser, openTab, type Tab } from './support/browser.ts';
-import { client, startIdentityProvider } from './support/identity-provider.ts';
 import { confirmTotp, enterPassword, originOf, saveRecoveryCodes, totpCode } from './support/sign-in.ts';
 
 enterOwnNetwork();
@@ -32,19 +32,21 @@ interface World extends Tab {
 
 async function startWorld(t: TestContext): Promise<World> {
   const sets = [`dns.servers=127.0.0.1:${await steadyPort()}`];
-  const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false, sets });
+  const cluster = await startCluster({ nodes: 3, formed: 1, directory: tempDir(t), proxies: false, sets });
   atEnd(t, () => cluster.close());
+  // The replicas are built while the first steps run.
+  await Promise.all(['n2', 'n3'].map((node) => cluster.join(cluster.node(node), cluster.node('n1'))));
   const remote = await startRemote({ RCPT: [`451 4.7.1 Try later ${markup}`, '250 Ok'] });
   atEnd(t, () => remote.stop());
-  const callbacks = cluster.nodes.map((node) => `${originOf(node)}/auth/oidc/callback`);
-  const issuer = await startIdentityProvider(t, callbacks, { carol: ['noc'], mallory: ['sales'] });
-  const settings = {
-    relay: `127.0.0.1:${remote.port}`,
-    'oidc.issuer': issuer,
-    'oidc.clientId': client.id,
-    'oidc.clientSecret': client.secret,
-    'oidc.roles': 'noc=observer',
-  };
+  const provider = await startOidcProvider({
+    redirectUris: cluster.nodes.map((node) => `${originOf(node)}/auth/oidc/callback`),
+    users: {
+      carol: { preferred_username: 'carol', groups: ['noc'], amr: ['mfa'] },
+      dave: { preferred_username: 'dave', groups: ['sales'], amr: ['mfa'] },
+    },
+  });
+  atEnd(t, () => provider.stop());
+  const settings = { relay: `127.0.0.1:${remote.port}`, ...provider.settings, 'oidc.roles': 'noc=observer' };
   const { life } = cluster.node('n1');
   for (const [key, value] of Object.entries(settings)) await life.admin('settings-set', { key, value });
   expectDone(await life.cli(['domain', 'add', 'example.org']), 'domain add');
@@ -134,6 +136,21 @@ async function signsInWithPasskey(world: World): Promise<void> {
   await checkPage(world, 'security');
 }
 
+async function confirmsSensitiveChange({ page, errors }: World): Promise<void> {
+  // The refusal that the node gives some minutes after a sign-in.
+  const json = { code: 'recentSignInRequired', transient: false, text: 'Sign in again.' };
+  await page.route('**/auth/operator/recovery-codes', (route) => route.fulfill({ status: 403, json }), { times: 1 });
+  await click(page, 'Replace');
+  await page.getByRole('dialog').getByRole('button', { name: 'Replace' }).click();
+  await heading(page, 'Confirm that it is you');
+  await page.getByLabel('Password').fill(password);
+  await page.keyboard.press('Enter');
+  await page.getByLabel('Code', { exact: true }).waitFor();
+  await click(page, 'Use a passkey');
+  assert.notDeepEqual(await saveRecoveryCodes(page), []);
+  assert.match(errors.splice(0).join('\n'), /^[^\n]*status of 403[^\n]*$/);
+}
+
 async function signsInWithProvider({ browser, consoleOn }: World): Promise<void> {
   const tab = await openTab(browser);
   const { page } = tab;
@@ -141,9 +158,10 @@ async function signsInWithProvider({ browser, consoleOn }: World): Promise<void>
     await page.context().clearCookies();
     await page.goto(consoleOn('n2'));
     await click(page, 'Continue with single sign-on');
-    await page.getByRole('link', { name: `Log in as ${user}` }).click();
+    await page.getByLabel('Login').fill(user);
+    await click(page, 'Continue');
   };
-  await logIn('mallory');
+  await logIn('dave');
   await page.getByRole('alert').getByText('no role').waitFor();
   await logIn('carol');
   await page.getByRole('banner').getByText('observer').waitFor();
@@ -215,10 +233,21 @@ async function retriesDeferredMessage(world: World): Promise<void> {
   await until('the remote server has the message', () => remote.mails.length === 1, 30_000);
 }
 
+async function showsSubjectAsText(world: World): Promise<void> {
+  const { page } = world;
+  await open(page, 'Accounts');
+  await page.getByRole('link', { name: ann }).click();
+  await click(page, 'Show recent messages');
+  await page.getByRole('table', { name: 'Recent messages' }).waitFor();
+  await assertMarkupIsText(page);
+  await checkPage(world, 'subject');
+}
+
 async function drainsAnotherNode(world: World): Promise<void> {
   const { page, cluster } = world;
   const readiness = async (): Promise<number> =>
     (await fetch(`http://127.0.0.1:${cluster.node('n2').httpPort}/readyz`)).status;
+  await cluster.waitServed({ isAtGoal: true, timeoutMs: 300_000 });
   await open(page, 'Cluster');
   await click(page, 'Drain n2');
   await click(page, 'Drain');
@@ -257,9 +286,11 @@ void test('the console of three nodes', requiresTool('chromium', 'oathtool'), as
     },
     'an operator enrols TOTP, and each code works once in the cluster': () => signsInWithTotp(world),
     'a passkey signs in by itself': () => signsInWithPasskey(world),
+    'a sensitive change continues after a new sign-in': () => confirmsSensitiveChange(world),
     'the identity provider gives roles by group': () => signsInWithProvider(world),
     'an account is added': () => addsAccount(world, ann),
     'a deferred message is found and retried': () => retriesDeferredMessage(world),
+    'markup in a subject stays text': () => showsSubjectAsText(world),
     'another node is drained': () => drainsAnotherNode(world),
     'a killed node appears on the page, and the session survives': () => survivesKilledNode(world),
   };

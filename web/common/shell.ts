@@ -97,7 +97,8 @@ function LazyPage({ page, rest }: PageProps & { readonly page: PageRow }): Compo
   // Browsers remember a failed import until the document is loaded again.
   const retry = (): void => location.reload();
   if (failure !== null) return h(Page, { title: page.title }, h(ErrorNotice, { error: failure, retry }));
-  return view === undefined ? h(Loading, null) : h(view, { rest });
+  // The key keeps the data of one account or domain from appearing under the URL of the next.
+  return view === undefined ? h(Loading, null) : h(view, { rest, key: rest.join('/') });
 }
 
 const notFound = (): VNode<any> =>

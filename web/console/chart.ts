@@ -88,7 +88,7 @@ function optionsOf(props: ChartProps, figure: HTMLElement, onPoint: (index: numb
     legend: { show: false },
     cursor: { y: false, drag: { x: false }, points: { show: false } },
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
-    scales: { y: { range: (_, _min, max) => [0, Math.max(topMin, (max ?? 0) * 1.1)] } },
+    scales: { y: { range: (_, _min, max) => [0, (max ?? 0) <= topMin ? topMin : max * 1.1] } },
     axes: [
       { ...axis, size: 24, space: 70, grid: { show: false }, incrs: timeStepsSeconds, values: timeLabels },
       {

@@ -82,6 +82,10 @@ class Gate {
     const before = this.#state;
     if (before === null || before.stage === 'signedOut') return false;
     if (code === 'recentSignInRequired' && before.stage === 'complete') {
+      if (before.isBuiltIn) {
+        const fix = 'run "ringpost sign-in-link" on a node, open the link in another tab, and try again here.';
+        throw new ApiError({ code, text: 'This change needs a recent sign-in.', fix }, 403);
+      }
       return (this.#confirming ??= this.#confirm(before).finally(() => (this.#confirming = null)));
     }
     if (this.#confirming !== null || (code !== 'notSignedIn' && code !== 'badCsrfToken')) return false;

@@ -9,7 +9,7 @@ import { SelectField, TextField } from '../../common/form.ts';
 import { capitalized, formatRelative } from '../../common/format.ts';
 import { Icon } from '../../common/icons.ts';
 import { Badge, Card } from '../../common/layout.ts';
-import { loaded } from '../../common/states.ts';
+import { loaded, Notice } from '../../common/states.ts';
 import { toast } from '../../common/toast.ts';
 import { useLoad } from '../../common/use-load.ts';
 import { useWhoami } from '../whoami.ts';
@@ -54,12 +54,16 @@ export function Alerts(): VNode<any> {
   return h(
     'div',
     null,
-    loaded(load, ({ alerts, silences, receivers }) => {
+    loaded(load, ({ alerts, silences, receivers, missingNodes }) => {
       const failing = receivers.flatMap(({ receiver, error }) =>
         error === null ? [] : problemItem('warning', `Notifications do not reach ${receiver}`, error),
       );
       const items = [...alerts.map(alertItem), ...failing, ...silences.map(silenceItem)];
       if (items.length > 0) return h(Card, { title: 'Alerts' }, h('ul', { class: 'items' }, items));
+      if (missingNodes.length > 0) {
+        const text = `No alerts are firing, but ${missingNodes.join(', ')} could not be checked.`;
+        return h(Notice, { tone: 'warning' }, text);
+      }
       return h('p', { class: 'row all-clear' }, h(Icon, { name: 'check' }), 'No alerts are firing.');
     }),
     silencing && h(SilenceDialog, { alert: silencing, onDone: load.reload, onClose: () => setSilencing(null) }),

@@ -12,7 +12,8 @@ export function useClusterStatus(everyMs: number): Load<ClusterStatus> {
 }
 
 export function verdictOf({ isHealthy, shards }: ClusterStatus): { readonly text: string; readonly tone: Tone } {
-  if (shards.served < shards.total) return { text: 'Outage', tone: 'bad' };
+  // A shard that is only between two leaders is not an outage.
+  if (shards.byState.stopped > 0) return { text: 'Outage', tone: 'bad' };
   return isHealthy ? { text: 'Healthy', tone: 'good' } : { text: 'Degraded', tone: 'warning' };
 }
 
@@ -22,7 +23,7 @@ export function problemItem(tone: Tone, title: string, detail: string, actions?:
     'li',
     { class: tone },
     h(Icon, { name: tone === 'neutral' ? 'clock' : 'alert' }),
-    h('div', null, h('strong', null, capitalized(title)), h('small', { class: 'muted' }, capitalized(detail))),
+    h('div', null, h('strong', null, title), h('small', { class: 'muted' }, capitalized(detail))),
     actions,
   );
 }

@@ -5,7 +5,7 @@ import type { MemberAnswer } from '../../../cluster/admin/operations/orders.ts';
 import { admin } from '../../common/api.ts';
 import { Button } from '../../common/button.ts';
 import { confirmed } from '../../common/dialog.ts';
-import { formatCount, formatDuration, formatNumber, Time } from '../../common/format.ts';
+import { capitalized, formatCount, formatDuration, formatNumber, Time } from '../../common/format.ts';
 import { Badge, Card, Facts, Page, Stat, type Tone } from '../../common/layout.ts';
 import { loaded, Notice } from '../../common/states.ts';
 import { table } from '../../common/table.ts';
@@ -69,10 +69,11 @@ function summary(status: ClusterStatus): VNode<any> {
   );
 }
 
-function problems({ problems: all, warnings, says, faultTolerance }: ClusterStatus): ComponentChildren {
+function problems({ problems: all, warnings, says, faultTolerance, nodes }: ClusterStatus): ComponentChildren {
+  const titleOf = (text: string): string => (nodes.some(({ id }) => text.startsWith(id)) ? text : capitalized(text));
   const items = [
-    ...all.map(({ text, cure }) => problemItem('bad', text, cure)),
-    ...warnings.map(({ text, cure }) => problemItem('warning', text, cure)),
+    ...all.map(({ code, text, cure }) => problemItem(code === 'nodeUnfit' ? 'warning' : 'bad', titleOf(text), cure)),
+    ...warnings.map(({ text, cure }) => problemItem('warning', titleOf(text), cure)),
   ];
   return [
     items.length > 0 && h(Card, { title: 'Needs attention' }, h('ul', { class: 'items' }, items)),

@@ -25,7 +25,7 @@ const periods = [
   { value: '30d', label: '30 days', everyMs: 5 * minuteMs, load: stats(30 * dayMs, 6 * hourMs) },
 ] as const;
 
-const percent = (ratio: number): string => `${formatNumber(100 * ratio)}%`;
+const percent = (ratio: number): string => `${formatNumber(ratio < 0.1 ? 100 * ratio : Math.round(100 * ratio))}%`;
 const seconds = (value: number): string => formatDuration(value * 1000);
 const perMinute = (count: (kpis: Kpis) => number) => (kpis: Kpis) =>
   kpis.recordedMs === 0 ? null : (count(kpis) * minuteMs) / kpis.recordedMs;
