@@ -11,6 +11,7 @@ import { hashPassword, requirePasswordHash } from '../../account/password.ts';
 import { makeKeyPair } from '../../dkim/key-pair.ts';
 import { isOpenToMail, type MailConfig } from '../../edge/config.ts';
 import { webOriginOf } from '../../edge/http/auth/web-origin.ts';
+import type { HttpListener } from '../../edge/http/http-edge.ts';
 import { dataOption, type QuickstartOptions, quickstart } from '../quickstart.ts';
 import { signInLink } from '../sign-in/sign-in-admin.ts';
 import type { AdminContext } from '../admin-context.ts';
@@ -30,7 +31,7 @@ export async function createFirstAccount(
     http: http.listen[0] ?? null,
     dataDirectory: data,
   });
-  const webOrigin = webOriginOf(http.listen, config.hostname);
+  const webOrigin = webOriginOf(http.listen as readonly HttpListener[], config.hostname);
   if (webOrigin === '') return text;
   const command = `${options.program} sign-in-link${dataOption(data)}`;
   return `${text}\n\n${await consoleLines({ ...context, webOrigin }, command)}`;

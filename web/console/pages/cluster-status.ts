@@ -13,7 +13,7 @@ export function useClusterStatus(everyMs: number): Load<ClusterStatus> {
 
 export function verdictOf({ isHealthy, shards }: ClusterStatus): { readonly text: string; readonly tone: Tone } {
   // A shard that is only between two leaders is not an outage.
-  if (shards.byState.stopped > 0) return { text: 'Outage', tone: 'bad' };
+  if ((shards.byState.stopped ?? 0) > 0) return { text: 'Outage', tone: 'bad' };
   return isHealthy ? { text: 'Healthy', tone: 'good' } : { text: 'Degraded', tone: 'warning' };
 }
 
