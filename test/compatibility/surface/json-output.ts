@@ -117,10 +117,19 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   const { id } = await cli.run<{ id: string }>(`token create ${ann} --scope api --label backup --expires 1d`);
   await cli.run(`token list ${ann}`);
   await cli.run(`token revoke ${ann} ${id}`);
+  await recordSignIn(cli);
   const appPassword = await cli.run<{ id: string }>(`app-password create ${ann} phone`);
   await cli.run(`app-password list ${ann}`);
   await cli.run(`app-password revoke ${ann} ${appPassword.id}`);
   await cli.run('audit --action app-password-create');
+}
+
+async function recordSignIn(cli: JsonRecorder): Promise<void> {
+  const link = await cli.run<{ url: string; path: string }>(`sign-in-link --account ${ann}`);
+  await new AuthClient(new URL(link.url).origin, 'account').ok('link', { token: tokenOfLink(link) });
+  for (const line of ['session list', 'session revoke', 'second-factor show'])
+    await cli.run(`${line} --account ${ann}`);
+  await cli.run('second-factor reset --operator local');
 }
 
 /** The relay host refuses connections. The domain is removed again, so that later commands do not see it. */

@@ -13,7 +13,7 @@ import type { Realm } from './shapes.ts';
 type Purpose = Realm | 'oidc';
 
 /** Any route of the HTTP edge fits, whatever variables it has. */
-export type EdgeContext = Context<any>;
+export type EdgeContext = Context;
 
 const flowSeconds = 15 * 60;
 

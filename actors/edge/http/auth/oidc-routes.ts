@@ -11,7 +11,6 @@ import { providerOf, readOidcSettings } from '../../../oidc/provider.ts';
 import { signInOf } from '../../../sign-in/protocol.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
-import { recordFailedSignIn } from './failed-sign-in.ts';
 import { findSession } from './session.ts';
 import { hasOidc, startSession } from './session-state.ts';
 
@@ -50,10 +49,8 @@ export async function finishOidc(request: AuthRequest, secret: string | undefine
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     logFailure(request, error);
-    if (!error.transient) {
+    if (!error.transient)
       request.logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
-      await recordFailedSignIn(request, error.code);
-    }
     return c.redirect(`${pageOf(realm)}#error=${error.code}`, 303);
   }
 }

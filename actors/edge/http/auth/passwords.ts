@@ -1,12 +1,11 @@
 /** Checks the password of an operator or an account. An unknown name, a disabled user and a wrong password look the same. */
-import { accountIdOfLogin, authenticate } from '../../../account/authenticate.ts';
+import { authenticate } from '../../../account/authenticate.ts';
 import { verifyPassword } from '../../../account/password.ts';
 import { type LoginRefusal, throttledLogin } from '../../../account/throttled-login.ts';
 import { accountStamp, operatorStamp, signInOptions, type User, userOf } from '../../../admin/sign-in/users.ts';
 import { clusterOperators } from '../../../operators/protocol.ts';
 import { signInFailed, tooManySignInFailures } from './codes.ts';
 import type { AuthRequest } from './context.ts';
-import { recordFailedSignIn } from './failed-sign-in.ts';
 
 /** `stamp` belongs to the password that was compared. */
 type Match = { readonly kind: 'authenticated'; readonly id: string; readonly stamp: string } | LoginRefusal;
@@ -26,11 +25,6 @@ export async function userOfPassword(request: AuthRequest, name: string, passwor
   const user = await userOf(core, { realm, id: match.id });
   if (user?.stamp !== match.stamp) throw signInFailed();
   return user;
-}
-
-async function isUser({ core, realm }: AuthRequest, name: string): Promise<boolean> {
-  if (realm === 'account') return name.includes('@') && (await accountIdOfLogin(core, name)) !== null;
-  return (await core.query(clusterOperators, { kind: 'login', name }, signInOptions)) !== null;
 }
 
 async function matchAccount({ c, core, throttle }: AuthRequest, login: string, password: string): Promise<Match> {

@@ -6,7 +6,6 @@ import { hashSecret, linkExpired, passkeyRejected, signInOf, wrongCode } from '.
 import { objectField, textField } from './body.ts';
 import { tooManySignInFailures } from './codes.ts';
 import type { AuthRequest, Body, PostRoutes } from './context.ts';
-import { recordFailedSignIn } from './failed-sign-in.ts';
 import { hashRecoveryCode, normaliseCode } from './one-time-codes.ts';
 import { userOfPassword } from './passwords.ts';
 import { type Current, findSession, requireCsrfToken, requireSession } from './session.ts';
@@ -107,14 +106,12 @@ async function pendingSession(request: AuthRequest): Promise<Current | null> {
 }
 
 /** Writes a refusal to the login log. */
-async function logged(request: AuthRequest, attempt: Promise<SignedIn>): Promise<SignedIn> {
+async function logged({ c, logins }: AuthRequest, attempt: Promise<SignedIn>): Promise<SignedIn> {
   try {
     return await attempt;
   } catch (error) {
-    if (error instanceof OperationError && ['linkExpired', 'passkeyRejected'].includes(error.code)) {
-      request.logins.record({ clientAddress: request.c.env.client.address, login: '' }, { kind: 'refused' });
-      await recordFailedSignIn(request, error.code);
-    }
+    const isRefusal = error instanceof OperationError && ['linkExpired', 'passkeyRejected'].includes(error.code);
+    if (isRefusal) logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
     throw error;
   }
 }
