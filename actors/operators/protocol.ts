@@ -139,5 +139,5 @@ export interface OperatorsProtocol {
 
 export const clusterOperators: ActorRef<OperatorsProtocol> = defineActor<OperatorsProtocol>('operators').ref('cluster');
 
-export { noSuchOperator, noSuchRole } from './codes.ts';
+export { noSuchOperator } from './codes.ts';
 export { formatOperatorToken, parseOperatorToken } from './token.ts';

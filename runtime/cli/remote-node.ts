@@ -3,10 +3,13 @@
  *
  * A `RemoteNode` is always safe to send the token to: its URL is HTTPS, or its host is a loopback address.
  */
+import { X509Certificate } from 'node:crypto';
 import { badFile, wrongUsage } from './codes.ts';
 import type { Input } from './input.ts';
 import type { CliIo } from './io.ts';
+import { readWhole } from './lines.ts';
 import { plainHttp, tokenMalformed, tokenMissing } from './remote-codes.ts';
+import { decodeText } from './text-encoding.ts';
 
 export interface RemoteNode {
   /** Without a final slash. It can have the path under which a proxy serves the node. */
@@ -67,11 +70,6 @@ function baseUrl(text: string): string {
 }
 
 async function readCertificates(path: string, io: CliIo): Promise<string> {
-  const [{ readWhole }, { decodeText }, { X509Certificate }] = await Promise.all([
-    import('./lines.ts'),
-    import('./text-encoding.ts'),
-    import('node:crypto'),
-  ]);
   const bytes = await readWhole(path, io, caBytesMax);
   const isDer = bytes[0] === 0x30 && bytes[1] === 0x82;
   const blocks = isDer

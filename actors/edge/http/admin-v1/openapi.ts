@@ -1,5 +1,4 @@
 /** The OpenAPI description of the remote admin API. It is generated from the endpoints, so it cannot omit one. */
-import { z } from 'zod';
 import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
 
 const description = `Administer a Ringpost cluster. Each endpoint is a POST with a JSON object, and requires the permission in \
@@ -53,7 +52,7 @@ export function describeAdminApi(rows: readonly AdminRow[]): object {
 }
 
 function operationOf({ name, summary, permission, transfer, schema }: AdminRow): object {
-  const { $schema: _dialect, ...args } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' });
+  const { $schema: _dialect, ...args } = schema.toJSONSchema({ io: 'input', unrepresentable: 'any' });
   const request =
     transfer === 'upload'
       ? {
