@@ -21,7 +21,7 @@ void test('remote admin: commands work over HTTPS until the token is revoked', a
   const { certificate, key } = await issue('localhost', { by: authority });
   const port = await steadyPort();
   const tls = [`tls.certificate=${saved('node.pem', certificate)}`, `tls.key=${saved('node.key', key)}`];
-  const node = await nodeFor(t, { sets: [`https.listen=127.0.0.1:${port}`, ...tls] });
+  const node = await nodeFor(t, { sets: ['log.level=info', `https.listen=127.0.0.1:${port}`, ...tls] });
   await node.admin('operator-add', { name: 'eve', roles: ['admin'], withoutPassword: true });
   const made = await node.admin<{ token: string }>('operator-token-create', { name: 'eve' });
   ok(made);
