@@ -50,6 +50,8 @@ export async function counts(locator: Locator, count: number): Promise<void> {
 }
 
 export async function open(page: Page, title: string): Promise<void> {
+  // A click would wait for a toast that covers its button.
+  await page.evaluate('document.querySelectorAll(".toast [aria-label=Dismiss]").forEach((each) => each.click())');
   await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: title }).click();
   await page.getByRole('heading', { level: 1, name: title, exact: true }).waitFor();
 }
