@@ -40,7 +40,7 @@ const passkeyProblems: Readonly<Record<string, string>> = {
 
 async function jsonOf(asking: Promise<Credential | null>): Promise<object> {
   try {
-    return ((await asking) as PublicKeyCredential).toJSON() as object;
+    return ((await asking) as PublicKeyCredential).toJSON();
   } catch (error) {
     const problem = error instanceof DOMException ? passkeyProblems[error.name] : undefined;
     throw problem === undefined ? error : new Error(problem, { cause: error });

@@ -41,7 +41,7 @@ export function webApp(core: Pick<CoreApi, 'query'>): Hono {
       if (settings?.['selfService.enabled']?.value !== 'false') return page(c, 'account');
       return c.text('Self-service is turned off on this server. Ask your administrator.', 404);
     })
-    .get('/web/*', serveAsset);
+    .get('/web/*', (c) => serveAsset(c));
 }
 
 const documentOf = (name: string): string => `<!doctype html>
