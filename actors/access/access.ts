@@ -32,6 +32,8 @@ export interface Access<Args = unknown, Answer = unknown> {
   readonly instead?: ConditionalPermission<Args>;
   /** Needed in addition. */
   readonly also?: readonly ConditionalPermission<Args>[];
+  /** Returns further permissions that depend on stored data. It runs after the check of the domains. */
+  alsoFor?(args: Args, context: AdminContext): Promise<readonly KnownPermission[]>;
   /** Returns the notices that are delivered before the request runs. */
   notices?(args: Args, context: AdminContext): readonly UserNotice[] | Promise<readonly UserNotice[]>;
   /** Keeps the names of other hosted domains in the answer. Otherwise they are masked, except in message content. */

@@ -32,6 +32,8 @@ export async function authorise(row: AdminRow, context: AdminContext, args: unkn
   const domains = [...new Set((await access.domains?.(parsed, context)) ?? [])];
   const isUnnamed = access.scope === 'named' && caller.domains !== null && domains.length === 0;
   if (isUnnamed || !domains.every((domain) => seesDomain(caller, domain))) throw outsideDomains(row, caller);
+  const further = (await access.alsoFor?.(parsed, context))?.find((permission) => !isGranted(caller, permission));
+  if (further !== undefined) throw lacksPermission(row, further);
   return { access, parsed, domains };
 }
 

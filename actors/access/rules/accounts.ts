@@ -6,7 +6,10 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { AdminContext } from '../../admin/admin-context.ts';
+import { accountOf, query } from '../../admin/directory.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { requireSharing } from '../../mailbox/sharing.ts';
+import { sharedDirectory } from '../../shared-directory/protocol.ts';
 import type { UserNotice } from '../access.ts';
 import { accountDomains, byAccount, domainOfAddress, seesAddress, seesDomain, targetDomains } from '../scope.ts';
 import { rule, type Rules } from './rules.ts';
@@ -47,6 +50,18 @@ function ownNames<Key extends string>(addressKeys: readonly Key[], domainKey: Ke
   });
 }
 
+async function isShared(context: AdminContext, address: string): Promise<boolean> {
+  const { accountId } = await accountOf(context, address);
+  try {
+    await requireSharing(context.core);
+  } catch (error) {
+    // No shared mailbox exists before every node supports them.
+    if (error instanceof OperationError && error.code === 'featureOff') return false;
+    throw error;
+  }
+  return await query(context, sharedDirectory, { kind: 'has', accountId });
+}
+
 export const accountRules: Rules = {
   ...rule<{ domain: string | null }>(['account-list', 'address-list'], {
     scope: 'filtered',
@@ -66,6 +81,8 @@ export const accountRules: Rules = {
   }),
   ...rule<Addressed>('account-passwd', {
     ...byAccount,
+    // The users of a shared mailbox keep their own passwords, so they would not notice a new one once the notice is deleted.
+    alsoFor: async ({ address }, context) => ((await isShared(context, address)) ? ['mail.read'] : []),
     notices: ({ address }) => [notice(address, (own) => `reset the password of ${own}`)],
   }),
   ...rule<Addressed & { scope: string }>('token-create', {

@@ -58,6 +58,10 @@ function namedRequests(domain: string, address: string): Request[] {
     ['account-set', { address, savesSent: true }],
     ['account-send-as', { address, grant: [], revoke: [] }],
     ['mailbox-quota', { address, quotaBytes: 0 }],
+    ['shared-create', { address: extra }],
+    ['shared-show', { address }],
+    ['shared-revoke', { address, user: extra }],
+    ['shared-remove', { address: extra }],
     ['address-add', newAlias(extra, address)],
     ['address-remove', { address: extra }],
     ['account-add', newAccount(extra)],
@@ -98,6 +102,8 @@ void describe('a domain admin', () => {
     await local('address-add', newAlias('zebra-link@zebra.example', 'leaver@alpha.example'));
     await local('address-add', newAlias('zebra-team@zebra.example', 'leaver@alpha.example', other.user));
     await local('domain-set', { domain: other.domain, policy: { catchAll: 'leaver@alpha.example' } });
+    for (const { domain } of [own, other]) await local('shared-create', { address: `info@${domain}` });
+    await local('shared-grant', { address: own.user, user: other.user, rights: 'read' });
     sharedIds = [
       await world.send('fan@outside.test', [other.user, own.user]),
       await world.send(own.user, [other.user]),
@@ -131,6 +137,7 @@ void describe('a domain admin', () => {
       ['logs', { limit: 1_000 }, /alpha-friend@shared/],
       ['logs', { limit: 1_000, after: { n1: { segment: 0, offset: 0 } } }, /alpha-friend@shared/],
       ['audit', { limit: 1_000 }, /token-create/],
+      ['shared-list', {}, /info@alpha/],
       ['whoami', {}, /alpha\.example/],
     ];
     for (const [name, args, expected] of lists) {

@@ -11,7 +11,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
      account-list account-search account-show account-send-as account-limit address-list token-list app-password-list
-     account-session-list account-second-factor-show
+     account-session-list account-second-factor-show shared-list shared-show
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
   [
@@ -25,7 +25,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin domain-admin',
     `domain-add domain-set domain-remove domain-recipients-change dkim-rotate dkim-activate dkim-retire dkim-remove
      account-add account-import account-enable account-remove account-rename account-set account-vacation mailbox-quota
-     address-add address-remove token-revoke app-password-revoke`,
+     address-add address-remove token-revoke app-password-revoke shared-create shared-revoke shared-remove`,
   ],
   [
     'admin observer',
@@ -36,7 +36,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin',
     `alerts-silence alerts-test log-shipping-test settings-set setup-settings setup-account certificate-renew reports-import
-     account-switch token-create app-password-create send
+     account-switch token-create app-password-create send shared-grant
      sieve-put sieve-get sieve-list sieve-activate sieve-remove sieve-test
      mailbox-summary mailbox-list mailbox-message mailbox-raw mailbox-import mailbox-import-folders mailbox-export mailbox-owner
      mailbox-sync-state mailbox-sync-link mailbox-sync-origins mailbox-sync-digests mailbox-sync-append mailbox-sync-update

@@ -33,6 +33,7 @@ void describe('roles', () => {
     world = await accessWorld();
     await world.call(localCaller, 'domain-add', { domain: 'a.example', policy: {} });
     await world.call(localCaller, 'account-add', newAccount('ann@a.example'));
+    await world.call(localCaller, 'shared-create', { address: 'info@a.example' });
   });
   after(() => world.stop());
 
@@ -112,6 +113,8 @@ void describe('roles', () => {
     const cases: readonly (readonly [Caller, string, object, string | undefined])[] = [
       [operator('support'), 'queue-control', reroute, 'notAllowed'],
       [operator('support'), 'queue-control', { ...reroute, action: 'retry', route: null }, undefined],
+      [operator('support'), 'account-passwd', { address: 'info@a.example', password: null }, 'notAllowed'],
+      [operator('admin'), 'account-passwd', { address: 'info@a.example', password: null }, undefined],
       [domainAdmin, 'queue-control', reroute, 'notAllowed'],
       [domainAdmin, 'domain-set', { domain: 'a.example', policy: { relayTo: 'x.test:25' } }, 'notAllowed'],
       [domainAdmin, 'domain-set', { domain: 'a.example', policy: { detailSeparator: null } }, 'notAllowed'],
