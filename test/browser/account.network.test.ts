@@ -118,7 +118,13 @@ async function forwarding(site: Site): Promise<void> {
   await button(page, 'Save').click();
   await expectRefusal(site, /its own target/);
   await page.getByLabel('Forward to').fill('"Bea, at home" <bea@home.example>');
+  // Stands in for the minutes after which the node asks for a new sign-in. The page must keep what was typed.
+  const tooOld = { status: 403, json: { code: 'recentSignInRequired', text: 'Sign in again.' } };
+  await page.route('**/forward-set', (route) => route.fulfill(tooOld), { times: 1 });
   await button(page, 'Save').click();
+  await page.getByRole('dialog').getByLabel('Password', { exact: true }).fill(firstPassword);
+  await button(page, 'Sign in').click();
+  assert.match(site.errors.splice(0).join('\n'), /^[^\n]*status of 403[^\n]*$/);
   await page.getByText('Your mail goes to bea@home.example.').waitFor();
   await check(site, 'forwarding');
   await deliver(site, 'zoe@far.example', 'Forward me');
