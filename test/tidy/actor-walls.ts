@@ -11,6 +11,7 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['audit', 'writes audit records, in the thread that handles the request'],
   ['oidc', 'the OpenID Connect client, which runs in the thread that handles a login'],
   ['edge', 'the protocol servers'],
+  ['access', 'the roles, and the check in front of every admin endpoint'],
   ['admin', 'the admin API and CLI commands'],
   ['alerts', 'the built-in alerts and the canary, which run in the HTTP thread'],
   ['inspect', 'the checks of inbound mail, which run in the SMTP threads'],
@@ -26,7 +27,7 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
 const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts', 'actors/live-settings.ts'];
 
 /** What stands in front of the actors and asks them; no actor and no vocabulary may know it. */
-const doorsteps = ['edge', 'admin', 'courier', 'alerts', 'audit'];
+const doorsteps = ['edge', 'access', 'admin', 'courier', 'alerts', 'audit'];
 
 /** Beside its protocol: files of an actor that an edge or another doorstep may import, with the reason. */
 const openToEdges: ReadonlyMap<string, string> = new Map([
