@@ -60,9 +60,11 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   ],
   // For tests only.
   '@elastic/mockotlpserver': 'test/',
+  'axe-core': 'test/',
   'fast-check': 'test/',
   'oidc-provider': 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
+  'playwright-core': 'test/',
   'postal-mime': 'test/',
   watr: 'test/',
 };

@@ -37,6 +37,8 @@ const otherRoutes = [
   ['GET', '/readyz'],
   ['GET', '/metrics'],
   ['GET', '/openapi.json'],
+  ['GET', '/console'],
+  ['GET', '/account'],
   ['GET', '/mail/config-v1.1.xml?emailaddress=ann@example.org'],
   ['GET', '/.well-known/autoconfig/mail/config-v1.1.xml?emailaddress=ann@example.org'],
   ['POST', '/autodiscover/autodiscover.xml'],
