@@ -10,7 +10,7 @@ import { hashRecoveryCode, normaliseCode } from './one-time-codes.ts';
 import { userOfPassword } from './passwords.ts';
 import { type Current, findSession, requireCsrfToken, requireSession } from './session.ts';
 import { actOf, adoptSession, startSession } from './session-state.ts';
-import type { SignedIn } from './shapes.ts';
+import type { FactorKind, SignedIn } from './shapes.ts';
 
 export const signInRoutes = {
   async password(request, body) {
@@ -42,10 +42,9 @@ export const signInRoutes = {
     if (proof.kind === 'accepted') return await adoptSession(request, { user, session: proof.session, token });
     const attempt = { clientAddress: c.env.client.address, login: user.name };
     request.logins.record(attempt, { kind: proof.kind === 'locked' ? 'tooManyFailures' : 'refused' });
-    if (proof.kind === 'locked') throw tooManySignInFailures(proof.retryAfterMs);
-    // The password was right, so this may be a break-in. The lock on TOTP limits how many such records there are.
-    if (isTotp) await recordAudit(request, actOf(request, pending, 'sign-in'), 'denied', 'wrongCode');
-    throw wrongCode();
+    const error = proof.kind === 'locked' ? tooManySignInFailures(proof.retryAfterMs) : wrongCode();
+    await auditRefusal(request, pending, isTotp ? 'totp' : 'recoveryCode', error);
+    throw error;
   },
 
   link: (request, body) => logged(request, withLink(request, textField(body, 'token').trim())),
@@ -58,7 +57,11 @@ export const signInRoutes = {
     return { options: await assertionOptions(request, pending, factors?.passkeys ?? []) };
   },
 
-  passkey: (request, body) => logged(request, withPasskey(request, objectField(body, 'credential'))),
+  async passkey(request, body) {
+    const credential = objectField(body, 'credential');
+    const pending = await pendingSession(request);
+    return await logged(request, withPasskey(request, pending, credential), pending);
+  },
 } satisfies Partial<PostRoutes>;
 
 async function withLink(request: AuthRequest, token: string): Promise<SignedIn> {
@@ -76,10 +79,9 @@ async function withLink(request: AuthRequest, token: string): Promise<SignedIn> 
   );
 }
 
-async function withPasskey(request: AuthRequest, credential: Body): Promise<SignedIn> {
+async function withPasskey(request: AuthRequest, pending: Current | null, credential: Body): Promise<SignedIn> {
   const { core } = request;
   const { claimedSubject, verifyAssertion } = await import('./passkeys.ts');
-  const pending = await pendingSession(request);
   const subject = pending?.user.subject ?? claimedSubject(request, credential);
   const ref = signInOf(subject);
   const { passkeys } = await core.query(ref, { kind: 'factors' }, signInOptions);
@@ -105,13 +107,21 @@ async function pendingSession(request: AuthRequest): Promise<Current | null> {
   return current;
 }
 
-/** Writes a refusal to the login log. */
-async function logged({ c, logins }: AuthRequest, attempt: Promise<SignedIn>): Promise<SignedIn> {
+/** The first factor was right, so a refused second one may be a break-in. The audit log limits the denials of each user. */
+function auditRefusal(request: AuthRequest, pending: Current, factor: FactorKind, { code }: OperationError): Promise<void> {
+  return recordAudit(request, actOf(request, pending, 'sign-in', { factor }), 'denied', code);
+}
+
+/** Writes a refusal to the login log. @param pending the session for which a passkey is the second factor */
+async function logged(request: AuthRequest, attempt: Promise<SignedIn>, pending: Current | null = null): Promise<SignedIn> {
   try {
     return await attempt;
   } catch (error) {
     const isRefusal = error instanceof OperationError && ['linkExpired', 'passkeyRejected'].includes(error.code);
-    if (isRefusal) logins.record({ clientAddress: c.env.client.address, login: '' }, { kind: 'refused' });
+    if (!isRefusal) throw error;
+    const login = pending?.user.name ?? '';
+    request.logins.record({ clientAddress: request.c.env.client.address, login }, { kind: 'refused' });
+    if (pending !== null) await auditRefusal(request, pending, 'passkey', error);
     throw error;
   }
 }

@@ -85,3 +85,12 @@ void test('challenges store nothing but one key, and need a host name', async ()
     'passkeyNeedsHostName',
   );
 });
+
+void test('a refused passkey is audited only after a right password', async () => {
+  const { world, attempt } = await enrolledOperator();
+  const elsewhere = { origin: 'https://mail.example.net' };
+  assert.equal(await attempt(elsewhere), 'passkeyRejected');
+  assert.doesNotMatch(world.auditText(), /passkeyRejected/);
+  assert.equal(await attempt(elsewhere, await world.withPassword('operator', 'olga')), 'passkeyRejected');
+  assert.match(world.auditText(), /passkeyRejected/);
+});

@@ -123,3 +123,15 @@ void test('an account refuses its password in mail clients only while it has a s
   assert.equal(await mailLogin(), 'authenticated');
   assert.equal(world.core.calls.filter((call) => call === 'deliver').length, 1);
 });
+
+void test('a wrong recovery code and an attempt while TOTP is locked are audited', oathtool, async () => {
+  const { world, secret } = await enrolledOperator();
+  const browser = await world.withPassword('operator', 'olga');
+  assert.equal(await browser.outcome('code', { code: 'aaaa-bbbb-cccc-dddd' }), 'wrongCode');
+  assert.match(world.auditText(), /recoveryCode.*wrongCode/);
+  assert.doesNotMatch(world.auditText(), /aaaa/);
+  const wrong = world.code(secret, -100);
+  for (let i = 0; i < 5; i++) await browser.outcome('code', { code: wrong });
+  assert.equal(await browser.outcome('code', { code: wrong }), 'tooManyFailures');
+  assert.match(world.auditText(), /tooManyFailures/);
+});
