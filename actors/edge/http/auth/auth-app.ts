@@ -8,6 +8,7 @@ import { type Context, Hono } from 'hono';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { LiveSettings } from '../../../live-settings.ts';
 import type { HttpEnv } from '../http-app.ts';
+import { ChangeLimit } from '../self-service/change-limit.ts';
 import { readJsonBody } from './body.ts';
 import { accountSignInOff, badCsrfToken } from './codes.ts';
 import type { AuthContext, AuthRequest, GetRoutes, PostRoutes } from './context.ts';
@@ -30,13 +31,14 @@ const posts: PostRoutes = {
 export function authApp(context: AuthContext): Hono<HttpEnv> {
   const app = new Hono<HttpEnv>();
   const settings = new LiveSettings(context.core);
+  const changes = new ChangeLimit(context.clock);
   const admit = async (c: Context<HttpEnv>, realm: Realm, claimedOrigin: string | undefined): Promise<AuthRequest> => {
     requireTls(c);
     await requireUpgrade(context.core);
     await settings.load();
     const setting = settings.read;
     if (realm === 'account' && setting('selfService.enabled') === 'false') throw accountSignInOff();
-    return { ...context, c, realm, setting, origin: originOf(c, claimedOrigin, setting('auth.publicUrl')) };
+    return { ...context, c, realm, setting, changes, origin: originOf(c, claimedOrigin, setting('auth.publicUrl')) };
   };
   app.onError((error, c) => {
     if (!(error instanceof OperationError)) context.bug('sign-in', error);

@@ -8,6 +8,7 @@ import type { LoginThrottle } from '../../../account/login-throttle.ts';
 import type { SettingReader } from '../../../live-settings.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 import type { HttpEnv } from '../http-app.ts';
+import type { ChangeLimit } from '../self-service/change-limit.ts';
 import type { AuthGets, AuthPosts, Realm } from './shapes.ts';
 
 export interface AuthContext {
@@ -26,6 +27,7 @@ export interface AuthRequest extends AuthContext {
   /** The scheme, host and port that the browser sees. */
   readonly origin: string;
   readonly setting: SettingReader;
+  readonly changes: ChangeLimit;
 }
 
 export type Body = Readonly<Record<string, unknown>>;

@@ -85,6 +85,8 @@ async function requireOwner(request: AuthRequest, stages: readonly Stage[]): Pro
   const current = await requireSession(request.c, request, request.realm, stages);
   if (current.user === builtInUser) throw builtInHasNoFactors();
   requireRecent(request, current);
+  // Even a change that fails stays in the audit log.
+  request.changes.count(`${current.user.subject.id} ${request.c.req.path}`);
   return current;
 }
 

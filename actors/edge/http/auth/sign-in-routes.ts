@@ -108,12 +108,21 @@ async function pendingSession(request: AuthRequest): Promise<Current | null> {
 }
 
 /** The first factor was right, so a refused second one may be a break-in. The audit log limits the denials of each user. */
-function auditRefusal(request: AuthRequest, pending: Current, factor: FactorKind, { code }: OperationError): Promise<void> {
+function auditRefusal(
+  request: AuthRequest,
+  pending: Current,
+  factor: FactorKind,
+  { code }: OperationError,
+): Promise<void> {
   return recordAudit(request, actOf(request, pending, 'sign-in', { factor }), 'denied', code);
 }
 
 /** Writes a refusal to the login log. @param pending the session for which a passkey is the second factor */
-async function logged(request: AuthRequest, attempt: Promise<SignedIn>, pending: Current | null = null): Promise<SignedIn> {
+async function logged(
+  request: AuthRequest,
+  attempt: Promise<SignedIn>,
+  pending: Current | null = null,
+): Promise<SignedIn> {
   try {
     return await attempt;
   } catch (error) {

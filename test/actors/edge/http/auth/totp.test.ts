@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { authenticate } from '../../../../../actors/account/authenticate.ts';
 import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
+import { changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
 import { totpCode } from '../../../../../actors/sign-in/totp.ts';
 import { requiresTool } from '../../../../../drill/harness/tools.ts';
 import { AuthWorld, ann, minuteMs, password } from './auth-world.ts';
@@ -134,4 +135,15 @@ void test('a wrong recovery code and an attempt while TOTP is locked are audited
   for (let i = 0; i < 5; i++) await browser.outcome('code', { code: wrong });
   assert.equal(await browser.outcome('code', { code: wrong }), 'tooManyFailures');
   assert.match(world.auditText(), /tooManyFailures/);
+});
+
+void test('a user cannot fill the audit log with changes of factors', async () => {
+  const world = new AuthWorld();
+  await world.addAccount();
+  const browser = await world.withPassword('account', ann);
+  for (let i = 0; i < changesMax; i++) assert.equal(await browser.outcome('totp/remove'), 'noSuchFactor');
+  const before = world.auditText();
+  assert.equal(await browser.outcome('totp/remove'), 'tooManyChanges');
+  assert.equal(world.auditText(), before);
+  assert.equal(await browser.outcome('totp/begin'), 'ok');
 });
