@@ -17,7 +17,7 @@ const recovery = ['cluster-promote', 'authority-change'];
 const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];
 
 /** These settings decide who is signed in, so changing them makes one any operator. */
-const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./i.test(key.trim());
+export const isSignInSetting = (key: string): boolean => /^(?:oidc|auth)\./i.test(key.trim());
 
 export const clusterRules: Rules = {
   ...rule([monitoring, settings, doctor, certificates, deadLetters, store].flat(), clusterWide),

@@ -14,6 +14,8 @@ import { errorData, OperationError } from '../../../../runtime/base/errors.ts';
 import type { Caller } from '../../../access/caller.ts';
 import { mayCall } from '../../../access/authorise.ts';
 import { invoke } from '../../../access/invoke.ts';
+import { isSignInSetting } from '../../../access/rules/cluster.ts';
+import { isFields } from '../../../audit/redact.ts';
 import type { AdminCommands } from '../admin-api.ts';
 import { answerCall, bodyBytesMaxOf, type ReportBug, statusOf, unknownCommand, uploadBytesMax } from '../admin-call.ts';
 import { readCookie } from '../auth/cookies.ts';
@@ -63,7 +65,10 @@ export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
     const caller = await authenticate(c, options);
     const row = rows.find(({ name }) => name === c.req.param('name'));
     if (row === undefined) throw unknownCommand(c.req.path);
-    const run = (args: unknown, upload?: Uint8Array): Promise<unknown> => invoke(row, caller, node, args, upload);
+    const run = async (args: unknown, upload?: Uint8Array): Promise<unknown> => {
+      if (caller.via === 'session' && changesSignIn(row.name, args)) await sessionCaller(c, node, { recent: true });
+      return await invoke(row, caller, node, args, upload);
+    };
     // `invoke` then throws and audits the refusal, and the body stays unread.
     if (!mayCall(row, caller)) await run({});
     const { incoming } = c.env;
@@ -74,6 +79,11 @@ export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
   app.all('/admin/v1/*', (c) => errorResponse(c, noSuchAdminRoute()));
   return app;
 }
+
+/** With an identity provider of their own, the thief of a session could sign in again at any time. */
+const changesSignIn = (endpoint: string, args: unknown): boolean =>
+  endpoint === 'setup-settings' ||
+  (endpoint === 'settings-set' && isFields(args) && typeof args.key === 'string' && isSignInSetting(args.key));
 
 async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }: AdminAppOptions): Promise<Caller> {
   const { address, isEncrypted, isLocal } = c.env.client;

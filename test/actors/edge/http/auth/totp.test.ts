@@ -147,3 +147,13 @@ void test('a user cannot fill the audit log with changes of factors', async () =
   assert.equal(world.auditText(), before);
   assert.equal(await browser.outcome('totp/begin'), 'ok');
 });
+
+void test('changing the settings of sign-in needs a recent sign-in', oathtool, async () => {
+  const { world, browser } = await enrolledOperator();
+  const set = (key: string, value: string) => browser.outcome('/admin/v1/settings-set', { key, value });
+  assert.equal(await set('oidc.roles', 'staff=observer'), 'ok');
+  world.advance(10 * minuteMs);
+  assert.equal(await set(' oidc.issuer', 'https://id.example.net'), 'recentSignInRequired');
+  assert.equal(await browser.outcome('/admin/v1/setup-settings'), 'recentSignInRequired');
+  assert.equal(await set('queue.expire', '4d'), 'ok');
+});
