@@ -274,6 +274,12 @@ async function survivesKilledNode(world: World): Promise<void> {
   await page.getByText('2 of 3 nodes up').waitFor();
   await checkPage(world, 'overview-degraded');
   await addsAccount(world, 'dora@example.org');
+
+  await open(page, 'Cluster');
+  await nodeShows(page, 'n2', 'Up');
+  await cluster.node('n2').kill();
+  await page.getByRole('alert').getByText('The server did not respond.').waitFor();
+  await page.getByText('Unknown', { exact: true }).waitFor();
 }
 
 void test('the console of three nodes', requiresTool('chromium', 'oathtool'), async (t) => {

@@ -19,38 +19,50 @@ type Member = ClusterStatus['nodes'][number];
 export function ClusterPage(): VNode<any> {
   const load = useClusterStatus(2_000);
   const mayDrain = useWhoami().may('node-drain');
-  const description = load.value && `As ${load.value.self} sees it. This page updates every two seconds.`;
+  // The last picture stays during an outage, but must not look current.
+  const isStale = load.error !== null;
+  const description =
+    load.value &&
+    (isStale
+      ? `The last state that ${load.value.self} reported. It may be out of date.`
+      : `As ${load.value.self} sees it. This page updates every two seconds.`);
   return h(
     Page,
     { title: 'Cluster', description },
-    loaded(load, (status) => [
-      summary(status),
-      problems(status),
+    loaded(load, (status) =>
       h(
         'div',
-        { class: 'nodes' },
-        status.nodes
-          .filter(({ state }) => state !== 'removed')
-          .map((node) => nodeCard(node, status, mayDrain ? load.reload : null)),
+        { class: isStale ? 'stack stale' : 'stack' },
+        summary(status, isStale),
+        problems(status),
+        h(
+          'div',
+          { class: 'nodes' },
+          status.nodes
+            .filter(({ state }) => state !== 'removed')
+            .map((node) => nodeCard(node, status, mayDrain && !isStale ? load.reload : null)),
+        ),
+        h(ShardMap, { status }),
+        failovers(status),
       ),
-      h(ShardMap, { status }),
-      failovers(status),
-    ]),
+    ),
   );
 }
 
-function summary(status: ClusterStatus): VNode<any> {
+function summary(status: ClusterStatus, isStale: boolean): VNode<any> {
   const { nodeCounts, shards, faultTolerance, problems: all, goal } = status;
   const { text, tone } = verdictOf(status);
   return h(
     'div',
     { class: 'stats' },
-    h(Stat, {
-      label: 'State',
-      value: text,
-      tone,
-      detail: all.length > 0 ? formatCount(all.length, 'problem') : 'no problems',
-    }),
+    isStale
+      ? h(Stat, { label: 'State', value: 'Unknown', detail: `was ${text.toLowerCase()}` })
+      : h(Stat, {
+          label: 'State',
+          value: text,
+          tone,
+          detail: all.length > 0 ? formatCount(all.length, 'problem') : 'no problems',
+        }),
     h(Stat, {
       label: 'Nodes up',
       value: `${nodeCounts.alive} of ${nodeCounts.total}`,
