@@ -5,6 +5,7 @@ import { type AccountFacts, accounts } from '../account/protocol.ts';
 import { addresses } from '../address/protocol.ts';
 import type { SettingReader } from '../live-settings.ts';
 import { parseAddress } from '../mail/address.ts';
+import { sharedDirectory } from '../shared-directory/protocol.ts';
 import { signInOf } from '../sign-in/protocol.ts';
 import { askOptions } from './provider.ts';
 
@@ -55,6 +56,8 @@ export async function accountOfIdentity(
   if (!found.known || found.target.type !== 'mailbox') return null;
   const facts = await core.query(accounts.ref(found.target.accountId), { kind: 'facts' }, askOptions);
   if (!facts.enabled || facts.address !== address) return null;
+  // Anyone who may read a shared mailbox can verify its address at the provider, and would get all rights of its owner.
+  if (await core.query(sharedDirectory, { kind: 'has', accountId: facts.accountId }, askOptions)) return null;
   const ref = signInOf({ realm: 'account', id: facts.accountId });
   const { issuer, subject: user } = identity;
   const bound = await core.query(ref, { kind: 'identity' }, askOptions);
