@@ -67,6 +67,17 @@ function authOf({ user, password: pass, master }: Login) {
   return { user: master.user, pass, authzid: user, loginMethod: 'AUTH=PLAIN' };
 }
 
+/**
+ * Ringpost allows personal folders in its shared namespace. They can be selected at the first two levels, where
+ * `Shared` and `Shared/ADDRESS` of another mailbox cannot.
+ */
+function withPersonalFolders(folders: readonly SourceFolder[]): readonly SourceFolder[] {
+  const selectable = new Set(folders.filter(({ isSelectable }) => isSelectable).map(({ path }) => path));
+  return folders.map((folder) =>
+    selectable.has(folder.parts.slice(0, 2).join('/')) ? { ...folder, isShared: false } : folder,
+  );
+}
+
 const reasonOf = (error: ImapFlowError): string =>
   safeText(error.responseText ?? error.message)
     .trim()
@@ -117,7 +128,8 @@ class ImapSource implements Source {
 
   async folders(): Promise<readonly SourceFolder[]> {
     const listed = await this.#command(() => this.#client.list());
-    return [...new Map(listed.map((entry) => [entry.path, this.#folderOf(entry)])).values()];
+    const folders = [...new Map(listed.map((entry) => [entry.path, this.#folderOf(entry)])).values()];
+    return this.#client.serverInfo?.name === 'Ringpost' ? withPersonalFolders(folders) : folders;
   }
 
   async open({ path }: SourceFolder): Promise<FolderListing> {
