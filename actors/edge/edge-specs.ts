@@ -146,6 +146,7 @@ function httpWorkerConfig({
       ...listenersOf('acme', acme.listen),
     ],
     proxies: { networks: http.trustedProxies, header: http.proxyHeader },
+    adminNetworks: http.adminNetworks,
     metricsTokenFile: https.metricsTokenFile,
     tls: certificate(),
     adminSocketPath: adminSocketPath(dataPath),

@@ -16,6 +16,23 @@ export function trustedNetworks({ does }: { readonly does: string }): z.ZodType<
   });
 }
 
+const allNetworks = ['0.0.0.0/0', '::/0'];
+
+/** For a key that restricts something that is open by default. `all` stands for every address, and an empty list for none. */
+export function allowedNetworks({ does }: { readonly does: string }): z.ZodType<readonly string[]> {
+  return field({
+    does,
+    default: 'all',
+    form:
+      'all, or IP addresses or networks such as 192.0.2.7, 10.1.0.0/24 or 2001:db8:1::/64, several separated by ' +
+      'commas or as a list, or empty for none',
+    read: (value) =>
+      entriesOf(value)
+        ?.flatMap((each) => (each.trim().toLowerCase() === 'all' ? allNetworks : [each.trim()]))
+        .map((each) => (allNetworks.includes(each) ? each : usualNetwork(each))),
+  });
+}
+
 /** @throws InvalidValueError */
 function usualNetwork(text: string): string {
   const quoted = JSON.stringify(text);

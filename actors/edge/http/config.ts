@@ -4,7 +4,7 @@ import { formatHostPort } from '../../../runtime/config/host-ports.ts';
 import { listeners } from '../../../runtime/config/listeners.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { type ConfigOf, configPart } from '../../../runtime/config/schema.ts';
-import { trustedNetworks } from '../../../runtime/config/trusted-networks.ts';
+import { allowedNetworks, trustedNetworks } from '../../../runtime/config/trusted-networks.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 
 const noProxyReason =
@@ -23,6 +23,12 @@ export const httpConfig = configPart({
           'Addresses for the HTTP API, health checks and metrics. Loopback addresses use plain HTTP and all others ' +
           'use TLS, unless the listener sets tls. It serves metrics without a login, so keep it private and use ' +
           'https.listen for the public.',
+      }),
+      adminNetworks: allowedNetworks({
+        does:
+          'Clients that may use /admin/v1, /console and operator sign-in, on http.listen and https.listen. Loopback ' +
+          'is included only if it is listed. Behind a reverse proxy, set http.trustedProxies too. The local admin ' +
+          'socket and the pages for mail users are not affected.',
       }),
       trustedProxies: trustedNetworks({
         does:

@@ -21,6 +21,7 @@ import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
+import { adminNetworkGuard } from './admin-networks.ts';
 import { adminApp } from './admin-v1/app.ts';
 import { authApp } from './auth/auth-app.ts';
 import { webOriginOf } from './auth/web-origin.ts';
@@ -86,7 +87,8 @@ export async function makeServices(
   const auth = authApp({ ...common, throttle, logins, log, bug });
   const admin = adminApp({ commands, throttle, logins, bug });
   const selfService = selfServiceRoutes({ node: commands, throttle, logins, bug });
-  const apps: readonly Hono<any>[] = [setup, mtaSts, auth, admin, selfService, webApp(core), api];
+  const guard = adminNetworkGuard(config.adminNetworks);
+  const apps: readonly Hono<any>[] = [guard, setup, mtaSts, auth, admin, selfService, webApp(core), api];
   return {
     alerts,
     stopAudit: startAudit(common, log),

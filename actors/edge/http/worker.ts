@@ -16,6 +16,8 @@ import type { Services } from './services.ts';
 export interface HttpWorkerConfig {
   readonly listeners: readonly HttpListener[];
   readonly proxies: ProxyRules;
+  /** `http.adminNetworks` */
+  readonly adminNetworks: readonly string[];
   readonly metricsTokenFile: string;
   readonly tls: CertificateSet;
   /** `adminSocketPath(dataDirectory)`. */
