@@ -42,7 +42,10 @@ export class EventView {
 
   /** Returns null for a line that the caller may not see. */
   line(record: LogRecord): LogRecord | null {
-    if (record.event === auditEvent) return this.#readsAudit ? record : null;
+    if (record.event === auditEvent) {
+      // The details can name folders. `ringpost audit` shows the rest of them.
+      return this.#readsAudit ? (without(record, this.#readsMail ? [] : ['details']) as LogRecord) : null;
+    }
     return this.#ownsLine(record) ? (this.#reduced(record, senderOf(record)) as LogRecord) : null;
   }
 

@@ -13,6 +13,7 @@ export const redacted = '[redacted]';
 const harmlessFields: ReadonlySet<string> = new Set(
   [
     'account address addresses newAddress displayName domain domains from to target targets forward forwardTo',
+    'catchAll postmaster keep relayTo relayVerify newAccounts detailSeparator aliases sendAs',
     'grant revoke add remove owner user identifier rights folder into name label key selector itemId id ids',
     'kind type action method methods factor scope scopes role roles permissions alert node by route relay reason cutId section',
   ].flatMap((line) => line.split(' ')),
@@ -51,6 +52,13 @@ export function redactDetails(args: unknown): AuditRecord['details'] {
     leftCharacters -= name.length + JSON.stringify(kept).length;
   }
   return details;
+}
+
+/** Hides the names of a user's folders, which need `mail.read`. A Sieve script can name a folder after a subject. */
+export function withoutFolderNames(record: AuditRecord): AuditRecord {
+  const fields = ['folder', 'folders', 'into', ...(record.action.startsWith('mailbox-') ? ['name'] : [])];
+  const named = fields.filter((field) => record.details[field] != null);
+  return { ...record, details: { ...record.details, ...Object.fromEntries(named.map((field) => [field, redacted])) } };
 }
 
 const summaryOf = (value: unknown): string => (Array.isArray(value) ? `[${value.length} items]` : '[too large]');

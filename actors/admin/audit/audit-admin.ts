@@ -3,6 +3,8 @@ import { z } from 'zod';
 import { type AuditRecord, auditLog, auditOutcomes } from '../../audit-log/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { DomainView } from '../../access/domain-view.ts';
+import { holds } from '../../access/roles.ts';
+import { withoutFolderNames } from '../../audit/redact.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -47,18 +49,19 @@ export const auditSearch = adminRow({
     const filter = domain === undefined ? conditions : { ...conditions, domain: parseDomain(domain) };
     const within = context.caller.domains;
     const view = await DomainView.of(context);
-    // A search must not find a record by a name that is masked in the answer.
+    const readsMail = holds(context.caller, 'mail.read');
+    // A search must not find a record by a name that is masked or hidden in the answer.
     const wanted = JSON.stringify(conditions.text ?? '')
       .slice(1, -1)
       .toLowerCase();
     const isShown = (record: AuditRecord): boolean =>
-      !view.isLimited || JSON.stringify(view.masked(record)).toLowerCase().includes(wanted);
+      (readsMail && !view.isLimited) || JSON.stringify(view.masked(record)).toLowerCase().includes(wanted);
     const found: AuditRecord[] = [];
     // One record more than the limit shows whether there is a next page. The cursor never names a record that the caller cannot see.
     do {
       const search = { kind: 'search', filter, within, after, limit: limit + 1 - found.length } as const;
       const page = await query(context, auditLog, search);
-      found.push(...page.records.filter(isShown));
+      found.push(...(readsMail ? page.records : page.records.map(withoutFolderNames)).filter(isShown));
       after = page.next;
     } while (after !== null && found.length <= limit);
     const records = found.slice(0, limit);

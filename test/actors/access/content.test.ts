@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { type Caller, localCaller } from '../../../actors/access/caller.ts';
 import { invoke } from '../../../actors/access/invoke.ts';
 import { accountPasswd } from '../../../actors/admin/account/account-admin.ts';
+import type { AuditRecord } from '../../../actors/audit-log/protocol.ts';
 import { auditEntry } from '../../../actors/audit/log-line.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { type AccessWorld, accessWorld, anyEntry, newAccount, newAlias, operator } from './access-world.ts';
@@ -169,5 +170,38 @@ void describe('content and notices', () => {
       [await found(operator('observer')), await found(operator('support')), await found(domainAdmin)],
       [1, 0, 0],
     );
+  });
+
+  void test('the audit log shows folder names only to those who may read mail', async () => {
+    const [address, admin] = ['folders@a.example', operator('admin')];
+    await local('account-add', newAccount(address));
+    await world.call(admin, 'mailbox-import-folders', { address, folders: [{ name: 'Lawsuit', subscribe: true }] });
+    await world.call(admin, 'mailbox-list', { address, folder: 'Lawsuit', after: null, limit: 1 });
+    const { records } = await world.call(admin, 'audit', { text: 'lawsuit' });
+    assert.equal(records.length, 2);
+    world.log(records.map((record: AuditRecord) => auditEntry(record, 'n1', Date.now())));
+    assert.match(JSON.stringify(await world.call(admin, 'logs', { limit: 500 })), /Lawsuit/);
+    for (const caller of [operator('observer'), domainAdmin]) {
+      const shown = [await world.call(caller, 'audit', {}), await world.call(caller, 'logs', { limit: 500 })];
+      assert.match(JSON.stringify(shown), /mailbox-import-folders/);
+      assert.doesNotMatch(JSON.stringify(shown), /Lawsuit/);
+      assert.deepEqual((await world.call(caller, 'audit', { text: 'lawsuit' })).records, []);
+      assert.deepEqual((await world.call(caller, 'logs', { grep: 'lawsuit', limit: 1 })).lines, []);
+    }
+  });
+
+  void test('the audit log says where a catch-all sends the mail', async () => {
+    await local('domain-add', { domain: 'c.example', policy: {} });
+    const policy = { catchAll: 'all@outside.test', postmaster: 'post@outside.test' };
+    await world.call(operator('domain-admin', ['c.example']), 'domain-set', { domain: 'c.example', policy });
+    const { records } = await local('audit', { action: 'domain-set', domain: 'c.example' });
+    assert.deepEqual(records[0].details.policy, policy);
+  });
+
+  void test('only an admin of all domains can purge the deleted messages of all mailboxes', async () => {
+    const args = { address: null, after: null };
+    assert.equal((await world.call(operator('admin'), 'mailbox-purge-deleted', args)).next, null);
+    const { error } = await world.outcome(operator('admin', ['a.example']), 'mailbox-purge-deleted', args);
+    assert.equal(error?.code, 'notAllowed');
   });
 });
