@@ -5,6 +5,7 @@
  * So creating one notifies that account, like a forward does.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { accounts as accountActors } from '../../account/protocol.ts';
 import type { AdminContext } from '../../admin/admin-context.ts';
 import { accountOf, query } from '../../admin/directory.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
@@ -62,6 +63,12 @@ async function isShared(context: AdminContext, address: string): Promise<boolean
   return await query(context, sharedDirectory, { kind: 'has', accountId });
 }
 
+async function hasPassword(context: AdminContext, address: string): Promise<boolean> {
+  const { accountId } = await accountOf(context, address);
+  const credentials = await query(context, accountActors.ref(accountId), { kind: 'credentialList' });
+  return credentials.some(({ kind }) => kind === 'password');
+}
+
 export const accountRules: Rules = {
   ...rule<{ domain: string | null }>(['account-list', 'address-list'], {
     scope: 'filtered',
@@ -81,8 +88,9 @@ export const accountRules: Rules = {
   }),
   ...rule<Addressed>('account-passwd', {
     ...byAccount,
-    // The users of a shared mailbox keep their own passwords, so they would not notice a new one once the notice is deleted.
-    alsoFor: async ({ address }, context) => ((await isShared(context, address)) ? ['mail.read'] : []),
+    // Once the notice is deleted, only a failing password tells the user. A shared mailbox or an account without one has no such sign.
+    alsoFor: async ({ address }, context) =>
+      (await hasPassword(context, address)) && !(await isShared(context, address)) ? [] : ['mail.read'],
     notices: ({ address }) => [notice(address, (own) => `reset the password of ${own}`)],
   }),
   ...rule<Addressed & { scope: string }>('token-create', {

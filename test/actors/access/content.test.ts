@@ -190,6 +190,15 @@ void describe('content and notices', () => {
     }
   });
 
+  void test('the first password of an account needs mail.read, because no failing password would tell its user', async () => {
+    const args = { address: 'oidc-only@a.example', password: 'new-password' };
+    await local('account-import', { accounts: [{ address: args.address }] });
+    for (const caller of [operator('support'), domainAdmin])
+      assert.match((await world.outcome(caller, 'account-passwd', args)).error?.text ?? '', /mail\.read/);
+    await world.call(operator('admin'), 'account-passwd', args);
+    await world.call(operator('support'), 'account-passwd', args);
+  });
+
   void test('the audit log says where a catch-all sends the mail', async () => {
     await local('domain-add', { domain: 'c.example', policy: {} });
     const policy = { catchAll: 'all@outside.test', postmaster: 'post@outside.test' };
