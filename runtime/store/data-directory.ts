@@ -41,9 +41,14 @@ const journalName = 'journal';
 /** Exists while `ringpost restore` fills the directory (`../backup/restore/directory.ts`). */
 export const restoreMarkerName = 'restore-unfinished';
 const magic = 'ringpost-data';
-/** Guards the layout as a whole; rows have versions of their own. 2: with a journal, which version 1 would not read. */
-export const dataFormatVersion = 2;
-/** The oldest that is taken over at a start; the program that wrote it cannot read the directory any more then. */
+/**
+ * The version of the overall layout; rows have their own versions. Format 2 added the journal. In format 3, values may be
+ * compressed or encrypted frames. A new store has this format, and an existing one gets it through `raiseFormat`.
+ */
+export const dataFormatVersion = 3;
+/** The format that an existing store keeps until all nodes support frames, so that its node can still be downgraded. */
+export const unframedFormatVersion = 2;
+/** The oldest format that can be opened. */
 export const dataFormatVersionMin = 1;
 
 /** Set for ever when a directory is made. */
@@ -124,6 +129,14 @@ export class DataDirectory {
     writeHeader(this.path, this.#header);
   }
 
+  /** Makes older versions refuse this directory. Call it before the first frame is written. */
+  raiseFormat(): void {
+    if (this.#header.formatVersion === dataFormatVersion) return;
+    const raised = { ...this.#header, formatVersion: dataFormatVersion };
+    writeHeader(this.path, raised);
+    this.#header = raised;
+  }
+
   /** Lets the next process in. The store must be closed. */
   close(): void {
     this.#lock.release();
@@ -147,8 +160,9 @@ function readOrCreate(path: string, { clock, create, expect = {} }: DataDirector
   requireExpected(path, header, expect);
   if (hasStore) checkDataFile(storePath, !header.hasStore);
   else if (header.hasStore) throw dataMissing(path, `${headerName} exists, but ${storeName} is missing`);
-  if (header.formatVersion === dataFormatVersion) return header;
-  const upgraded = { ...header, formatVersion: dataFormatVersion };
+  const formatVersion = hasStore ? unframedFormatVersion : dataFormatVersion;
+  if (header.formatVersion >= formatVersion) return header;
+  const upgraded = { ...header, formatVersion };
   writeHeader(path, upgraded);
   return upgraded;
 }

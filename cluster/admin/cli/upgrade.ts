@@ -1,6 +1,6 @@
 /** Decides whether this version can replace the one on a node while the other nodes keep running theirs. Pure. */
 import { explained } from '../../../runtime/base/errors.ts';
-import { dataFormatVersion } from '../../../runtime/store/data-directory.ts';
+import { dataFormatVersion, unframedFormatVersion } from '../../../runtime/store/data-directory.ts';
 import { isOfRows } from '../../membership/metadata/features.ts';
 
 export interface ProgramFacts {
@@ -37,14 +37,20 @@ export function judgeUpgrade(own: ProgramFacts, { dataFormat, features, others }
   ];
   const coming = own.features.filter((name) => !features.includes(name));
   const changes = [
-    ...(dataFormat === dataFormatVersion
-      ? []
-      : [`the data format changes from ${dataFormat} to ${dataFormatVersion}, which the previous version cannot read`]),
+    ...formatChanges(dataFormat),
     ...(coming.length === 0
       ? []
       : [`features enabled once all nodes support them: ${coming.join(', ')}; older versions cannot start after that`]),
   ];
   return { refusals, changes };
+}
+
+function formatChanges(dataFormat: number): string[] {
+  if (dataFormat === dataFormatVersion) return [];
+  const when = dataFormat < unframedFormatVersion ? 'after the start' : 'once all nodes are upgraded';
+  return [
+    `the data format changes from ${dataFormat} to ${dataFormatVersion}; the previous version cannot read the data ${when}`,
+  ];
 }
 
 const tooOld = (version: string, lacking: readonly string[]): string =>

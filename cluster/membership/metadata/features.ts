@@ -53,6 +53,8 @@ export const feature = {
   accessControl: 'accessControl',
   /** Mailboxes grant rights to other accounts (`actors/mailbox/rights.ts`). Older nodes would neither show nor inherit them. */
   sharedMailboxes: 'sharedMailboxes',
+  /** Nodes compress and encrypt their stores (`runtime/store/conversion/`). An older version could not open a converted one. */
+  storeFrames: 'storeFrames',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

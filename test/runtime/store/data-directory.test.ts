@@ -10,6 +10,7 @@ import {
   type DataDirectory,
   type DataDirectoryOptions,
   openDataDirectory,
+  readDataHeader,
 } from '../../../runtime/store/data-directory.ts';
 import { rowKey } from '../../../runtime/store/keys.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
@@ -62,7 +63,7 @@ void test('data directory: it is made for its owner only, and found again with t
   for (const name of [header, 'store.lmdb']) assert.equal(statSync(join(path, name)).mode & 0o077, 0, name);
   const again = open(path, { create: () => assert.fail('there is a node already') });
   const { createdMs, ...rest } = again.header;
-  assert.deepEqual(rest, { ...identity, formatVersion: 2, hasStore: true });
+  assert.deepEqual(rest, { ...identity, formatVersion: 3, hasStore: true });
   assert.ok(createdMs > 0);
   again.close();
 });
@@ -144,7 +145,7 @@ void test("data directory: another node's or another program's data are refused"
 
 void test('data directory: data of a newer version are refused', async (context) => {
   const path = await usedDirectory(directoryOf(context));
-  rewriteHeader(path, { formatVersion: 3 });
+  rewriteHeader(path, { formatVersion: 4 });
   assert.equal(refusal(path), 'dataTooNew');
 });
 
@@ -194,4 +195,33 @@ void test('data directory: opening flushes it, because a killed compaction may h
     syncBuiltinESMExports();
   }
   assert.deepEqual(flushed, [statSync(path).ino]);
+});
+
+void test('data directory: an existing store keeps format 2 until it is raised, and a new store starts with 3', async (context) => {
+  const path = await usedDirectory(directoryOf(context));
+  const formatAfter = (act: (directory: DataDirectory) => void): number => {
+    const directory = open(path);
+    act(directory);
+    directory.close();
+    return readDataHeader(path).formatVersion;
+  };
+  rewriteHeader(path, { formatVersion: 2 });
+  assert.equal(
+    formatAfter(() => undefined),
+    2,
+  );
+  assert.equal(
+    formatAfter((directory) => directory.raiseFormat()),
+    3,
+  );
+  assert.equal(
+    formatAfter(() => undefined),
+    3,
+  );
+  rewriteHeader(path, { formatVersion: 2, hasStore: false });
+  rmSync(join(path, 'store.lmdb'));
+  assert.equal(
+    formatAfter(() => undefined),
+    3,
+  );
 });

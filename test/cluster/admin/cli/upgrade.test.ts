@@ -17,9 +17,9 @@ void test('what is switched on by the last node is no reason against it, and is 
   assert.deepEqual(judge(null, ['a', 'b']), { refusals: [], changes: [] });
 });
 
-void test('data of an older format are taken over, which the version before does not survive', () => {
+void test('a change of the data format is announced', () => {
   const place = { dataFormat: dataFormatVersion - 1, features: own.features, others: [] };
-  assert.match(judgeUpgrade(own, place).changes.join(), /the previous version cannot read/);
+  assert.match(judgeUpgrade(own, place).changes.join(), /previous version cannot read the data once all nodes are/);
 });
 
 void test('a downgrade below what the cluster does is refused, and so are nodes that have no wire in common', () => {
