@@ -18,11 +18,11 @@ import { BodyTracker } from '../store/bodies.ts';
 import { type DataDirectory, openDataDirectory } from '../store/data-directory.ts';
 import type { StoreCompactor } from '../store/store-compactor.ts';
 import { keyspace, rowKey } from '../store/keys.ts';
-import { openJournaledStore } from '../store/journaled-store.ts';
 import { LayeredStore, type ReadableStore } from '../store/layered-store.ts';
-import { openLmdbStore } from '../store/lmdb-store.ts';
-import { fileSpace } from '../store/file-system.ts';
-import { ReservingStore } from '../store/reserving-store.ts';
+import { openNodeStore } from '../store/node-store.ts';
+import type { FramedStore } from '../store/sealing/framed-store.ts';
+import { type KeyRing, requireKeyOpens } from '../store/sealing/key-ring.ts';
+import type { StoreKey } from '../store/sealing/store-key.ts';
 import { keepSpare } from '../store/spare-file.ts';
 import { SpaceGuard } from '../store/space-guard.ts';
 import type { Store } from '../store/store.ts';
@@ -66,6 +66,8 @@ export interface CoreOptions {
   readonly kinds: ReadonlyMap<string, ActorKind>;
   /** Opens the replicated log, which the runtime knows only through `NodeLog`. */
   readonly openLog: (parts: CoreParts) => Promise<CoreCluster>;
+  /** The key for encryption at rest, if one is configured. */
+  readonly storeKey?: StoreKey | undefined;
   readonly mapBytesMax?: number;
   readonly freeBytesMin?: number;
   readonly clock: Clock;
@@ -80,6 +82,9 @@ export interface CoreOptions {
 export interface Core {
   readonly directory: DataDirectory;
   readonly store: ReadableStore;
+  /** The wrapper that compresses and encrypts the values of the tree. */
+  readonly framed: FramedStore;
+  readonly ring: KeyRing;
   readonly engine: Engine;
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
@@ -94,29 +99,16 @@ export interface Core {
 
 /** @throws {OperationError} what keeps the data directory or its store from being opened */
 export async function openCore(options: CoreOptions): Promise<Core> {
-  const { clock, random, limits, kinds, fatal, nodeId, mapBytesMax, freeBytesMin } = options;
+  const { clock, random, limits, kinds, fatal, nodeId, freeBytesMin } = options;
+  // A wrong key must be found before the directory is locked, because locking writes to it.
+  requireKeyOpens(options.dataPath, options.storeKey, random);
   const directory = openDirectory(options);
   const opened: { close(): void | Promise<void> }[] = [directory];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.toReversed()) await part.close();
   };
   try {
-    const lmdb = await openLmdbStore({
-      path: directory.storePath,
-      clock,
-      fatal,
-      ...(mapBytesMax === undefined ? {} : { mapBytesMax }),
-    });
-    const reserving = new ReservingStore({ tree: lmdb, space: fileSpace(directory.storePath), clock });
-    opened.push(reserving);
-    const tree = await openJournaledStore({
-      tree: reserving,
-      isTight: () => reserving.isTight,
-      path: directory.journalPath,
-      clock,
-      random,
-      fatal,
-    });
+    const { lmdb, reserving, ring, framed, tree } = await openNodeStore(directory, options);
     opened.push(tree);
     await confirmStore(directory, tree);
     const store = new LayeredStore(tree, random);
@@ -185,7 +177,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       keepSpare(directory.path, directory.journalPath);
       reserving.refill();
     };
-    return { directory, store, engine, log, cluster, guard, refillReserves, compactor, close };
+    return { directory, store, framed, ring, engine, log, cluster, guard, refillReserves, compactor, close };
   } catch (error) {
     await closeAll();
     throw error;

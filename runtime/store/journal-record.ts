@@ -5,6 +5,9 @@
  *     record:  magic 4 | crc32 of the rest 4 | journal id 8 | sequence 8 | payload bytes 4 | ops 4 | payload | zeros to 512
  *     op:      key bytes 2 | value bytes + 1, or 0 for a deletion 4 | key | value
  *
+ * An encrypted record has another magic number, and its payload is one frame (`sealing/frame.ts`) around all ops, bound to the
+ * journal ID, the sequence number and the op count.
+ *
  * Numbers are little-endian. Records start at multiples of `alignBytes`, so that a record after a damaged one can be found.
  * The journal ID is random and never disclosed, so the content of a message cannot pass for a record.
  *
@@ -13,6 +16,7 @@
  */
 import { crc32 } from '../codec/checksum.ts';
 import type { RowKey } from './keys.ts';
+import { clearKeyId, type DataKeys, decodeFrame, encodeFrame, keyIdOf } from './sealing/frame.ts';
 import type { StoreOp } from './store.ts';
 
 export const alignBytes = 512;
@@ -20,6 +24,7 @@ export const alignBytes = 512;
 export const firstRecordAt = 4096;
 const magic = 0x31_4a_50_52;
 const acknowledgedMagic = 0x32_4a_50_52;
+const sealedMagic = 0x33_4a_50_52;
 const acknowledgedBytes = 24;
 const headerBytes = 32;
 const summedFrom = 8;
@@ -30,6 +35,7 @@ export interface JournalRecord {
   readonly sequence: number;
   /** Values are views of the source buffer. Decoded on access, because most records are already in the tree. */
   readonly ops: readonly StoreOp[];
+  readonly isSealed: boolean;
   /** The size including padding. */
   readonly bytes: number;
 }
@@ -72,6 +78,24 @@ export function encodeRecord(target: Buffer, id: Uint8Array, sequence: number, o
   return kept;
 }
 
+/** Returns the encrypted form of a record that `encodeRecord` has filled. */
+export function sealRecord(record: Buffer, keyId: number, keys: DataKeys): Buffer {
+  const bytes = record.subarray(headerBytes, headerBytes + record.readUInt32LE(24));
+  const frame = encodeFrame(contextOf(record, 0), { codec: 0, bytes }, keyId, keys);
+  const end = headerBytes + frame.byteLength;
+  const sealed = Buffer.allocUnsafe(Math.ceil(end / alignBytes) * alignBytes);
+  record.copy(sealed, 0, 0, headerBytes);
+  sealed.set(frame, headerBytes);
+  sealed.writeUInt32LE(sealedMagic, 0);
+  sealed.writeUInt32LE(frame.byteLength, 24);
+  sealed.writeUInt32LE(crc32(sealed.subarray(summedFrom, end)), 4);
+  return sealed.fill(0, end);
+}
+
+/** The associated data of a record. No row key starts with U+0000, so a record never passes for a row. */
+const contextOf = (source: Buffer, at: number): string =>
+  `\0${source.toString('latin1', at + 8, at + 24)}${source.readUInt32LE(at + 28)}`;
+
 /**
  * Returns the first offset from `at` that has the header of a record after `applied`, or `source.length` if there is none. The
  * record may be damaged. Startup tests thousands of offsets before V8 has optimized anything, so one byte is compared first.
@@ -87,22 +111,34 @@ export function nextRecordAt(source: Buffer, at: number, id: Uint8Array, applied
 }
 
 /** Returns the record at `at`, or null if no intact record of this journal starts there. */
-export function decodeRecord(source: Buffer, at: number, id: Uint8Array): JournalRecord | null {
+export function decodeRecord(source: Buffer, at: number, id: Uint8Array, keys?: DataKeys): JournalRecord | null {
   if (at + headerBytes > source.length || !isRecordOf(source, at, id)) return null;
   const payloadBytes = source.readUInt32LE(at + 24);
   const end = at + headerBytes + payloadBytes;
   if (end > source.length || crc32(source.subarray(at + summedFrom, end)) !== source.readUInt32LE(at + 4)) return null;
+  const isSealed = source.readUInt32LE(at) === sealedMagic;
+  const stored = source.subarray(at + headerBytes, end);
+  const payload = isSealed ? keys && openPayload(contextOf(source, at), stored, keys) : stored;
+  if (payload === undefined) return null;
   return {
     sequence: readSequence(source, at + 16),
+    isSealed,
     bytes: Math.ceil((end - at) / alignBytes) * alignBytes,
     get ops() {
-      return decodeOps(source, at + headerBytes, source.readUInt32LE(at + 28));
+      return decodeOps(payload, source.readUInt32LE(at + 28));
     },
   };
 }
 
-const isRecordOf = (source: Buffer, at: number, id: Uint8Array): boolean =>
-  source.readUInt32LE(at) === magic && source.compare(id, 0, id.length, at + 8, at + 16) === 0;
+function openPayload(context: string, frame: Buffer, keys: DataKeys): Buffer | undefined {
+  const bytes = keyIdOf(frame) === clearKeyId ? undefined : decodeFrame(context, frame, keys)?.bytes;
+  return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+function isRecordOf(source: Buffer, at: number, id: Uint8Array): boolean {
+  const found = source.readUInt32LE(at);
+  return (found === magic || found === sealedMagic) && source.compare(id, 0, id.length, at + 8, at + 16) === 0;
+}
 
 /** Encodes the file header, which states that all records up to `sequence` are durable and acknowledged. */
 export function encodeAcknowledged(target: Buffer, id: Uint8Array, sequence: number): Buffer {
@@ -130,9 +166,9 @@ function readSequence(source: Buffer, at: number): number {
   return source.readUInt32LE(at) + source.readUInt32LE(at + 4) * wordBits;
 }
 
-function decodeOps(source: Buffer, from: number, count: number): StoreOp[] {
+function decodeOps(source: Buffer, count: number): StoreOp[] {
   const ops: StoreOp[] = [];
-  let at = from;
+  let at = 0;
   for (let i = 0; i < count; i++) {
     const keyEnd = at + opHeaderBytes + source.readUInt16LE(at);
     const marked = source.readUInt32LE(at + 2);

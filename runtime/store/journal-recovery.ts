@@ -15,6 +15,7 @@ import {
   type JournalRecord,
   nextRecordAt,
 } from './journal-record.ts';
+import type { DataKeys } from './sealing/frame.ts';
 
 export interface FoundRecords {
   /** In order. */
@@ -32,13 +33,13 @@ export interface FoundRecords {
  * @returns the records after it
  * @throws {JournalHoleError}
  */
-export function recordsAfter(parts: readonly Buffer[], id: Uint8Array, applied: number): FoundRecords {
+export function recordsAfter(parts: readonly Buffer[], id: Uint8Array, applied: number, keys?: DataKeys): FoundRecords {
   const found: JournalRecord[] = [];
   let end = { sequence: applied, part: 0 as JournalPart, at: firstRecordAt, last: Buffer.alloc(0) as Buffer };
   for (const [part, bytes] of parts.entries()) {
     let at = firstRecordAt;
     while ((at = nextRecordAt(bytes, at, id, applied)) < bytes.length) {
-      const record = decodeRecord(bytes, at, id);
+      const record = decodeRecord(bytes, at, id, keys);
       const from = at;
       at += record?.bytes ?? alignBytes;
       if (record === null) continue;

@@ -25,9 +25,17 @@ import {
   readJournal,
 } from './journal-file.ts';
 import { type FoundRecords, JournalHoleError, recordsAfter } from './journal-recovery.ts';
-import { encodeAcknowledged, encodeRecord, firstRecordAt, nextRecordAt, recordBytes } from './journal-record.ts';
+import {
+  encodeAcknowledged,
+  encodeRecord,
+  firstRecordAt,
+  nextRecordAt,
+  recordBytes,
+  sealRecord,
+} from './journal-record.ts';
 import { keyspace, rowKey } from './keys.ts';
 import { LayeredStore } from './layered-store.ts';
+import { clearKeyId, type DataKeys } from './sealing/frame.ts';
 import { Slabs } from './slabs.ts';
 import { requireValidOps, requireValidRange } from './check-ops.ts';
 import type { RangeOptions, Store, StoredRow, StoreOp, StoreStats } from './store.ts';
@@ -42,6 +50,8 @@ export interface JournaledStoreOptions {
   readonly random: Random;
   /** Called once, with the cause, when a write has failed: the node must stop. It must not throw. */
   readonly fatal: (error: unknown) => void;
+  /** Encrypts new records while `keyId` returns a data key. Once it has, it never returns `clearKeyId` again. */
+  readonly sealing?: { readonly keys: DataKeys; readonly keyId: () => number };
   readonly checkpointBytes?: number;
   readonly transactionRows?: number;
   /** True while the disk is nearly full. Transactions are then smaller, because each may copy a page for every row. */
@@ -74,6 +84,8 @@ interface Mark {
   readonly applied: number;
   /** True once the files are known to exist. A missing file then means data loss. */
   readonly hasFiles: boolean;
+  /** Present once all records after `applied` are encrypted. A clear one is then a forgery. */
+  readonly isSealed?: true;
 }
 
 interface PendingWrite {
@@ -93,13 +105,13 @@ export async function openJournaledStore(options: JournaledStoreOptions): Promis
   const [hasFirst, hasSecond] = journalExists(path);
   if (mark?.hasFiles === true && !(hasFirst && hasSecond)) throw dataMissing(path, 'a journal file is missing');
   if (mark?.hasFiles !== true) {
-    mark ??= { id: random.bytes(idBytes), applied: 0, hasFiles: false };
+    mark ??= { id: random.bytes(idBytes), applied: 0, hasFiles: false, ...sealedMark(options) };
     await tree.write([markRow(mark)]);
     makeJournal(path, options.preparedBytes);
     mark = { ...mark, hasFiles: true };
     await tree.write([markRow(mark)]);
   }
-  const left = readLeft(path, mark);
+  const left = readLeft(path, mark, options.sealing?.keys);
   const files = openJournal(path, options.clock);
   await writeLastAgain(files, left);
   return new JournaledStore(options, files, mark, left);
@@ -122,10 +134,17 @@ async function writeLastAgain(files: JournalFiles, { last, part, at }: FoundReco
   }
 }
 
-function readLeft(path: string, { id, applied }: Mark): FoundRecords {
+function sealedMark({ sealing }: JournaledStoreOptions): Pick<Mark, 'isSealed'> {
+  return sealing === undefined || sealing.keyId() === clearKeyId ? {} : { isSealed: true };
+}
+
+function readLeft(path: string, { id, applied, isSealed }: Mark, keys: DataKeys | undefined): FoundRecords {
   try {
     const isWanted = (piece: Buffer): boolean => nextRecordAt(piece, 0, id, applied) < piece.length;
-    return recordsAfter(readJournal(path, isWanted), id, applied);
+    const found = recordsAfter(readJournal(path, isWanted), id, applied, keys);
+    const clear = isSealed && found.records.find((record) => !record.isSealed);
+    if (clear) throw dataFileDamaged(path, `journal record ${clear.sequence} is not encrypted`);
+    return found;
   } catch (error) {
     if (error instanceof JournalHoleError) throw dataFileDamaged(path, error.message);
     throw error;
@@ -273,8 +292,11 @@ export class JournaledStore implements Store {
     this.#committing = writes;
     const [only] = writes;
     const all = writes.length === 1 && only !== undefined ? only.ops : writes.flatMap(({ ops }) => ops);
-    const record = this.#slabs.take(recordBytes(all));
-    const ops = encodeRecord(record, this.#mark.id, ++this.#sequence, all);
+    const plain = this.#slabs.take(recordBytes(all));
+    const ops = encodeRecord(plain, this.#mark.id, ++this.#sequence, all);
+    const { sealing } = this.#o;
+    const isClear = sealing === undefined || sealing.keyId() === clearKeyId;
+    const record = isClear ? plain : sealRecord(plain, sealing.keyId(), sealing.keys);
     if (this.#waitingBytes === 0) this.#waitingSinceMs = this.#o.clock.monotonicMs();
     const at = this.#at;
     this.#at += record.length;
@@ -322,7 +344,7 @@ export class JournaledStore implements Store {
 
   /** @param slabs the buffers that the layer's values point into */
   #checkpointAll(slabs: readonly Buffer[]): Promise<void> {
-    const mark = { ...this.#mark, applied: this.#sequence };
+    const mark = { ...this.#mark, applied: this.#sequence, ...sealedMark(this.#o) };
     this.#layers.seal();
     this.#checkpoint = this.#writeSealed(mark).then(
       () => {

@@ -85,6 +85,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it replaces the store with its compacted copy',
   },
+  { place: 'runtime/store/sealing/key-ring.ts', effects: ['files'], because: 'it stores the wrapped data keys' },
   { place: 'runtime/store/directory-lock.ts', effects: ['files'], because: 'it locks the data directory' },
   {
     place: 'runtime/store/lmdb-store.ts',
