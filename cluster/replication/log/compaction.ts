@@ -4,7 +4,7 @@
  * Guarantees: a batch is deleted only after it is checkpointed. Entries that are not checkpointed yet, or that a live follower
  * needs (up to a limit), are copied in the transaction that deletes their batch, so one slow shard never pins the log of all
  * others. While a member is down, compaction is delayed up to a limit. `reclaimer.ts` expires batches early when they hold
- * the bodies of deleted messages.
+ * the bodies of deleted messages, and when a burst has left a long log on a quiet node.
  */
 import { logIndex, type LogIndex } from '../../../runtime/base/ids.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
@@ -36,6 +36,7 @@ const awayGarbageBytesMax = 64 * 1024 * 1024;
  */
 export const compactedEvery = 8;
 const compactedAtOnce = 12;
+const surplusBatchesMax = 256;
 /** Entry bytes retained for one lagging follower. Beyond this, a snapshot is cheaper. */
 const wantedBytesMax = 16 * 1024 * 1024;
 /** The limit for a follower that is installing a snapshot: it needs the entries after the base when the snapshot ends. */
@@ -88,6 +89,17 @@ export class Compaction {
   expire(batch: number, garbageBytes: number): void {
     this.#expiredBatch = Math.max(this.#expiredBatch, batch);
     this.#isGarbageLarge = garbageBytes > awayGarbageBytesMax;
+  }
+
+  /** True if the log is much longer than it has to be. The margin allows for the batches that trimming itself writes. */
+  get hasSurplus(): boolean {
+    return this.#batches.length > this.#batchesKept + surplusBatchesMax;
+  }
+
+  /** Expires the batches that are older than the retained ones. */
+  expireSurplus(): void {
+    if (!this.hasSurplus) return;
+    this.#expiredBatch = Math.max(this.#expiredBatch, this.#batches.at(-this.#batchesKept - 1)!.batch);
   }
 
   /** True if the next batch would delete an expired one. */

@@ -6,6 +6,8 @@
  * Each step normally advances only as a side effect of new batches, which can take hours on a quiet node. While there is garbage,
  * a timer therefore asks for the missing checkpoints, and for batches that carry nothing but deletes.
  *
+ * The same timer trims the log after a burst. A checkpoint covers thousands of batches, and only later batches would delete them.
+ *
  * Leaves to others: which entries must stay (`compaction.ts`), and which bodies (`runtime/store/bodies.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
@@ -17,6 +19,8 @@ import type { Compaction } from './compaction.ts';
 const roundMs = 5_000;
 /** Released bodies that one round looks up. Each costs two reads on the event loop. */
 const lookupsMax = 1_000;
+/** A node that writes more batches in a round compacts its log soon enough without help. */
+const quietBatchesMax = 64;
 const pollMs = 20;
 /** The limit for one step of `reclaimNow`. Under constant deletions, the queue of candidates may never be empty. */
 const stepMsMax = 30_000;
@@ -66,13 +70,14 @@ export class Reclaimer {
 
   /** Starts the timer if there may be garbage. A node without garbage has no timer. */
   watch(): void {
-    const { bodies, checkpoints, clock, fatal } = this.#o;
+    const { bodies, checkpoints, compaction, clock, fatal } = this.#o;
     if (this.#cancelRound !== undefined || this.#isStopped) return;
-    if (!bodies.mayHaveGarbage() && this.#deletingBatch <= checkpoints.appliedBatch) return;
+    if (!bodies.mayHaveGarbage() && this.#deletingBatch <= checkpoints.appliedBatch && !compaction.hasSurplus) return;
     this.#agedBatch = this.#lastBatch;
     this.#cancelRound = clock.after(roundMs, () => {
       this.#cancelRound = undefined;
       try {
+        if (this.#lastBatch - this.#agedBatch <= quietBatchesMax) compaction.expireSurplus();
         this.#round(this.#agedBatch);
         this.watch();
       } catch (error) {
@@ -83,10 +88,11 @@ export class Reclaimer {
 
   /** Runs all steps without waiting for the timer. Resolves when the deletes have been passed to the store. */
   async reclaimNow(): Promise<void> {
-    const { checkpoints } = this.#o;
+    const { checkpoints, compaction } = this.#o;
     // The first pass sweeps what is known, the second what only the log holds, and the third checkpoints the deletes.
     for (let pass = 0; pass < 3 && !this.#isStopped; pass++) {
       const batch = this.#lastBatch;
+      compaction.expireSurplus();
       const needsCheckpoint = this.#round(batch);
       await this.#until(() => (!needsCheckpoint || checkpoints.covers(batch)) && !this.wantsBatch);
     }

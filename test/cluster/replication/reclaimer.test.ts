@@ -110,3 +110,30 @@ void test('reclaimer: a member that is down does not hold more than 64 MiB, and 
   assert.ok(world.node('n3').bodies.has(kept!));
   assert.equal(world.host('n3').status()[0]!.hash, world.host('n1').status()[0]!.hash);
 });
+
+const logRowsAt = (world: GroupsWorld, name: string): number =>
+  world.node(name).tree.range({ ...below(rowKey([keyspace.log])), limit: 10_000 }).length;
+
+void test('reclaimer: a quiet node trims the log of a burst, keeps its bodies, and then rests', async () => {
+  const world = await ledByFirst(['n1']);
+  await store(world, 900);
+  assert.ok(logRowsAt(world, 'n1') > 2 * 900);
+  await world.pass(30_000, 500);
+  assert.ok(logRowsAt(world, 'n1') <= 2 * 512);
+  const { transactions } = world.node('n1');
+  await world.pass(30_000, 500);
+  assert.equal(world.node('n1').transactions, transactions);
+  world.crash('n1');
+  world.start('n1');
+  await world.settle();
+  assert.equal(chunksAt(world, 'n1'), 900);
+});
+
+void test('reclaimer: the log of a burst is kept while a member is down', async () => {
+  const world = await ledByFirst(three);
+  world.crash('n3');
+  world.suspect('n3');
+  await store(world, 600);
+  await world.pass(30_000, 500);
+  assert.ok(logRowsAt(world, 'n1') > 2 * 600);
+});
