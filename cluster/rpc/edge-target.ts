@@ -2,6 +2,7 @@
 import type { LogParts } from '../../runtime/actor/log.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { locationsOf } from '../../runtime/store/body-locations.ts';
 import { bodyInfo } from '../../runtime/store/body-rows.ts';
 import type { CoreTarget } from '../../runtime/threads/core-target.ts';
 import type { GroupHost } from '../replication/host.ts';
@@ -37,7 +38,7 @@ export function wholeTarget(
     isAlive,
     members,
     readHere: (hash, range) => local.readBody(hash, range),
-    sizeHere: (hash) => bodyInfo(store, hash)?.sizeBytes,
+    sizeHere: (hash) => bodyInfo(store, hash)?.sizeBytes ?? [...locationsOf(store, hash)][0]?.sizeBytes,
   });
   const gathering = new ScatterGather({
     self,

@@ -24,7 +24,7 @@ export interface RemoteBodiesOptions {
   readonly members: () => readonly NodeId[];
   /** Of this node alone. @throws {OperationError} `bodyMissing`, `bodyDamaged` */
   readonly readHere: (hash: string, range: BodyRange) => Promise<Uint8Array>;
-  /** Undefined: it is not here. */
+  /** Undefined if this node has neither the bytes nor a location. */
   readonly sizeHere: (hash: string) => number | undefined;
 }
 
@@ -45,9 +45,10 @@ export class RemoteBodies {
     options.calls.serve(kind.readBody, (call) => this.#serve(call));
   }
 
-  /** @throws {OperationError} `bodyMissing`; `bodyElsewhere`: not on any node that answers */
+  /** @throws {OperationError} `bodyMissing`; `bodyElsewhere`: not on any node that answers; a peer's object store error */
   async read(hash: string, range: BodyRange | undefined): Promise<Uint8Array> {
     let isMissingEverywhere = true;
+    let objectError: ErrorData | undefined;
     const members = this.#inOrder();
     const living = new Set(members.filter(this.#o.isAlive));
     for (const member of members) {
@@ -55,10 +56,12 @@ export class RemoteBodies {
       const isPassedOver = living.has(member) && !this.#o.isAlive(member);
       const read = isPassedOver ? null : await this.#readFrom({ member, isPatient: !living.has(member) }, hash, range);
       if (read instanceof Uint8Array) return read;
+      if (read?.transient === true && read.code.startsWith('object')) objectError = read;
       // It fell suspect meanwhile, and may only be slow: it is asked once more, behind all others.
       if (read === null && !this.#o.isAlive(member) && living.delete(member)) members.push(member);
       else if (read?.code !== 'bodyMissing') isMissingEverywhere = false;
     }
+    if (objectError !== undefined) throw new OperationError(objectError);
     throw isMissingEverywhere ? bodyMissing(hash) : bodyElsewhere(hash);
   }
 

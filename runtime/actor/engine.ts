@@ -12,6 +12,7 @@ import type { ShardId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import type { Random } from '../base/random.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
+import { Tiering } from '../tiering/tiering.ts';
 import { Activations } from './activations.ts';
 import type { ActorKind, ActorRef } from './actor.ts';
 import { Announcements } from './announcements.ts';
@@ -62,6 +63,8 @@ export interface EngineOptions {
   readonly route?: NoticeRoute;
   /** True if every node that could become leader supports dedup slots (`dedup.ts`). Default: true. */
   readonly mayReuseSlots?: () => boolean;
+  /** True if every node supports bodies in an object store (`runtime/tiering/`). Default: true. */
+  readonly mayTier?: () => boolean;
   /** A broken invariant: the node must stop. */
   readonly fatal: (error: unknown) => void;
 }
@@ -78,6 +81,8 @@ export interface EngineStats {
 }
 
 export class Engine {
+  /** The calls of the mover, and the reader of bodies in the object store. */
+  readonly tiering: Tiering;
   readonly #o: EngineOptions;
   readonly #shards: ShardTable;
   readonly #cuts: Cuts;
@@ -102,7 +107,9 @@ export class Engine {
     const report = (what: string, error: unknown): void => reports.bug(what, error);
     const shards = new ShardTable(shardCount, { store, log: options.log, mayReuseSlots, report });
     this.#shards = shards;
-    this.#cuts = this.#newCuts(options);
+    // Tiering is nearest to the log, because it must also see the references that a cut adds to an entry.
+    this.tiering = this.#newTiering(options);
+    this.#cuts = this.#newCuts({ ...options, log: this.tiering.log });
     const { log, kind: cutKind } = this.#cuts;
     const kinds = new Map([...options.kinds, [cutKind.kind, cutKind]]);
     this.#o = { ...options, log, kinds };
@@ -156,6 +163,7 @@ export class Engine {
     this.#timers.stop();
     this.#janitor.stop();
     this.#cuts.stop();
+    this.tiering.stop();
     this.#cancelCollect?.();
   }
 
@@ -258,6 +266,7 @@ export class Engine {
       // A re-elected leader may have missed the terms of other leaders, so its in-memory state cannot be trusted.
       if (this.#shards.find(shard) !== undefined) this.#lost(shard);
       this.#shards.becomeServed(shard);
+      this.tiering.served(this.#shards.of(shard));
       this.#cuts.served(this.#shards.of(shard));
       this.#channels.served(shard);
       this.#timers.served(shard);
@@ -276,6 +285,7 @@ export class Engine {
       this.#channels.lost(shard);
       this.#timers.lost(shard);
       this.#cuts.lost(shard);
+      this.tiering.lost(shard);
       // These come last, because a notified caller may retry immediately.
       state.gate.lost();
       for (const activation of forgotten) this.#commands.lost(activation);
@@ -295,6 +305,20 @@ export class Engine {
   // The parts depend on each other: a turn sends notices through the channels, and each notice runs as a turn. They therefore
   // receive functions that look up the other part when called.
 
+  #newTiering({ store, log, kinds, hasBody, mayTier = () => true }: EngineOptions): Tiering {
+    return new Tiering({
+      store,
+      log,
+      kinds,
+      shards: this.#shards,
+      hasBody,
+      mayTier,
+      lacksSpace: (shard) => this.#lacksSpace(shard, true),
+      entryTime: (shard) => this.#runner.entryTime(shard),
+      enqueue: (work) => this.#dispatcher.enqueue(work),
+    });
+  }
+
   #newCuts({ store, log, clock, limits, hasBody }: EngineOptions): Cuts {
     return new Cuts({
       store,
@@ -302,7 +326,7 @@ export class Engine {
       shards: this.#shards,
       clock,
       entryBytesMax: limits.turnEntryBytesMax,
-      hasBody,
+      canHold: (shard, hash) => hasBody(hash) || this.tiering.isLocated(shard, hash),
       lacksSpace: (shard, bringsBodies) => this.#lacksSpace(shard, bringsBodies),
       entryTime: (shard) => this.#runner.entryTime(shard),
       enqueue: (work) => this.#dispatcher.enqueue(work),
@@ -364,6 +388,7 @@ export class Engine {
       random,
       limits,
       hasBody,
+      isLocated: (shard, hash) => this.tiering.isLocated(shard, hash),
       outbox: (activation, turn, bytesMax) => this.#channels.outgoing(activation, turn, bytesMax),
       timersSet: (activation, dueMs) => this.#timers.committed(activation.shard, dueMs),
       changed: (activation) => this.#watchers.changed(activation),

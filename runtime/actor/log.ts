@@ -26,6 +26,8 @@ export interface BodyHold {
   /** The key parts that follow the hash: shard, kind, actor key, tag. */
   readonly owner: readonly (string | number)[];
   readonly held: boolean;
+  /** Set on a new reference that the shard's location covers. Replicas accept it without the body's bytes. */
+  readonly isCovered?: true;
 }
 
 /** The changes of one turn. It contains only absolute puts and deletes, so applying it is idempotent. */

@@ -5,9 +5,10 @@
  * Scheduling is in `dispatcher.ts`, deduplication in `commands.ts`, and sending notices in `notice-channels.ts`.
  */
 import type { Clock } from '../base/clock.ts';
-import { type LogIndex, logIndex, timeOrderedId } from '../base/ids.ts';
+import { type LogIndex, logIndex, type ShardId, timeOrderedId } from '../base/ids.ts';
 import type { Random } from '../base/random.ts';
 import { encodeRow } from '../codec/row.ts';
+import { isCoveredKind } from '../store/body-locations.ts';
 import { keyspace, type RowKey, rowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import { keyBytesMax } from '../store/check-ops.ts';
@@ -36,6 +37,8 @@ export interface TurnRunnerOptions {
   readonly limits: TurnLimits;
   /** True if the body is stored or is being written. */
   readonly hasBody: (hash: string) => boolean;
+  /** True if the shard has a location for the body, committed or not. */
+  readonly isLocated: (shard: ShardId, hash: string) => boolean;
   /** Returns the outbox rows of a turn and a callback that sends them after the commit. Throws if they exceed `bytesMax`. */
   readonly outbox: (activation: Activation, turn: Pick<ActorTurn, 'tells' | 'trace'>, bytesMax: number) => Outgoing;
   readonly timersSet: (activation: Activation, dueMs: readonly number[]) => void;
@@ -128,7 +131,7 @@ export class TurnRunner {
     // An oversized key would be committed and then stop every node that writes it to LMDB. The rows added below need no check,
     // because their keys consist of numbers and caller IDs.
     if (rows.some(({ key }) => key.length > keyBytesMax)) throw nameTooLong();
-    const bodies = this.#neededBodies(turn, extras.bodies ?? []);
+    const bodies = this.#neededBodies(activation, turn, extras.bodies ?? []);
     const outgoing =
       turn.tells.length === 0 ? undefined : this.#o.outbox(activation, turn, limits.turnEntryBytesMax - bytes);
     // Nothing below this line may refuse the turn: sequence numbers are allocated and the overlay changes.
@@ -155,13 +158,24 @@ export class TurnRunner {
     return index;
   }
 
-  #neededBodies(turn: ActorTurn, attached: readonly BodyAttachment[]): readonly BodyAttachment[] {
+  #neededBodies(
+    activation: Activation,
+    turn: ActorTurn,
+    attached: readonly BodyAttachment[],
+  ): readonly BodyAttachment[] {
     if (turn.bodiesNeeded.size === 0) return [];
     const bodies = attached.filter((body) => turn.bodiesNeeded.has(body.hash));
     for (const hash of turn.bodiesNeeded) {
-      if (!bodies.some((body) => body.hash === hash) && !this.#o.hasBody(hash)) throw bodyNotHere(hash);
+      if (bodies.some((body) => body.hash === hash) || this.#o.hasBody(hash)) continue;
+      if (!this.#isCovered(activation, turn, hash)) throw bodyNotHere(hash);
     }
     return bodies;
+  }
+
+  /** True if the shard's location can replace the bytes. A notice always needs them, because another shard may receive it. */
+  #isCovered({ shard, kind }: Activation, { tells }: ActorTurn, hash: string): boolean {
+    const isSent = tells.some(({ bodies }) => bodies.some((body) => body.hash === hash));
+    return !isSent && isCoveredKind(kind.kind) && this.#o.isLocated(shard, hash);
   }
 
   #eventRows(activation: Activation, turn: ActorTurn, index: LogIndex, rows: StoreOp[]): void {

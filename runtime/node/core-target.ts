@@ -6,13 +6,13 @@ import { actorKeys } from '../actor/actor-keys.ts';
 import { findSubjects, eventsOf } from '../actor/history.ts';
 import { describeDeadLetters } from '../actor/dead-letters.ts';
 import type { Settle } from '../actor/request.ts';
-import { type OperationError, refused } from '../base/errors.ts';
+import { OperationError, refused } from '../base/errors.ts';
 import type { Clock } from '../base/clock.ts';
 import { CorruptRowError } from '../codec/row.ts';
 import { isKeyText } from '../store/keys.ts';
 import { bodyInfo, bodyKeysOf, bodyReadBytesMax, readBody } from '../store/body-rows.ts';
 import type { NodeCounts } from '../observe/metric-table.ts';
-import type { CoreTarget } from '../threads/core-target.ts';
+import type { BodyRange, CoreTarget } from '../threads/core-target.ts';
 import type { Core } from './core.ts';
 import type { RuntimeMetrics } from './metrics.ts';
 
@@ -42,7 +42,7 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
     shardCount: core.directory.header.shardCount,
     ask: (request, settle) => core.engine.ask(request, counted(settle)),
     query: (request, settle) => core.engine.query(request, counted(settle)),
-    readBody: async (hash, range) => await readInPieces(core, hash, range, options.clock),
+    readBody: async (hash, range) => await readStoredOrTiered(core, hash, range, options.clock),
     subscribe(topic, listener) {
       const found = topics.get(topic);
       if (found === undefined) throw refused('unknownTopic', `Cannot subscribe to the unknown topic "${topic}".`);
@@ -59,6 +59,29 @@ export function coreTarget(options: CoreTargetOptions): CoreTarget {
   };
 }
 
+/**
+ * Prefers the local bytes. They may be freed or recalled during a read, so the location is looked up only after it has failed.
+ * @throws {OperationError} `bodyMissing`, `bodyDamaged`, or an error of the object store
+ */
+async function readStoredOrTiered(
+  core: Core,
+  hash: string,
+  range: BodyRange | undefined,
+  clock: Clock,
+): Promise<Uint8Array> {
+  try {
+    return await readInPieces(core, hash, range, clock);
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+  }
+  try {
+    // Without a location, a recall may just have brought the bytes back. Otherwise the second read fails like the first.
+    return await (core.engine.tiering.read(hash, range) ?? readInPieces(core, hash, range, clock));
+  } catch (error) {
+    throw error instanceof CorruptRowError ? bodyDamaged(hash, error) : error;
+  }
+}
+
 /** From here on the loop would wait for the disk for milliseconds, if nobody has read it for long; another thread reads it first. */
 const warmedBytesMin = 128 * 1024;
 
@@ -66,12 +89,7 @@ const warmedBytesMin = 128 * 1024;
  * In pieces of at most a megabyte, with room for others between them.
  * @throws {OperationError} `bodyMissing`, `bodyDamaged`
  */
-async function readInPieces(
-  core: Core,
-  hash: string,
-  range: { readonly offset: number; readonly length: number } | undefined,
-  clock: Clock,
-): Promise<Uint8Array> {
+async function readInPieces(core: Core, hash: string, range: BodyRange | undefined, clock: Clock): Promise<Uint8Array> {
   try {
     const info = bodyInfo(core.store, hash);
     if (info === undefined) throw refused('bodyMissing', `Message body ${hash} does not exist.`);

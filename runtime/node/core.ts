@@ -44,6 +44,8 @@ export interface CoreCluster {
   readonly route?: NoticeRoute;
   /** All nodes find dedup records in slots. */
   mayReuseSlots?(): boolean;
+  /** All nodes support bodies in an object store. */
+  mayTier?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
   /** The engine is there, and does not run yet. */
@@ -162,6 +164,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       ...(route === undefined ? {} : { route }),
       needsFullNode: (shard) => cluster.needsFullNode?.(shard) === true,
       mayReuseSlots: () => cluster.mayReuseSlots?.() ?? true,
+      mayTier: () => cluster.mayTier?.() ?? true,
       fatal,
     });
     cluster.connect?.(engine);

@@ -4,6 +4,7 @@
  * A body is stored once, however many references it has. A reference is either a row, `['r', hash, owner…]`, or a log entry
  * that is not compacted yet (counted in memory, because the log already records it). When a reference that may be the last one
  * is removed, the hash becomes a garbage candidate, `['g', hash]`. `sweep` deletes the candidates that have no references.
+ * A reference row that a location covers (`body-locations.ts`) does not count, because its body is in the object store.
  *
  *     for each batch:  entryHolds/attach/hold/release/entryReleases  ->  sweep  ->  store.write  ->  written
  *
@@ -15,6 +16,7 @@
  */
 import { invariant } from '../base/invariant.ts';
 import { CorruptRowError, encodeRow } from '../codec/row.ts';
+import { needsBytes } from './body-locations.ts';
 import {
   bodyDeletes,
   bodyHeadKey,
@@ -127,14 +129,17 @@ export class BodyTracker {
   /**
    * Adds a reference. Idempotent.
    * @param owner shard, kind, actor key, tag
+   * @param isCovered true if a location covers the reference, which then neither needs nor keeps the bytes
    */
-  hold(hash: string, owner: readonly KeyPart[]): StoreOp[] {
-    invariant(this.has(hash), 'every referenced body is present');
-    this.#touch(hash);
-    this.#unheld.delete(hash);
-    // The body has a reference row now, and releasing that row will make it a candidate.
-    this.#suspects.delete(hash);
-    this.#forgetReleased(hash);
+  hold(hash: string, owner: readonly KeyPart[], isCovered = false): StoreOp[] {
+    if (!isCovered) {
+      invariant(this.has(hash), 'every referenced body is present');
+      this.#touch(hash);
+      this.#unheld.delete(hash);
+      // The body has a reference row now, and releasing that row will make it a candidate.
+      this.#suspects.delete(hash);
+      this.#forgetReleased(hash);
+    }
     this.#watchHold(hash, owner);
     return referenceOps(hash, owner, true);
   }
@@ -196,7 +201,7 @@ export class BodyTracker {
       if (this.#touched.has(hash)) continue;
       if (++lookups > limit) break;
       this.#released.delete(hash);
-      const size = hasReferences(this.#store, hash) ? 0 : readableSize(this.#store, hash);
+      const size = needsBytes(this.#store, hash) ? 0 : readableSize(this.#store, hash);
       if (size > 0) this.#heldOnlyByLog.set(hash, size);
     }
     let bytes = 0;
@@ -258,7 +263,7 @@ export class BodyTracker {
       this.#suspects.add(hash);
       return ops;
     }
-    if (hasReferences(this.#store, hash)) return ops;
+    if (needsBytes(this.#store, hash)) return ops;
     ops.push(...bodyDeletes(this.#store, hash));
     this.#touch(hash, false);
     return ops;
@@ -318,14 +323,8 @@ export function referenceOps(hash: string, owner: readonly KeyPart[], held: bool
   ];
 }
 
-/** Whether a committed reference row exists. */
-export function hasReferences(store: ReadableStore, hash: string): boolean {
-  const rows = below(rowKey([keyspace.bodyReference, hash]));
-  return store.range({ ...rows, limit: 1 }).length > 0;
-}
-
-/** The size only decides when the log is compacted, so a corrupt head counts as 0. */
-function readableSize(store: ReadableStore, hash: string): number {
+/** Returns 0 for a missing or corrupt head. For callers that only schedule work by the size. */
+export function readableSize(store: ReadableStore, hash: string): number {
   try {
     return bodySize(store, hash);
   } catch (error) {

@@ -15,6 +15,8 @@ export interface Location {
   readonly sizeBytes: number;
   /** The cluster key that encrypts the object. */
   readonly keyId: string;
+  /** What readers need to describe the body without its object. The runtime does not interpret it. */
+  readonly outline?: Uint8Array;
 }
 
 /** The actor kind whose state rows hold the locations. */
@@ -56,6 +58,12 @@ export function needsBytes(store: ReadableStore, hash: string): boolean {
   return false;
 }
 
+/** Returns the shard's committed location for a body. @throws {CorruptRowError} */
+export function locationIn(store: ReadableStore, shard: number, hash: string): Location | undefined {
+  const row = store.get(locationKey(shard, hash));
+  return row === undefined ? undefined : (decodeRow(row).value as Location);
+}
+
 /**
  * Yields the body's locations in the shards that reference it on this node.
  * @throws {CorruptRowError}
@@ -63,8 +71,8 @@ export function needsBytes(store: ReadableStore, hash: string): boolean {
 export function* locationsOf(store: ReadableStore, hash: string): Iterable<Location> {
   let previous: number | undefined;
   for (const [shard] of referrers(store, hash)) {
-    const row = shard === previous ? undefined : store.get(locationKey(shard, hash));
-    if (row !== undefined) yield decodeRow(row).value as Location;
+    const location = shard === previous ? undefined : locationIn(store, shard, hash);
+    if (location !== undefined) yield location;
     previous = shard;
   }
 }

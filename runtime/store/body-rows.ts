@@ -115,9 +115,15 @@ export function bodyHeadRow(hash: string, number: number, size: number, sums: re
   return { key: bodyHeadKey(hash), value: encodeRow(bodyRowVersion, head) };
 }
 
-/** Deletes of all rows of a committed body. Reads none of their bytes: one with rotten bytes can be deleted too. */
+/** Returns the deletes for all rows of a committed body, even a corrupt one. A corrupt head leaks the chunks that it named. */
 export function bodyDeletes(store: ReadableStore, hash: string): StoreOp[] {
-  const head = readHead(store, hash);
+  let head: Head | undefined;
+  try {
+    head = readHead(store, hash);
+  } catch (error) {
+    if (error instanceof CorruptRowError) return [{ key: bodyHeadKey(hash), value: null }];
+    throw error;
+  }
   if (head === undefined) return [];
   const chunks = head.sums.map((_, chunk) => ({ key: bodyKey(head.number, chunk), value: null }));
   return [{ key: bodyHeadKey(hash), value: null }, ...chunks];

@@ -71,14 +71,14 @@ export interface TieringCalls {
   beginUpload(shard: number, name: string): Promise<void>;
   /**
    * Commits the location of an object that was uploaded and checked. Replicas then free the body's bytes.
-   * @returns false if the object is not needed or its upload has expired. It is then queued for deletion.
+   * @returns false if the object is not needed, its upload has expired, or queueing was stopped. It is then queued for deletion.
    */
   commitUpload(shard: number, body: LocatedBody): Promise<boolean>;
   /** Queues the object for deletion, unless its location was committed. */
   abandonUpload(shard: number, name: string): Promise<void>;
   /** Reports that objects from `Plan.deletions` are deleted. */
   deleted(shard: number, names: readonly string[]): Promise<void>;
-  /** Returns up to `pageMax` locations in hash order, starting after the hash `after`. An empty page is the last. */
+  /** Returns the next locations in hash order after the hash `after`, without outlines. An empty page is the last. */
   locations(shard: number, after: string | null): Promise<readonly LocatedBody[]>;
   /** Stores the bytes on the shard's replicas and retires the location in the same entry. Without a location it does nothing. */
   recall(shard: number, hash: string, bytes: Uint8Array): Promise<void>;

@@ -55,6 +55,8 @@ export const feature = {
   sharedMailboxes: 'sharedMailboxes',
   /** Nodes compress and encrypt their stores (`runtime/store/conversion/`). An older version could not open a converted one. */
   storeFrames: 'storeFrames',
+  /** Bodies may be kept in an object store (`runtime/tiering/`). Older nodes could not read them, and would wait for their bytes. */
+  objectStorage: 'objectStorage',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

@@ -130,8 +130,8 @@ export function replayPayload({ rows, holds }: Payload, store: LayeredStore): vo
 function applyPayload({ rows, holds }: Payload, store: LayeredStore, bodies: BodyTracker): number {
   store.apply(rows);
   let count = rows.length;
-  for (const { hash, owner, held } of holds) {
-    const ops = held ? bodies.hold(hash, owner) : bodies.release(hash, owner);
+  for (const { hash, owner, held, isCovered } of holds) {
+    const ops = held ? bodies.hold(hash, owner, isCovered) : bodies.release(hash, owner);
     store.apply(ops);
     count += ops.length;
   }

@@ -195,6 +195,6 @@ const isKeyPart = (part: unknown): boolean => typeof part === 'string' || typeof
 function namedBodies({ bodies, holds }: WriteSet): readonly string[] {
   if (bodies.length === 0 && holds.length === 0) return noHashes;
   const hashes = new Set(bodies.map(({ hash }) => hash));
-  for (const { hash, held } of holds) if (held) hashes.add(hash);
+  for (const { hash, held, isCovered } of holds) if (held && isCovered !== true) hashes.add(hash);
   return [...hashes];
 }

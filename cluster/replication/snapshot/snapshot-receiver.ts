@@ -13,6 +13,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
+import { isCovered } from '../../../runtime/store/body-locations.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { EntryApplier } from '../log/entry-applier.ts';
@@ -245,12 +246,14 @@ export class SnapshotReceiver {
       return;
     }
     job.part = null;
-    const { gathering, staging, bodies, applying } = this.#o;
+    const { store, gathering, staging, bodies, applying } = this.#o;
     for (let at = 0; at < part.rows.length; at += 2) {
       const key = part.rows[at] as RowKey;
       const reference = referenceOf(key);
       if (reference === null) gathering.row({ key, value: part.rows[at + 1] as Uint8Array });
-      else if (!job.gone.has(reference.hash)) {
+      else if (isCovered(store, reference.hash, reference.owner)) {
+        gathering.add(bodies.hold(reference.hash, reference.owner, true));
+      } else if (!job.gone.has(reference.hash)) {
         gathering.add(staging.claim(reference.hash));
         gathering.add(bodies.hold(reference.hash, reference.owner));
       }
@@ -278,11 +281,14 @@ export class SnapshotReceiver {
   }
 
   #lacking({ gone }: Job, { rows }: CopyPart): Set<string> {
-    const { bodies, staging } = this.#o;
+    const { store, bodies, staging } = this.#o;
     const lacking = new Set<string>();
     for (let at = 0; at < rows.length; at += 2) {
-      const hash = referenceOf(rows[at] as RowKey)?.hash;
-      if (hash === undefined || gone.has(hash) || bodies.has(hash)) continue;
+      const reference = referenceOf(rows[at] as RowKey);
+      if (reference === null) continue;
+      const { hash, owner } = reference;
+      // Locations arrive in earlier parts. One that has changed since did so in an entry after the base, which has the bytes.
+      if (gone.has(hash) || bodies.has(hash) || isCovered(store, hash, owner)) continue;
       // With a throttle the others of its part may take longer than one is kept that nobody claims.
       if (staging.isWhole(hash)) staging.keep(hash);
       else lacking.add(hash);

@@ -5,6 +5,7 @@
  */
 import type { BackupRow, RowPage } from '../../backup/source.ts';
 import { CorruptRowError, openRow } from '../../codec/row.ts';
+import { tieringKey } from '../../store/body-locations.ts';
 import { keyBytesMax } from '../../store/check-ops.ts';
 import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../../store/keys.ts';
 import type { ReadableStore } from '../../store/layered-store.ts';
@@ -77,15 +78,17 @@ export class CutReader {
     return this.#page(found, end < allReferences.end ? end : null);
   }
 
-  /** The backed-up key ranges in order. They leave out the cut's own rows. */
+  /** The backed-up key ranges in order. They leave out the cut's own rows, and those of tiering: a backup has all bytes. */
   #rowRanges(): Range[] {
     const { own } = this.#o.rows;
+    const tiering = below(tieringKey(this.#o.shard.shard));
     return backedUpKeyspaces.flatMap((space) => {
       const { start, end } = below(rowKey([space, this.#o.shard.shard]));
       if (space !== keyspace.state) return [{ start, end }];
       return [
         { start, end: own.start },
-        { start: own.end, end },
+        { start: own.end, end: tiering.start },
+        { start: tiering.end, end },
       ];
     });
   }

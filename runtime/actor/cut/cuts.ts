@@ -9,6 +9,7 @@ import { notLeader } from '../codes.ts';
 import type { ShardLog } from '../log.ts';
 import { shardOf } from '../shard.ts';
 import type { ShardState, ShardTable } from '../shard-state.ts';
+import { withAppend } from '../with-append.ts';
 import { cutActor } from './cut-actor.ts';
 import { CutRows } from './cut-rows.ts';
 import { cutActors } from './protocol.ts';
@@ -72,25 +73,4 @@ export class Cuts {
     this.#cuts.set(shard.shard, cut);
     return cut;
   }
-}
-
-function withAppend(log: ShardLog, append: ShardLog['append']): ShardLog {
-  return {
-    append,
-    term: (shard) => log.term(shard),
-    serves: (shard) => log.serves(shard),
-    onRole: (events) => log.onRole(events),
-    confirm: (shard, done) => log.confirm(shard, done),
-    copies: (shard, index) => log.copies(shard, index),
-    lastIndex: (shard) => log.lastIndex(shard),
-    committedIndex: (shard) => log.committedIndex(shard),
-    lastTimeMs: (shard) => log.lastTimeMs(shard),
-    appliedTimeMs: (shard) => log.appliedTimeMs(shard),
-    flush: () => log.flush(),
-    damaged: (shard) => log.damaged(shard),
-    onCommitted: (listener) => log.onCommitted(listener),
-    get pendingBytes() {
-      return log.pendingBytes;
-    },
-  };
 }

@@ -23,7 +23,8 @@ export interface ShardCutOptions {
   readonly log: ShardLog;
   readonly clock: Clock;
   readonly entryBytesMax: number;
-  readonly hasBody: (hash: string) => boolean;
+  /** True if the body is stored here, or the shard has a location for it. */
+  readonly canHold: (shard: ShardId, hash: string) => boolean;
   /** As in `EngineOptions.isStorageFull`, but it also considers the replicas that the shard needs. */
   readonly lacksSpace: (shard: ShardId, bringsBodies: boolean) => boolean;
   readonly entryTime: (shard: ShardId) => number;
@@ -155,7 +156,8 @@ export class ShardCut {
   }
 
   #enter(state: CutState): void {
-    const { store, hasBody } = this.#o;
+    const { store, canHold } = this.#o;
+    const hasBody = (hash: string): boolean => canHold(this.shard.shard, hash);
     const { attempt, phase } = state;
     const isLive = phase !== 'released' && phase !== 'over';
     const continues = isLive && this.#images !== undefined && attempt === this.#state.attempt;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BodyTracker, hasReferences } from '../../../runtime/store/bodies.ts';
+import { BodyTracker } from '../../../runtime/store/bodies.ts';
+import { needsBytes } from '../../../runtime/store/body-locations.ts';
 import { bodyHash, readBody } from '../../../runtime/store/body-rows.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
 import { MemoryStore } from '../../../runtime/store/memory-store.ts';
@@ -71,7 +72,7 @@ void test('bodies: the last release lets it go, and leaves nothing behind', asyn
   await writer.settle();
   await writer.sweep();
   assert.ok(writer.isStored);
-  assert.ok(hasReferences(writer.store, hash));
+  assert.ok(needsBytes(writer.store, hash));
   writer.write(bodies.release(hash, ben));
   await writer.settle();
   await writer.sweep();

@@ -94,6 +94,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     isStorageFull: (bringsBodies) => (bringsBodies ? guard.isLow() : guard.isFull()),
     needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
+    mayTier: cluster.mayTier,
     reports: engineReports(events),
   });
   const core = { directory: { header: { shardCount } }, store, engine } as unknown as Core;
@@ -115,6 +116,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     host,
     cluster,
     marks,
+    tiering: engine.tiering,
     greeter: new Greeter({
       self: id,
       about: place.cluster.about,

@@ -19,6 +19,7 @@ import type { Limits } from '../../../runtime/base/limits.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { Store } from '../../../runtime/store/store.ts';
+import type { Tiering } from '../../../runtime/tiering/tiering.ts';
 import type { Greeter } from './greeter.ts';
 import type { LogEvents } from './watched-log.ts';
 
@@ -27,6 +28,7 @@ export interface SimNode {
   readonly log: ShardLog;
   readonly host: GroupHost;
   readonly cluster: Cluster;
+  readonly tiering: Tiering;
   readonly greeter: Greeter;
   readonly marks: Marks;
   /** As an edge of this node asks: wherever the shard is led. */
