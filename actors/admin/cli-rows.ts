@@ -34,6 +34,7 @@ import { sieveCli } from './sieve/sieve-cli.ts';
 import { statsCli } from './stats/stats-cli.ts';
 import { logShippingCli } from './status/log-shipping.ts';
 import { statusCli } from './status/status.ts';
+import { storeKeygenCli } from './store/keygen.ts';
 import { storeCli } from './store/store.ts';
 import { tokenCli } from './token/token.ts';
 import { logsCli } from './logs/logs.ts';
@@ -78,6 +79,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...deadLettersCli,
   ...backupCli,
   ...storeCli,
+  storeKeygenCli,
 ];
 
 export const mailNouns: ReadonlyMap<string, string> = new Map([
@@ -108,5 +110,5 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ['log-shipping', 'Check the log destinations of a node: test'],
   ['dead-letters', 'Manage internal notices that failed permanently: list, retry, drop'],
   ['backup', 'Manage backups: create, keygen, list, verify, prune'],
-  ['store', 'Maintain the store of a node: compact'],
+  ['store', 'Maintain the store of a node: compact, keygen'],
 ]);

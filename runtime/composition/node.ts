@@ -30,6 +30,7 @@ import { composeServices } from './services.ts';
 
 export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' | 'edges' | 'setUp'>> {
   readonly loaded: LoadedConfig<Config>;
+  readonly storeKey: NodeOptions['storeKey'];
   readonly isWitness: boolean;
   readonly logs: NodeLogs;
 }
@@ -49,6 +50,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
   const services = composeServices({ config, version, isWitness, log, map: () => opened!.cluster.membership.map });
   const node: Node = new Node({
     config,
+    storeKey: given.storeKey,
     version,
     newClusterSettings,
     kinds,

@@ -15,6 +15,7 @@ import { exitOnFatalError } from '../lifecycle/node-process.ts';
 import { Edges } from '../node/edges.ts';
 import { Node } from '../node/node.ts';
 import { openLogger } from '../observe/logger.ts';
+import type { StoreKey } from '../store/sealing/store-key.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import { type Config, configSchema } from './config.ts';
 import { features, kinds } from './kinds.ts';
@@ -29,11 +30,16 @@ export function setupParts(program: string, version: string): SetupParts<Config>
       const identity = await readIdentity(dataDirectory);
       return identity !== null && (identity.nodes.length > 1 || identity.role === 'joined');
     },
-    withOfflineNode: (config, work) => withOfflineNode(config, version, work),
+    withOfflineNode: (config, storeKey, work) => withOfflineNode(config, storeKey, version, work),
   };
 }
 
-async function withOfflineNode(config: Config, version: string, work: (core: CoreApi) => Promise<void>): Promise<void> {
+async function withOfflineNode(
+  config: Config,
+  storeKey: StoreKey | undefined,
+  version: string,
+  work: (core: CoreApi) => Promise<void>,
+): Promise<void> {
   const log = openLogger({ node: config.node.id, level: 'error' });
   // The cluster map gets the address that the node will have when it runs.
   const mesh = { listen: [], seeds: [], dial: [], advertise: meshAddress(config) ?? '' };
@@ -42,6 +48,7 @@ async function withOfflineNode(config: Config, version: string, work: (core: Cor
   let core: CoreApi | undefined;
   const node = new Node({
     config,
+    storeKey,
     version,
     newClusterSettings,
     kinds,

@@ -8,6 +8,7 @@ import { restoreNeedsNewerVersion, settingAtRestore } from '../backup/restore/co
 import { requireEmpty, restoreDirectory, storeBytesOf } from '../backup/restore/directory.ts';
 import type { NodeOrder, NodeRestore, NodeRestorer, RestoredNode } from '../backup/restore/node-restore.ts';
 import { nodeId } from '../base/ids.ts';
+import { loadStoreKey } from '../store/sealing/key-source.ts';
 import { configSchema } from './config.ts';
 import { features } from './kinds.ts';
 import { restoreMailStore } from './restore-store.ts';
@@ -39,6 +40,9 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
     path: dataDirectory,
     identity: { clusterId, nodeId: node, shardCount },
     clock,
+    random,
+    // The key need not open what a killed restore has left, because that is removed.
+    storeKey: order.storeKey ?? (await loadStoreKey(config.store, { clock, environment: order.sources.env ?? {} })),
     neededBytes: storeBytesOf(reader.summary) + limits.freeBytesMin,
     mapBytesMax: limits.mapBytesMax,
   };

@@ -8,10 +8,12 @@ import { withoutClientListeners } from '../../actors/edge/config.ts';
 import { edgeSpecs } from '../../actors/edge/edge-specs.ts';
 import { readIdentity } from '../../cluster/identity/identity-files.ts';
 import { systemClock } from '../base/clock.ts';
+import { systemRandom } from '../base/random.ts';
 import type { LoadedConfig } from '../config/load.ts';
 import { openNodeLog, runUntilStopped } from '../lifecycle/node-process.ts';
 import { Edges } from '../node/edges.ts';
 import { tracingOptions } from '../observe/tracing/options.ts';
+import { unlockDirectory } from '../store/sealing/key-source.ts';
 import type { CertificateSet } from '../threads/control-channel.ts';
 import { enableLogFeeds } from '../threads/log-feed.ts';
 import type { Config } from './config.ts';
@@ -27,6 +29,12 @@ export async function runNode(
   hooks: NodeHooks,
   { version, io }: ProgramFacts,
 ): Promise<void> {
+  // First, so that a missing or wrong key changes nothing.
+  const storeKey = await unlockDirectory(loaded.config, {
+    clock: systemClock,
+    random: systemRandom,
+    environment: io.environment,
+  });
   const isWitness = (await readIdentity(loaded.config.data))?.isWitness === true;
   const config = isWitness ? withoutClientListeners(loaded.config) : loaded.config;
   const { listen, metricsTokenFile } = config.https;
@@ -60,7 +68,16 @@ export async function runNode(
     tracing?.start(core);
     return hooks.setUp(core);
   };
-  const composed = composeNode({ loaded: { ...loaded, config }, version, isWitness, log, logs, edges, setUp });
+  const composed = composeNode({
+    loaded: { ...loaded, config },
+    storeKey,
+    version,
+    isWitness,
+    log,
+    logs,
+    edges,
+    setUp,
+  });
   await runUntilStopped({
     ...composed,
     log,

@@ -1,4 +1,5 @@
 /** Configuration keys of the runtime: the identity of a node, its resolvers, certificate, log and store. */
+import { resolve, sep } from 'node:path';
 import { dayMs, minuteMs } from '../base/durations.ts';
 import { certificatePairs } from '../config/certificate-pairs.ts';
 import { badConfigValue } from '../config/codes.ts';
@@ -166,9 +167,64 @@ export const storeConfig = configPart({
           'Maximum size of the store file. New mail is rejected at 90% of it. It reserves only address space, so ' +
           'lower it only to limit disk use where the file system has no quota.',
       }),
+      keyFile: text({
+        default: '',
+        form: 'a path, or empty',
+        does:
+          'File with the key that encrypts the data of this node, from "ringpost store keygen". Keep it outside the ' +
+          'data directory, and keep a copy. Existing data is converted in the background. From then on, the node ' +
+          'does not start without the key.',
+      }),
+      keyCredential: text({
+        default: '',
+        pattern: /^(?!\.\.?$)[^\0/]*$/,
+        tidy: trimmed,
+        form: 'the name of a credential, or empty',
+        does:
+          'systemd credential that holds the key, instead of store.keyFile. The unit supplies it with ' +
+          'LoadCredential= or LoadCredentialEncrypted=.',
+      }),
+      keyCommand: text({
+        default: '',
+        tidy: trimmed,
+        form: 'a shell command, or empty',
+        does:
+          'Shell command that prints the key, instead of store.keyFile, for a key management service. It runs at ' +
+          'each start. Do not put a secret in it: "ringpost config check" and the process list show it.',
+      }),
+      keyCommandTimeoutMs: milliseconds({
+        default: 30_000,
+        min: 100,
+        max: 10 * minuteMs,
+        does: 'Time after which store.keyCommand is ended and the start fails.',
+      }),
     },
   }),
+  check({ store }) {
+    const given = keySourcesOf(store);
+    if (given.length <= 1) return;
+    throw badConfigValue({
+      problem: `The store key has more than one source: ${given.join(', ')}.`,
+      fix: 'keep one, and set the others to "".',
+    });
+  },
+  warnings(config) {
+    // `nodeConfig` declares this key.
+    const { data } = config as typeof config & { readonly data: string };
+    const { keyFile } = config.store;
+    if (keyFile === '' || !resolve(keyFile).startsWith(resolve(data) + sep)) return [];
+    return [
+      'store.keyFile is inside the data directory, so a copy of the directory can be decrypted. Move the key elsewhere.',
+    ];
+  },
 });
+
+const keySources = ['keyFile', 'keyCredential', 'keyCommand'] as const;
+
+/** Returns the names of the configuration keys that name a source of the store key. */
+export function keySourcesOf(store: Readonly<Record<(typeof keySources)[number], string>>): string[] {
+  return keySources.filter((name) => store[name] !== '').map((name) => `store.${name}`);
+}
 
 export type RuntimeConfig = ConfigOf<
   [typeof nodeConfig, typeof dnsConfig, typeof tlsConfig, typeof logConfig, typeof storeConfig]

@@ -22,6 +22,7 @@ import { Health } from '../observe/health.ts';
 import type { Logger } from '../observe/logger.ts';
 import { NodeCounts, type Readings } from '../observe/metric-table.ts';
 import { inMemoryWarning } from '../store/file-system.ts';
+import type { StoreKey } from '../store/sealing/store-key.ts';
 import type { CertificateSet } from '../threads/control-channel.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
@@ -46,6 +47,8 @@ export interface ReadingSource {
 
 export interface NodeOptions {
   readonly config: RuntimeConfig;
+  /** The key that the configuration names, if any. */
+  readonly storeKey: StoreKey | undefined;
   /** The addresses that the edges will listen on, by configuration key. */
   readonly listeners: ReadonlyMap<string, readonly Listener[]>;
   readonly version: string;
@@ -202,6 +205,7 @@ export class Node {
       newClusterSettings: this.#o.newClusterSettings,
       kinds,
       openLog,
+      storeKey: this.#o.storeKey,
       mapBytesMax: config.store.mapBytesMax,
       freeBytesMin: config.store.freeBytesMin,
       clock: systemClock,

@@ -86,6 +86,8 @@ export const allowances: readonly Allowance[] = [
     because: 'it replaces the store with its compacted copy',
   },
   { place: 'runtime/store/sealing/key-ring.ts', effects: ['files'], because: 'it stores the wrapped data keys' },
+  { place: 'runtime/store/sealing/key-source.ts', effects: ['files'], because: 'it reads the store key' },
+  { place: 'runtime/store/sealing/key-command.ts', effects: ['processes'], because: 'it runs store.keyCommand' },
   { place: 'runtime/store/directory-lock.ts', effects: ['files'], because: 'it locks the data directory' },
   {
     place: 'runtime/store/lmdb-store.ts',
@@ -176,7 +178,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
-  { place: 'actors/admin/backup/key-files.ts', effects: ['files'], because: 'it creates the key file of backups' },
+  { place: 'runtime/cli/secret-file.ts', effects: ['files'], because: 'it creates key files' },
   {
     place: 'actors/dns/name-servers.ts',
     effects: ['network'],

@@ -8,6 +8,7 @@ import { withScratch } from '../../../runtime/backup/restore/scratch.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import { generateStoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import { interruptible } from './interruption.ts';
 import { InventoryBuilder, inventoryDifferences } from './inventory.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
@@ -62,14 +63,18 @@ async function testRestore(run: Run, restorer: NodeRestorer, reader: BackupReade
   const { clock, random } = cli;
   const backup = reader.summary;
   const order = { sources: { env: {}, sets: [`data=${path}`, 'mesh.listen=off'] }, node: null, clock, random };
+  // The key is never stored, so the scratch directory of a killed run cannot be decrypted.
+  const storeKey = generateStoreKey(random, 'this verification');
   const { bodies, damaged, lost } = await withProgress(run, 'restored', (progress) =>
-    restorer.restore({ ...order, reader, knownGenerations: [], progress, signal, isTrial: true }),
+    restorer.restore({ ...order, reader, knownGenerations: [], progress, signal, isTrial: true, storeKey }),
   );
   const inventory = new InventoryBuilder();
   let readBytes = 0;
   const problems = await withProgress(run, 'read back', (progress) =>
     checkDirectory(path, {
       clock,
+      random,
+      storeKey,
       rows: (rows) => inventory.add(rows),
       read: (bytes) => progress((readBytes += bytes), backup.dataBytes),
     }),

@@ -16,6 +16,8 @@ import { dropFirstSettings } from '../../../runtime/config/first-settings.ts';
 import type { ConfigSchema } from '../../../runtime/config/load.ts';
 import { challengeListener, unsetOf } from '../../../runtime/config/production.ts';
 import { requireNoUnfinishedRestore } from '../../../runtime/store/data-directory.ts';
+import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
+import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { MailConfig } from '../../edge/config.ts';
 import { givenPassword } from '../account/account-cli.ts';
@@ -37,7 +39,11 @@ export interface SetupParts<Config extends MailConfig = MailConfig> {
   /** Whether the node in this directory needs other nodes to make a change. */
   hasPeers(dataDirectory: string): Promise<boolean>;
   /** Opens or creates a single node for the duration of `work`, without using the network. */
-  withOfflineNode(config: Config, work: (core: CoreApi) => Promise<void>): Promise<void>;
+  withOfflineNode(
+    config: Config,
+    storeKey: StoreKey | undefined,
+    work: (core: CoreApi) => Promise<void>,
+  ): Promise<void>;
 }
 
 type Call = AdminClient['call'];
@@ -52,6 +58,9 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
   try {
     const isRunning = await answers(client);
     if (!isRunning && (await parts.hasPeers(config.data))) throw setupNeedsNode(config.data);
+    const storeKey = isRunning
+      ? undefined
+      : await unlockDirectory(config, { clock: cli.clock, random: cli.random, environment: cli.io.environment });
     const saved = saveKeys(plan.sources, config.data, plan.keys);
     const finish = async (call: Call): Promise<void> => {
       const done = await changeCluster(call, plan, password, parts);
@@ -64,7 +73,7 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
       await cli.print(report, formatSetup);
     };
     if (isRunning) return await finish((row, args) => client.call(row, args));
-    await parts.withOfflineNode(config, (core) =>
+    await parts.withOfflineNode(config, storeKey, (core) =>
       finish((row, args) => row.handle(localContext(core, config, 'setup'), args, new Uint8Array())),
     );
   } finally {

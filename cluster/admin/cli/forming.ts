@@ -20,6 +20,8 @@ import { keepInNodeFile } from '../../../runtime/config/node-file.ts';
 import type { ClusterConfig } from '../../membership/config.ts';
 import { shardCountOfNewCluster } from '../../../runtime/node/core.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
+import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
+import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import { prepareFounding } from '../../identity/founding.ts';
 import { readIdentity } from '../../identity/identity-files.ts';
 import { join, type Joined, type JoinOptions, planJoin } from '../../identity/join-client.ts';
@@ -75,6 +77,7 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
   const config = configOf(order);
   const { data: path, node } = config;
   await requireNoNode(path, clock);
+  await storeKeyFor(order, config);
   if ((await readIdentity(path))?.role === 'joined') throw joinUnfinished(path);
   const nodeFile = keepConfig(order, config);
   const self = nodeId(node.id);
@@ -96,6 +99,7 @@ type JoinedNode = Formed & Pick<Joined, 'members' | 'plan'> & { readonly default
 export async function joinCluster(order: JoinOrder): Promise<JoinedNode> {
   const config = configOf(order);
   const { options, roomBytes } = checkJoin(order, config);
+  await storeKeyFor(order, config);
   if (!holdsNode(config.data)) keepConfig(order, config);
   const taken: { defaults?: TakenDefaults } = {};
   const { plan, ...joined } = await join({
@@ -116,7 +120,9 @@ export async function joinCluster(order: JoinOrder): Promise<JoinedNode> {
 
 /** The same as a dry run. @throws {OperationError} what `joinCluster` would */
 export async function planJoining(order: JoinOrder): Promise<{ readonly node: string; readonly plan: MemberPlan }> {
-  const { options, roomBytes } = checkJoin(order, configOf(order));
+  const config = configOf(order);
+  const { options, roomBytes } = checkJoin(order, config);
+  await storeKeyFor(order, config);
   return { node: options.node, plan: againstRoom(await planJoin(options), roomBytes) };
 }
 
@@ -159,6 +165,14 @@ export function configOf({ configSchema, sources, node, takesDefaults }: Forming
   const atStart = configSchema.load({ ...sources, sets: [] }).config.node.id;
   if (atStart !== config.node.id) throw nodeIdNotInFile(sources.file, config.node.id);
   return config;
+}
+
+/** Fetches the store key of a new node, so that an unusable one is refused before anything is written. */
+export function storeKeyFor(
+  { sources, clock, random }: FormingOrder,
+  config: ClusterConfig,
+): Promise<StoreKey | undefined> {
+  return unlockDirectory(config, { clock, random, environment: sources.env ?? {} });
 }
 
 /** Saves the keys in the data directory, unless the node starts from a file that the operator named. Returns the path. */

@@ -1,12 +1,16 @@
 /** Reads a restored data directory back, for `backup verify`: every row is decoded, and every body is compared with its hash. */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
 import { CorruptRowError, decodeRow } from '../../codec/row.ts';
 import { confirmStore } from '../../node/core.ts';
 import { bodyInfo, bodyReadBytesMax, readBody } from '../../store/body-rows.ts';
 import { openDataDirectory } from '../../store/data-directory.ts';
 import { below, keyParts, keyspace, rowKey } from '../../store/keys.ts';
 import { openLmdbStore } from '../../store/lmdb-store.ts';
+import { KeyRing } from '../../store/sealing/key-ring.ts';
+import { openFramedStore } from '../../store/sealing/open-framed-store.ts';
+import type { StoreKey } from '../../store/sealing/store-key.ts';
 import type { Store } from '../../store/store.ts';
 import type { BackupRow } from '../source.ts';
 import { pagesOf } from './batched-store.ts';
@@ -23,16 +27,23 @@ const { state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter } 
 const rowSpaces = [state, timer, timerName, outbox, outboxHead, inbox, event, deadLetter];
 
 /** Opens the directory with the checks of a node's start. Returns one sentence for each problem. @throws {OperationError} */
-export async function checkDirectory(path: string, check: StoreCheck): Promise<readonly string[]> {
-  const { clock } = check;
+export async function checkDirectory(
+  path: string,
+  check: StoreCheck & { readonly storeKey: StoreKey; readonly random: Random },
+): Promise<readonly string[]> {
+  const { clock, storeKey, random } = check;
+  const ring = new KeyRing(path, storeKey, random);
+  // A failed write also rejects, which ends the check.
+  const fatal = (): void => undefined;
   const directory = openDataDirectory({ path, clock });
   try {
-    const store = await openLmdbStore({ path: directory.storePath, clock, fatal: () => undefined });
+    const tree = await openLmdbStore({ path: directory.storePath, clock, fatal });
     try {
+      const store = await openFramedStore({ tree, directory, ring, clock, fatal });
       await confirmStore(directory, store);
       return await checkStore(store, check);
     } finally {
-      await store.close();
+      await tree.close();
     }
   } finally {
     directory.close();

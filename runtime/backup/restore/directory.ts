@@ -9,6 +9,7 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
 import { confirmStore } from '../../node/core.ts';
 import {
   DataDirectory,
@@ -21,6 +22,9 @@ import {
 import { lockDirectory } from '../../store/directory-lock.ts';
 import { freeBytesAt } from '../../store/file-system.ts';
 import { openLmdbStore } from '../../store/lmdb-store.ts';
+import { KeyRing } from '../../store/sealing/key-ring.ts';
+import { openFramedStore } from '../../store/sealing/open-framed-store.ts';
+import type { StoreKey } from '../../store/sealing/store-key.ts';
 import { dataDirectoryUnusable } from '../../store/store-errors.ts';
 import type { Store } from '../../store/store.ts';
 import type { BackupSummary } from '../repository/protocol.ts';
@@ -29,7 +33,7 @@ import { restoreDirectoryNotEmpty, restoreNeedsSpace, restoreWriteFailed } from 
 /** An operator may write the configuration first, and a mount point has `lost+found`. */
 const harmlessNames = /^(lost\+found|ringpost\.(toml|toml\.new|lock|pid))$/;
 /** The files that a restore writes, with the temporary names of each. */
-const restoredNames = /^(store\.lmdb|ringpost-data\.json|mesh[.-]|cluster-ca|first-settings\.json)/;
+const restoredNames = /^(store\.lmdb|store-keys\.json|ringpost-data\.json|mesh[.-]|cluster-ca|first-settings\.json)/;
 /** LMDB does not survive a full disk, so each transaction must find this much space. */
 const transactionBytesMax = 64 * 1024 * 1024;
 
@@ -37,6 +41,9 @@ export interface DirectoryRestore {
   readonly path: string;
   readonly identity: DataIdentity;
   readonly clock: Clock;
+  readonly random: Random;
+  /** Encrypts the new store from its first row. */
+  readonly storeKey: StoreKey | undefined;
   /** The estimated size of the store, plus the space that must stay free. */
   readonly neededBytes: number;
   readonly mapBytesMax?: number | undefined;
@@ -90,14 +97,16 @@ export async function restoreDirectory<Result>(
 
 async function fillStore<Result>(
   directory: DataDirectory,
-  { clock, mapBytesMax }: DirectoryRestore,
+  { clock, random, storeKey, mapBytesMax }: DirectoryRestore,
   fill: (store: Store, requireSpace: () => void) => Promise<Result>,
 ): Promise<Result> {
   const { path, storePath } = directory;
   const failures: unknown[] = [];
   const fatal = (error: unknown): void => void failures.push(error);
-  const store = await openLmdbStore({ path: storePath, clock, fatal, ...(mapBytesMax ? { mapBytesMax } : {}) });
+  const tree = await openLmdbStore({ path: storePath, clock, fatal, ...(mapBytesMax ? { mapBytesMax } : {}) });
   try {
+    const ring = new KeyRing(path, storeKey, random);
+    const store = await openFramedStore({ tree, directory, ring, clock, fatal });
     const result = await fill(store, () => requireSpace(path, transactionBytesMax));
     await confirmStore(directory, store);
     removeMarker(path);
@@ -105,7 +114,7 @@ async function fillStore<Result>(
   } catch (error) {
     throw failures.length === 0 ? error : restoreWriteFailed(path, failures[0]);
   } finally {
-    await store.close();
+    await tree.close();
   }
 }
 

@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { ConfigSources } from '../../config/load.ts';
+import type { StoreKey } from '../../store/sealing/store-key.ts';
 import type { BackupReader, ByteProgress } from '../repository/protocol.ts';
 import type { RestoredStore } from './restore-store.ts';
 
@@ -22,6 +23,8 @@ export interface NodeRestore extends NodeOrder {
   readonly signal: AbortSignal;
   /** The node will never start, so it gets no certificates. */
   readonly isTrial?: boolean;
+  /** Replaces the key that the configuration names. */
+  readonly storeKey?: StoreKey;
 }
 
 export interface RestoredNode extends RestoredStore {

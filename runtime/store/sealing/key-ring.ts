@@ -8,12 +8,13 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { invariant } from '../../base/invariant.ts';
+import { keyBytes } from '../../base/key-text.ts';
 import type { Random } from '../../base/random.ts';
 import { syncDirectory } from '../data-directory.ts';
 import { dataDirectoryUnusable, dataFileDamaged } from '../store-errors.ts';
 import { storeKeyMissing, storeKeyWrong } from './errors.ts';
 import { type DataKeys, keyIdMax } from './frame.ts';
-import { keyBytes, Sealer } from './sealer.ts';
+import { Sealer } from './sealer.ts';
 import type { StoreKey } from './store-key.ts';
 
 export const keyRingName = 'store-keys.json';

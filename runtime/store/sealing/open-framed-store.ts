@@ -1,16 +1,13 @@
 /** Puts the frame wrapper over the tree of a data directory. Every reader and writer of values opens the tree through it. */
 import { join } from 'node:path';
 import { CorruptRowError } from '../../codec/row.ts';
-import type { DataDirectory } from '../data-directory.ts';
+import { type DataDirectory, unframedFormatVersion } from '../data-directory.ts';
 import type { RowKey } from '../keys.ts';
 import { dataFileDamaged, dataMissing } from '../store-errors.ts';
 import { type FrameState, frameStateRow, readFrameState } from './frame-state.ts';
 import { clearKeyId } from './frame.ts';
 import { endOfKeys, FramedStore, type FramedStoreOptions } from './framed-store.ts';
 import { type KeyRing, keyRingName } from './key-ring.ts';
-
-/** The first data format whose values may be frames. */
-const framesFromFormat = 3;
 
 export interface OpenFramedOptions extends Omit<FramedStoreOptions, 'state' | 'keys'> {
   readonly directory: Pick<DataDirectory, 'path' | 'storePath' | 'header'>;
@@ -25,7 +22,7 @@ export async function openFramedStore(options: OpenFramedOptions): Promise<Frame
   const { tree, directory, ring } = options;
   const { formatVersion, hasStore } = directory.header;
   const isNew = !hasStore && tree.range({ start: '\0' as RowKey, end: endOfKeys, limit: 1 }).length === 0;
-  if (isNew && formatVersion >= framesFromFormat) {
+  if (isNew && formatVersion > unframedFormatVersion) {
     const keyId = ring.storeKey === undefined ? clearKeyId : (ring.keyIds[0] ?? ring.addKey());
     await tree.write([frameStateRow({ isFramed: true, cursor: null, keyId, isEncrypted: keyId !== clearKeyId }, ring)]);
   }

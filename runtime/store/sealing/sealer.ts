@@ -10,7 +10,6 @@
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, type KeyObject } from 'node:crypto';
 import type { Random } from '../../base/random.ts';
 
-export const keyBytes = 32;
 const saltBytes = 8;
 const nonceBytes = 12;
 const tagBytes = 16;

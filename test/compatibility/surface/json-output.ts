@@ -243,6 +243,7 @@ async function recordAlerts(cli: JsonRecorder): Promise<void> {
 export async function recordBackups(cli: JsonRecorder, scratch: string): Promise<void> {
   const [key, target] = [join(scratch, 'backup.key'), join(scratch, 'backups')];
   await cli.spawn('backup keygen', [key]);
+  await cli.spawn('store keygen', [join(scratch, 'store.key')]);
   await cli.run('backup create', ['--to', target, '--key-file', key]);
   await cli.run(`account remove ${ann} --yes`);
   await cli.run(`mailbox restore ${ann}`, ['--from', target, '--key-file', key]);

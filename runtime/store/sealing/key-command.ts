@@ -1,0 +1,62 @@
+/** Runs `store.keyCommand`. Errors never repeat the command or its output, because both may contain secrets. */
+import { spawn } from 'node:child_process';
+import type { Clock } from '../../base/clock.ts';
+import type { Environment } from '../../config/schema.ts';
+import { storeKeyCommandFailed } from './errors.ts';
+import { keySourceBytesMax } from './store-key.ts';
+
+interface CommandOptions {
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+  readonly environment: Environment;
+}
+
+const errorCharactersMax = 300;
+
+/** Returns the standard output. @throws {OperationError} `storeKeyCommandFailed` */
+export function runKeyCommand(command: string, { timeoutMs, clock, environment }: CommandOptions): Promise<Buffer> {
+  const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
+  // It gets its own process group, so that a timeout ends all processes of a pipeline.
+  const child = spawn('/bin/sh', ['-c', command], {
+    env: environment,
+    stdio: ['ignore', 'pipe', 'pipe'],
+    detached: true,
+  });
+  let output = Buffer.alloc(0);
+  let errors = '';
+  const fail = (reason: string): void => {
+    const lastWords = errors.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim();
+    reject(storeKeyCommandFailed(lastWords === '' ? reason : `${reason} (${lastWords})`));
+  };
+  const abandon = (reason: string): void => {
+    fail(reason);
+    if (child.pid !== undefined) killGroup(child.pid);
+    // A process that has left the group may still hold the pipes.
+    child.stdout.destroy();
+    child.stderr.destroy();
+  };
+  const cancel = clock.after(timeoutMs, () => abandon(`it did not finish within ${timeoutMs} ms`));
+  child.stdout.on('data', (chunk: Buffer) => {
+    output = Buffer.concat([output, chunk]);
+    if (output.length > keySourceBytesMax) abandon('its output is too large to be a key');
+  });
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    errors = (errors + text).slice(-errorCharactersMax);
+  });
+  child.on('error', (error) => fail(error.message));
+  child.on('close', (status, signal) => {
+    if (status !== 0) fail(signal === null ? `it exited with status ${status}` : `it was ended by ${signal}`);
+    // The status of a pipeline is that of its last command, so an earlier failure shows only as empty output.
+    else if (output.length === 0) fail('it printed nothing');
+    else resolve(output);
+  });
+  return promise.finally(cancel);
+}
+
+function killGroup(pid: number): void {
+  try {
+    process.kill(-pid, 'SIGKILL');
+  } catch {
+    // The group has already ended.
+  }
+}
