@@ -10,6 +10,7 @@ import { auditLogs } from './audit-log/protocol.ts';
 import { deliveryDomains } from './delivery-domain/protocol.ts';
 import { localDomains } from './local-domain/protocol.ts';
 import { mailboxes } from './mailbox/protocol.ts';
+import { objectKeys } from './object-storage/protocol.ts';
 import { clusterOperators } from './operators/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 import { sharedDirectory } from './shared-directory/protocol.ts';
@@ -48,6 +49,8 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
       'revokeRights',
     ),
   ],
+  // Moving mail to object storage frees space.
+  [objectKeys.kind, only('add')],
   // Access must be revocable at any time.
   [clusterOperators.kind, only('update', 'remove', 'revokeTokens', 'removeRole')],
   // Its rows are few and small, and a full disk must not keep a session from being revoked or an operator from looking.

@@ -12,6 +12,7 @@ import { greylist } from './greylist/greylist.ts';
 import { localDomain } from './local-domain/local-domain.ts';
 import { loginFailuresKind } from './login-failures/login-failures.ts';
 import { mailbox } from './mailbox/mailbox.ts';
+import { objectKeysKind } from './object-storage/object-keys.ts';
 import { operatorsKind } from './operators/operators.ts';
 import { refusalLog } from './refusal-log/refusal-log.ts';
 import { reportArchive } from './report-archive/report-archive.ts';
@@ -37,6 +38,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     localDomain,
     loginFailuresKind,
     mailbox,
+    objectKeysKind,
     operatorsKind,
     refusalLog,
     reportArchive,

@@ -142,6 +142,19 @@ export function text(what: string, charactersMax: number): SettingKind {
   };
 }
 
+/** A value of at most 1,000 characters, stored as '' when there is none. */
+export function orNone(what: string, canonical: (text: string) => string | null): SettingKind {
+  return {
+    what: `${what}, or none`,
+    canonical(text) {
+      if (/^(?:none)?$/i.test(text)) return '';
+      return text.length > 1_000 || /\p{Cc}/u.test(text) ? null : canonical(text);
+    },
+  };
+}
+
+export const word = (what: string): SettingKind => orNone(what, (text) => (/^[!-~]+$/.test(text) ? text : null));
+
 export function secret(what: string, charactersMax: number): SettingKind {
   return { ...text(what, charactersMax), isSecret: true };
 }

@@ -18,6 +18,7 @@ import { bayesSettings } from './inspect/bayes/settings.ts';
 import { filterSettings } from './filter/settings.ts';
 import { inspectionSettings } from './inspect/settings.ts';
 import { mailboxSettings } from './mailbox/settings.ts';
+import { objectSettings } from './object-storage/settings.ts';
 import { oidcSettings } from './oidc/settings.ts';
 import { reportSettings } from './reports/settings.ts';
 import { forwardSettings } from './routing/settings.ts';
@@ -46,6 +47,7 @@ export const settingsTable: SettingTable = {
   ...reportSettings,
   ...replicationSettings,
   ...backupSettings,
+  ...objectSettings,
   ...acmeSettings,
   ...alertSettings,
   ...auditSettings,

@@ -39,6 +39,7 @@ import { sieveAdmin } from './sieve/sieve-admin.ts';
 import { statsAdmin } from './stats/stats-admin.ts';
 import { logShippingAdmin } from './status/log-shipping.ts';
 import { statusAdmin } from './status/status.ts';
+import { objectsAdmin } from './objects/objects-admin.ts';
 import { storeAdmin } from './store/store.ts';
 import { tokenAdmin } from './token/token.ts';
 import { logsAdmin } from './logs/logs.ts';
@@ -90,5 +91,6 @@ export const adminRows: readonly AdminRow[] = [
   ...backupAdmin,
   backupStatus,
   ...storeAdmin,
+  ...objectsAdmin,
   ...scheduleAdmin,
 ];

@@ -35,6 +35,7 @@ import { statsCli } from './stats/stats-cli.ts';
 import { logShippingCli } from './status/log-shipping.ts';
 import { statusCli } from './status/status.ts';
 import { storeKeygenCli } from './store/keygen.ts';
+import { objectsCli } from './objects/objects-cli.ts';
 import { storeCli } from './store/store.ts';
 import { tokenCli } from './token/token.ts';
 import { logsCli } from './logs/logs.ts';
@@ -79,6 +80,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...deadLettersCli,
   ...backupCli,
   ...storeCli,
+  ...objectsCli,
   storeKeygenCli,
 ];
 
@@ -110,5 +112,6 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ['log-shipping', 'Check the log destinations of a node: test'],
   ['dead-letters', 'Manage internal notices that failed permanently: list, retry, drop'],
   ['backup', 'Manage backups: create, keygen, list, verify, prune'],
+  ['objects', 'Manage the mail in object storage: status, verify, recall'],
   ['store', 'Maintain the store of a node: compact, keygen'],
 ]);

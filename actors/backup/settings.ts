@@ -3,21 +3,18 @@ import { isAbsolute } from 'node:path';
 import { dayMs } from '../../runtime/base/durations.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseEndpoint, parseTarget } from '../../runtime/objects/target.ts';
-import { choice, duration, permission, secret, type SettingKind, type SettingTable, size } from '../setting-kinds.ts';
+import {
+  choice,
+  duration,
+  orNone,
+  permission,
+  secret,
+  type SettingKind,
+  type SettingTable,
+  size,
+  word,
+} from '../setting-kinds.ts';
 import { formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
-
-/** A value of at most 1,000 characters, stored as '' when there is none. */
-function orNone(what: string, canonical: (text: string) => string | null): SettingKind {
-  return {
-    what: `${what}, or none`,
-    canonical(text) {
-      if (/^(?:none)?$/i.test(text)) return '';
-      return text.length > 1_000 || /\p{Cc}/u.test(text) ? null : canonical(text);
-    },
-  };
-}
-
-const word = (what: string): SettingKind => orNone(what, (text) => (/^[!-~]+$/.test(text) ? text : null));
 
 const target = orNone('an absolute directory path or s3://bucket/prefix', (text) => {
   try {

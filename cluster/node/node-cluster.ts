@@ -372,6 +372,11 @@ export class NodeCluster {
     });
   }
 
+  /** Null until the map is known and is of this node's generation. */
+  get currentMap(): ClusterMap | null {
+    return this.#map?.generation === this.#generation ? this.#map : null;
+  }
+
   /** After a promotion the map learns it last. */
   get #generation(): number {
     return Math.max(this.#map?.generation ?? 0, this.#identity.generation);

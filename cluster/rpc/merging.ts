@@ -36,6 +36,7 @@ export const gathered: ReadonlyMap<string, Gathered> = new Map<string, Gathered>
   ['events', { needsAll: 'ifNothing', merge: mergeEvents }],
   ['findEvents', { needsAll: 'ifNothing', merge: mergeSubjects }],
   ['deadLetters', { needsAll: true, merge: mergeDeadLetters }],
+  ['objectTotals', { needsAll: true, merge: sharded }],
 ]);
 const keyCharactersMax = 320;
 

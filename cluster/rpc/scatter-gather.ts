@@ -50,7 +50,7 @@ const topicCharactersMax = 64;
 const argumentBytesMax = 64 * 1024;
 
 /** Done by whoever serves the shard that the argument names. */
-const atLeader: ReadonlySet<string> = new Set(['retryDeadLetter', 'dropDeadLetter']);
+const atLeader: ReadonlySet<string> = new Set(['retryDeadLetter', 'dropDeadLetter', 'objectStep']);
 
 export class ScatterGather {
   readonly #o: ScatterGatherOptions;

@@ -8,6 +8,7 @@ import { edgeMetrics } from '../../actors/edge/metrics.ts';
 import { learningMetrics } from '../../actors/inspect/learning/metrics.ts';
 import { inspectionMetrics } from '../../actors/inspect/metrics.ts';
 import { scannerMetrics } from '../../actors/inspect/scanners/metrics.ts';
+import { objectMetrics } from '../../actors/object-storage/metrics.ts';
 import { reportMetrics } from '../../actors/reports/metrics.ts';
 import { clusterMetrics } from '../../cluster/node/metrics.ts';
 import { runtimeMetrics } from '../node/metrics.ts';
@@ -26,6 +27,7 @@ export const metrics = mergeMetrics([
   queueMetrics,
   reportMetrics,
   backupMetrics,
+  objectMetrics,
   acmeMetrics,
   shippingMetrics,
   clusterMetrics,

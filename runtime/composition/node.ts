@@ -47,7 +47,14 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
   let opened: NodeCluster | undefined;
   let unfollowSettings = (): void => undefined;
   let latestSettings: SettingsAnswers['all'] | null = null;
-  const services = composeServices({ config, version, isWitness, log, map: () => opened!.cluster.membership.map });
+  const services = composeServices({
+    config,
+    version,
+    isWitness,
+    log,
+    map: () => opened!.cluster.membership.map,
+    currentMap: () => opened!.currentMap,
+  });
   const node: Node = new Node({
     config,
     storeKey: given.storeKey,
@@ -82,7 +89,9 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
-    topics({ engine }) {
+    topics(core) {
+      services.attach(core);
+      const { engine } = core;
       const { router, hints } = opened!.cluster;
       const topics = mailTopics({ engine, router, hints, clock: systemClock });
       unfollowSettings = topics.get(settingsTopic)!((settings) => {
@@ -130,6 +139,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     afterStop() {
       unfollowSettings();
       void services.stop();
+      services.close();
     },
   };
 }

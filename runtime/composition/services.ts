@@ -1,16 +1,20 @@
-/** Connects the services that follow the cluster settings and lease their work to one node: scheduled backups and ACME. */
+/** Connects the services that follow the cluster settings in the background: scheduled backups, ACME and object storage. */
 import { resolve } from 'node:path';
 import { acmeOptionsOf } from '../../actors/admin/certificate/node-options.ts';
 import { BackupService } from '../../actors/backup/service.ts';
 import { AcmeService } from '../../actors/certificates/service.ts';
+import { ObjectService } from '../../actors/object-storage/service.ts';
 import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { acmeViewOf, backupViewOf } from '../../cluster/node/backup-view.ts';
-import type { Actors } from '../actor/actor.ts';
 import { systemClock } from '../base/clock.ts';
+import { systemRandom } from '../base/random.ts';
 import { backupPort } from '../node/backup-port.ts';
+import type { NodeProblem } from '../node/cluster-port.ts';
+import type { Core } from '../node/core.ts';
 import type { Logger } from '../observe/logger.ts';
 import type { Readings } from '../observe/metric-table.ts';
+import type { CoreApi } from '../threads/core-api.ts';
 import type { Config } from './config.ts';
 
 interface ServiceParts {
@@ -19,18 +23,25 @@ interface ServiceParts {
   readonly isWitness: boolean;
   readonly log: Logger;
   readonly map: () => ClusterMap | null;
+  /** Like `map`, but null until the map has learned of a quorum recovery. */
+  readonly currentMap: () => ClusterMap | null;
 }
 
 interface Services {
   readonly inspections: readonly [string, (argument: unknown) => unknown][];
-  start(actors: Actors): void;
+  /** Call this when the core is open. */
+  attach(core: Core): void;
+  start(core: CoreApi): void;
+  problems(): readonly NodeProblem[];
   settingsChanged(settings: SettingsAnswers['all']): void;
   readings(): Promise<Readings>;
   /** Never rejects. */
   stop(): Promise<unknown>;
+  /** Ends what the last sessions still needed after `stop`. */
+  close(): void;
 }
 
-export function composeServices({ config, version, isWitness, log, map }: ServiceParts): Services {
+export function composeServices({ config, version, isWitness, log, map, currentMap }: ServiceParts): Services {
   const shared = { isWitness, log, clock: systemClock };
   const backups = new BackupService({
     ...shared,
@@ -39,12 +50,20 @@ export function composeServices({ config, version, isWitness, log, map }: Servic
     cluster: () => backupViewOf(map()),
   });
   const acme = new AcmeService({ ...shared, ...acmeOptionsOf(config), version, cluster: () => acmeViewOf(map()) });
-  const all = [backups, acme];
+  const objects = new ObjectService({ ...shared, random: systemRandom, cluster: currentMap });
+  const all = [backups, acme, objects];
   return {
-    inspections: [backupPort.status.handledBy(() => backups.status()), ...acme.inspections],
-    start: (actors) => all.forEach((service) => service.start(actors)),
+    inspections: [backupPort.status.handledBy(() => backups.status()), ...acme.inspections, ...objects.inspections],
+    attach: (core) => objects.attach(core),
+    problems: () => objects.problems(),
+    close: () => objects.close(),
+    start: (core) => all.forEach((service) => service.start(core)),
     settingsChanged: (settings) => all.forEach((service) => service.settingsChanged(settings)),
-    readings: async () => ({ ...(await backups.readings()), ...(await acme.readings()) }),
+    readings: async () => ({
+      ...(await backups.readings()),
+      ...(await acme.readings()),
+      ...(await objects.readings()),
+    }),
     stop: () => Promise.all(all.map((service) => service.stop())),
   };
 }

@@ -32,6 +32,8 @@ export interface NodeFacts {
   readonly traffic: (edges: Edges) => Promise<object>;
   /** Not sent to other nodes, because those of an older release would count them as problems. */
   readonly warnings: readonly NodeProblem[];
+  /** Returns the problems of the subsystems. */
+  readonly problems?: (() => readonly NodeProblem[]) | undefined;
   /** Gauges beside those of the node itself. */
   readonly readings: (() => Promise<Readings>) | undefined;
 }
@@ -105,7 +107,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
   };
 }
 
-function problems({ core, edges, certificate }: NodeFacts): NodeProblem[] {
+function problems({ core, edges, certificate, problems: others }: NodeFacts): NodeProblem[] {
   const found: NodeProblem[] = [];
   const { guard } = core;
   const { low, full } = spaceProblems;
@@ -113,7 +115,7 @@ function problems({ core, edges, certificate }: NodeFacts): NodeProblem[] {
   if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
   const inMemory = inMemoryWarning(core.directory.path);
   if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
-  found.push(...(certificate()?.problems() ?? []));
+  found.push(...(certificate()?.problems() ?? []), ...(others?.() ?? []));
   // Without a crash, workers are down only before their start and after their stop.
   if (edges.down.length > 0 && edges.crashCount === 0) {
     const cure = 'check the log if this lasts longer than a minute';

@@ -12,6 +12,7 @@ import { kinds } from '../../actors/kinds.ts';
 import { localDomains } from '../../actors/local-domain/protocol.ts';
 import { loginFailures } from '../../actors/login-failures/protocol.ts';
 import { mailboxes } from '../../actors/mailbox/protocol.ts';
+import { objectKeys } from '../../actors/object-storage/protocol.ts';
 import { clusterOperators } from '../../actors/operators/protocol.ts';
 import { refusalLogs } from '../../actors/refusal-log/protocol.ts';
 import { reportArchives } from '../../actors/report-archive/protocol.ts';
@@ -37,6 +38,7 @@ void test('every kind that a protocol names is in the table, under that name', (
     sharedDirectory,
     mailboxes,
     clusterSettings,
+    objectKeys,
     clusterOperators,
     signIns,
     spamLessons,

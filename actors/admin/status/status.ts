@@ -20,6 +20,7 @@ import { domainOf } from '../../delivery-domain/lanes.ts';
 import { firingAlerts } from '../alerts/alerts-admin.ts';
 import { alertsLine } from '../alerts/alerts-cli.ts';
 import { ifUnknown } from '../directory.ts';
+import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/objects-admin.ts';
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { suggestionsOf } from './suggestions.ts';
@@ -111,7 +112,7 @@ export const nodeStatus = adminRow({
   summary: 'Show node health, problems and their fixes',
   args: z.strictObject({}),
   async run(context) {
-    const [status, cluster, queue, letters, backup, acme, shipping, suggestions] = await Promise.all([
+    const [status, cluster, queue, letters, backup, acme, shipping, objects, suggestions] = await Promise.all([
       context.core.inspect('status') as Promise<NodeStatus>,
       clusterSummary(context),
       ifKnown(queueNumbers(context)),
@@ -119,6 +120,7 @@ export const nodeStatus = adminRow({
       backupPort.status.call(context.core).catch(ifUnknown),
       certificatesPort.status.call(context.core).catch(ifUnknown),
       shippingApi.report.call(context.core).catch(ifUnknown),
+      objectsSummary(context),
       suggestionsOf(context),
     ]);
     const deadLetters = letters?.length ?? status.deadLetters;
@@ -150,6 +152,7 @@ export const nodeStatus = adminRow({
       backupLine: backup?.line ?? null,
       acme: acme?.summary ?? null,
       acmeLine: acme?.line ?? null,
+      objects,
       logShipping,
       nowMs: context.clock.nowMs(),
     };
@@ -165,6 +168,8 @@ export interface StatusScreen extends NodeStatus {
   readonly queue: QueueNumbers | null;
   /** Null while the node is starting, and absent in the first release. */
   readonly backupLine?: string | null;
+  /** Null while object storage is off, and absent in earlier releases. */
+  readonly objects?: ObjectsSummary | null;
   /** Null while ACME is off, and absent in the first release. */
   readonly acmeLine?: string | null;
   /** Absent in the first release. */
@@ -177,7 +182,7 @@ export interface StatusScreen extends NodeStatus {
 
 export function formatStatus(status: StatusScreen): string {
   const { problems, warnings = [], suggestions = [], backupLine = null, acmeLine = null } = status;
-  const { alerts = [] } = status;
+  const { alerts = [], objects = null } = status;
   const facts: [string, string][] = [
     ...(alerts.length === 0 ? [] : [['alerts', alertsLine(alerts)] as [string, string]]),
     [
@@ -196,6 +201,7 @@ export function formatStatus(status: StatusScreen): string {
         .map(([name, value]) => storeFact(name, value))
         .join(' · '),
     ],
+    ...(objects === null ? [] : [['objects', safeText(objectsLine(objects))] as [string, string]]),
     ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
     ...certificateFacts(status.certificate ?? null),
     ...(acmeLine === null ? [] : [['acme', acmeLine] as [string, string]]),

@@ -1,5 +1,5 @@
 /** Translates the failures of S3 requests into operating errors. */
-import type { OperationError } from '../../base/errors.ts';
+import { OperationError } from '../../base/errors.ts';
 import { targetFull } from '../codes.ts';
 import {
   accessDenied,
@@ -16,7 +16,9 @@ import type { Bucket } from './options.ts';
 import type { HttpResponse } from './transport.ts';
 import { textOf } from './xml.ts';
 
-const credentialCodes = /^(?:InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken(?:Id)?)$/;
+/** The last two are from Google Cloud Storage. */
+const credentialCodes =
+  /^(?:InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|TokenRefreshRequired|InvalidToken(?:Id)?|InvalidSecurity|AuthenticationRequired)$/;
 const regionCodes = /^(?:PermanentRedirect|InvalidRegion|IllegalLocationConstraintException)$/;
 const fullCodes = /Quota.*Exceeded|StorageFull/;
 /** The digest codes mean that the body was damaged in transit. */
@@ -55,6 +57,8 @@ export function responseError(bucket: Bucket, method: string, response: HttpResp
 }
 
 export function connectionError({ origin }: Bucket, error: unknown): OperationError {
+  // A transport that limits requests explains its own failures.
+  if (error instanceof OperationError) return error;
   const { code = '', message } = error as NodeJS.ErrnoException;
   if (/CERT|^UNABLE_TO_|^ERR_SSL_|^EPROTO$/.test(code)) return tlsFailed(origin, code);
   // The error for a host with several addresses has only a code.

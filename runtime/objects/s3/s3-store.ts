@@ -21,6 +21,8 @@ export interface S3Environment {
   readonly random: Random;
   readonly transport: Transport;
   readonly idleTimeoutMs: number;
+  /** The longest wait before each retry. Empty for a caller that retries by itself. */
+  readonly retryDelaysMs: readonly number[];
 }
 
 interface Call {
@@ -34,8 +36,8 @@ interface Call {
   readonly accepts: (response: HttpResponse) => boolean;
 }
 
-/** The longest wait before each retry. A server that has answered before gets about two minutes to come back. */
-const retryDelaysMs = [250, 500, 1_000, 2_000, 4_000, 8_000, 15_000, 30_000, 30_000, 30_000, 30_000];
+/** A server that has answered before gets about two minutes to come back. */
+const defaultDelaysMs = [250, 500, 1_000, 2_000, 4_000, 8_000, 15_000, 30_000, 30_000, 30_000, 30_000];
 /** An endpoint that has never answered is probably mistyped, and the operator is waiting. */
 const firstContactRetries = 3;
 
@@ -51,7 +53,7 @@ export function s3Store(
   environment: Partial<S3Environment> = {},
 ): ObjectStore {
   const defaults = { clock: systemClock, random: systemRandom, transport: httpTransport, idleTimeoutMs: 30_000 };
-  return new S3Store(bucketOf(target, options), { ...defaults, ...environment });
+  return new S3Store(bucketOf(target, options), { ...defaults, retryDelaysMs: defaultDelaysMs, ...environment });
 }
 
 class S3Store implements ObjectStore {
@@ -141,7 +143,7 @@ class S3Store implements ObjectStore {
   }
 
   async #call(call: Call): Promise<HttpResponse & { readonly wasRetried: boolean }> {
-    const { clock, random } = this.#environment;
+    const { clock, random, retryDelaysMs } = this.#environment;
     for (let retries = 0; ; retries++) {
       const result = await this.#attempt(call);
       if (!(result instanceof Error)) return { ...result, wasRetried: retries > 0 };

@@ -11,6 +11,10 @@ export interface HttpRequest {
   readonly body: Uint8Array;
   /** The exchange fails when no byte is sent or received for this long. A slow link is not a failure. */
   readonly idleTimeoutMs: number;
+  /** Ends the exchange, which then fails with the reason of the signal. */
+  readonly signal?: AbortSignal;
+  /** A longer response is a failure. Default: no limit. */
+  readonly responseBytesMax?: number;
 }
 
 export interface HttpResponse {
@@ -22,12 +26,18 @@ export interface HttpResponse {
 /** Rejects if no complete response arrives. */
 export type Transport = (request: HttpRequest) => Promise<HttpResponse>;
 
-export const httpTransport: Transport = ({ method, origin, path, headers, body, idleTimeoutMs }) =>
+export const httpTransport: Transport = (exchange) =>
   new Promise((resolve, reject) => {
+    const { method, origin, path, headers, body, idleTimeoutMs, signal, responseBytesMax = Infinity } = exchange;
     const send = origin.startsWith('https:') ? httpsRequest : httpRequest;
     const request = send(origin, { method, path, headers, timeout: idleTimeoutMs }, (response) => {
       const chunks: Buffer[] = [];
-      response.on('data', (chunk: Buffer) => chunks.push(chunk));
+      let sizeBytes = 0;
+      response.on('data', (chunk: Buffer) => {
+        sizeBytes += chunk.length;
+        if (sizeBytes > responseBytesMax) fail(new Error(`the response is longer than ${responseBytesMax} bytes`));
+        else chunks.push(chunk);
+      });
       response.on('error', reject);
       response.on('end', () => {
         resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
@@ -35,10 +45,12 @@ export const httpTransport: Transport = ({ method, origin, path, headers, body, 
         if (!request.writableFinished) request.destroy();
       });
     });
-    request.on('timeout', () => {
-      reject(new Error(`no response for ${idleTimeoutMs / 1_000} seconds`));
+    const fail = (error: Error): void => {
+      reject(error);
       request.destroy();
-    });
+    };
+    request.on('timeout', () => fail(new Error(`no response for ${idleTimeoutMs / 1_000} seconds`)));
+    signal?.addEventListener('abort', () => fail(signal.reason as Error));
     request.on('error', reject);
     request.end(body);
   });

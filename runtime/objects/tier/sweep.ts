@@ -1,0 +1,55 @@
+/**
+ * Deletes objects: those that a shard has retired, and orphans, such as an upload that reached the store after it had expired.
+ *
+ * Both touch only names that this cluster made in its current generation. Another cluster may need the objects of an earlier one.
+ */
+import { pageMax } from '../../tiering/protocol.ts';
+import { isNameIn, keyIdOf, shardFolder } from './names.ts';
+import type { ObjectKey } from './objects.ts';
+import { inParallel, type Policy, type TierParts } from './parts.ts';
+
+const deletionsAtOnce = 4;
+
+const isOwnKey = (key: ObjectKey, policy: Policy): boolean => key.generation === policy.generation;
+
+/** The shard forgets all the names, also those whose objects must stay. */
+export async function deleteRetired(
+  parts: TierParts,
+  policy: Policy,
+  shard: number,
+  names: readonly string[],
+): Promise<void> {
+  if (names.length === 0) return;
+  await inParallel(names, deletionsAtOnce, async (name) => {
+    if (!name.startsWith(`${policy.clusterId}/${policy.generation}-`)) return;
+    const key = await parts.keys.byId(keyIdOf(name));
+    if (isOwnKey(key, policy)) await parts.objects.delete(key, name);
+  });
+  await parts.calls.deleted(shard, names);
+}
+
+/** Returns the number of orphans that were deleted. */
+export async function sweepOrphans(
+  parts: TierParts,
+  policy: Policy,
+  keys: readonly ObjectKey[],
+  shard: number,
+): Promise<number> {
+  const { objects, calls, clock } = parts;
+  let deleted = 0;
+  for (const key of keys.filter((each) => isOwnKey(each, policy))) {
+    const folder = shardFolder(policy.clusterId, key, shard);
+    // The listing comes first: an upload that it contains was registered before the shard is asked.
+    const listed = await objects.list(key.url, folder);
+    const old = listed.filter(
+      ({ name, modifiedMs }) => isNameIn(folder, name) && modifiedMs + policy.graceMs < clock.nowMs(),
+    );
+    for (let at = 0; at < old.length; at += pageMax) {
+      const names = old.slice(at, at + pageMax).map(({ name }) => name);
+      const orphans = await calls.unknownNames(shard, names);
+      await inParallel(orphans, deletionsAtOnce, (name) => objects.delete(key, name));
+      deleted += orphans.length;
+    }
+  }
+  return deleted;
+}
