@@ -32,7 +32,7 @@ import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
 import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
-import { folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
+import { bodyOutline, folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
@@ -90,6 +90,7 @@ const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
   messages,
   message,
   messagesIn,
+  bodyOutline,
   changes,
   feed,
   vanished,

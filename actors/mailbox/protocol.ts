@@ -279,6 +279,8 @@ export type MailboxQuery =
       readonly ranges: readonly UidRange[];
       readonly limit?: number;
     }
+  /** The outline of a body in object storage (`../mail/mime/outline.ts`). Null for any other body. */
+  | { readonly kind: 'bodyOutline'; readonly hash: string }
   | { readonly kind: 'changes'; readonly since: ModSeq; readonly limit: number }
   | {
       readonly kind: 'feed';
@@ -353,6 +355,7 @@ export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswer
   folders: readonly Folder[];
   messages: readonly Message[];
   message: Message | null;
+  bodyOutline: Uint8Array | null;
   messagesIn: { readonly messages: readonly Message[]; readonly isMore: boolean };
   /** `isComplete` false: removals between `since` and now may be forgotten (30 days), so read the folders anew. */
   changes: { readonly changes: readonly Change[]; readonly next: ModSeq | null; readonly isComplete: boolean };

@@ -99,6 +99,11 @@ export function messagesIn(
   return { messages: found, isMore: false };
 }
 
+export function bodyOutline(view: View, { hash }: Query<'bodyOutline'>): Uint8Array | null {
+  // The hash becomes part of a key.
+  return /^[\w-]{43}$/.test(hash) ? (view.bodyOutline?.(hash) ?? null) : null;
+}
+
 function single(view: View, folderId: FolderId, uid: Uid): readonly ActorRow<MessageRow>[] {
   const key = messageKey(folderId, uid);
   const value = view.get<MessageRow>(key);

@@ -104,6 +104,8 @@ export interface View {
   readonly principal: Principal;
   get<T>(key: readonly KeyPart[]): T | undefined;
   range<T>(query: RangeQuery): ActorRow<T>[];
+  /** Returns the outline that the shard keeps of a body in object storage, or null if it has none. Only queries have it. */
+  bodyOutline?(hash: string): Uint8Array | null;
 }
 
 /** A command's view and operations. Reads include the writes of earlier turns, whether committed or not. */

@@ -1,6 +1,7 @@
 /** Reading an actor's rows: decoding, checksums and upgrades in one place. */
 import { invariant } from '../base/invariant.ts';
 import { decodeRow, CorruptRowError } from '../codec/row.ts';
+import { type Location, locationKey } from '../store/body-locations.ts';
 import { after, below, joinKey, type KeyPart, keyParts, type RowKey } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { ActorKind, ActorRow, Principal, RangeQuery, View } from './actor.ts';
@@ -11,15 +12,18 @@ const prefixParts = 4;
 
 export const ownParts = (key: RowKey): KeyPart[] => keyParts(key).slice(prefixParts);
 
-/** @throws {OperationError} `rowDamaged` */
-export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array): unknown {
-  let row;
+function decodeOwnRow(bytes: Uint8Array): ReturnType<typeof decodeRow> {
   try {
-    row = decodeRow(bytes);
+    return decodeRow(bytes);
   } catch (error) {
     if (error instanceof CorruptRowError) throw rowDamaged(error);
     throw error;
   }
+}
+
+/** @throws {OperationError} `rowDamaged` */
+export function decodeActorRow(kind: ActorKind, key: RowKey, bytes: Uint8Array): unknown {
+  const row = decodeOwnRow(bytes);
   if (row.version === kind.rowVersion) return row.value;
   invariant(row.version < kind.rowVersion, `a row of ${kind.kind} has a version that this release supports`);
   invariant(kind.upgradeRow, `${kind.kind} can upgrade rows of older versions`);
@@ -94,6 +98,12 @@ export class CommittedView implements View {
       key: keyParts(key.slice(ownFrom) as RowKey),
       value: decodeActorRow(this.#kind, key, value) as T,
     }));
+  }
+
+  bodyOutline(hash: string): Uint8Array | null {
+    this.#spend(1);
+    const row = this.#store.get(locationKey(keyParts(this.#prefix)[1] as number, hash));
+    return row === undefined ? null : ((decodeOwnRow(row).value as Location).outline ?? null);
   }
 
   #spend(rows: number): void {

@@ -120,7 +120,10 @@ class MessageWriter {
 
   async prepare(number: number, message: MessageFacts): Promise<readonly Piece[]> {
     const { structures } = this.#dialogue.edge;
-    const packed = this.#needsStructure ? (structures.known(message) ?? (await structures.read(message))) : null;
+    const { folder } = this.#selection;
+    const packed = this.#needsStructure
+      ? (structures.known(message) ?? (await structures.read(message, folder)))
+      : null;
     const pieces = await Promise.all(
       this.#items.map(async (item): Promise<readonly Piece[]> => {
         if (item.kind === 'preview') return [`PREVIEW ${await this.#preview(message, packed)}`];

@@ -3,7 +3,7 @@ import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { isUsable, packStructure, type PackedStructure } from '../../mail/mime/packed.ts';
 import { structureOf } from '../../mail/mime/read-structure.ts';
-import type { MessageFacts } from './mirror/selected-folder.ts';
+import type { MessageFacts, SelectedFolder } from './mirror/selected-folder.ts';
 
 /** One is about 1 KB. */
 const keptMax = 10_000;
@@ -23,11 +23,18 @@ export class StructureCache {
     return this.#kept.get(body.hash) ?? null;
   }
 
-  /** @throws {OperationError} `bodyMissing`, `bodyDamaged` */
-  async read({ body }: MessageFacts): Promise<PackedStructure> {
-    const raw = body.sizeBytes === 0 ? new Uint8Array(0) : await this.#core.readBody(body.hash);
-    const packed = packStructure(structureOf(raw));
-    this.#kept.set(body.hash, packed);
+  /**
+   * Takes the structure of a body in object storage from its outline, and computes that of any other.
+   * @throws {OperationError} `bodyMissing`, `bodyDamaged`, or a transient error
+   */
+  async read(message: MessageFacts, folder: Pick<SelectedFolder, 'outlineOf'>): Promise<PackedStructure> {
+    const outline = await folder.outlineOf(message);
+    const packed = outline !== null && isUsable(outline.structure) ? outline.structure : await this.#compute(message);
+    this.#kept.set(message.body.hash, packed);
     return packed;
+  }
+
+  async #compute({ body }: MessageFacts): Promise<PackedStructure> {
+    return packStructure(structureOf(body.sizeBytes === 0 ? new Uint8Array(0) : await this.#core.readBody(body.hash)));
   }
 }

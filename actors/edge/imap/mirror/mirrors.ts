@@ -8,6 +8,7 @@ import type { Principal } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { decodeOutline, type Outline } from '../../../mail/mime/outline.ts';
 import { type FolderId, mailboxes, type ModSeq, updatesTopicOf, type Uid } from '../../../mailbox/protocol.ts';
 import { MailboxMirror } from './mailbox-mirror.ts';
 import { MessageCache } from './message-cache.ts';
@@ -73,6 +74,7 @@ export class Mirrors {
       known: (folderId) => this.#memory.of(mirror.mailboxId, folderId),
       follow: (changed) => updates.follow(changed),
       read: (folderId, uids) => pagesOf(core, mirror.mailboxId, folderId, uids),
+      outline: (hash) => outlineOf(core, mirror.mailboxId, hash),
       vanished: async (folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null> =>
         await core.query(mailbox, { kind: 'vanished', folderId, since }, { principal }),
     };
@@ -146,6 +148,17 @@ class UpdateWatcher {
           if (this.#isAsked && this.#followers > 0) this.#look();
         });
       });
+  }
+}
+
+async function outlineOf(core: Pick<CoreApi, 'query'>, mailboxId: string, hash: string): Promise<Outline | null> {
+  try {
+    const bytes = await core.query(mailboxes.ref(mailboxId), { kind: 'bodyOutline', hash }, { principal });
+    return bytes === null ? null : decodeOutline(bytes);
+  } catch (error) {
+    // While a leader of an earlier release runs, no body is in object storage.
+    if (error instanceof OperationError && error.code === 'unknownCommand') return null;
+    throw error;
   }
 }
 

@@ -8,6 +8,7 @@
  * sent.
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
+import type { Outline } from '../../../mail/mime/outline.ts';
 import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../mailbox/protocol.ts';
 import { hasNumber, mergeRanges, type Range, resolveSequenceSet } from '../syntax/sequence-set.ts';
 import type { MailboxMirror, MirroredFolder } from './mailbox-mirror.ts';
@@ -37,6 +38,7 @@ export interface FolderSource {
   readonly mirror: MailboxMirror;
   read(folderId: FolderId, uids: readonly NumberRange[]): AsyncIterable<readonly MessageFacts[]>;
   known(folderId: FolderId): KnownMessages;
+  outline(hash: string): Promise<Outline | null>;
   vanished(folderId: FolderId, since: ModSeq): Promise<readonly Uid[] | null>;
   /** Calls `changed` after whatever the mirror learns, and has it learn soon what happens elsewhere. */
   follow(changed: () => void): () => void;
@@ -212,6 +214,11 @@ export class SelectedFolder {
       known.keep(page);
       yield page;
     }
+  }
+
+  /** Returns the outline of a message whose body is in object storage, and null for any other. */
+  outlineOf({ body }: MessageFacts): Promise<Outline | null> {
+    return this.#source.outline(body.hash);
   }
 
   /** Asks the mailbox what has happened up to now. Shows nothing by itself: `refresh` does. */

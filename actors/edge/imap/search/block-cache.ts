@@ -106,9 +106,9 @@ export class BlockCache<Kept extends Block> {
   }
 
   async #read(context: FolderContext, message: MessageFacts): Promise<readonly [MessageFacts, EnvelopeFields]> {
-    const { structures } = context;
+    const { structures, folder } = context;
     const packed =
-      structures.known(message) ?? (await unlessDamaged(() => structures.read(message), message.structure));
+      structures.known(message) ?? (await unlessDamaged(() => structures.read(message, folder), message.structure));
     const envelope = (packed === null ? null : unpackEnvelope(packed)) ?? structureOf(new Uint8Array(0)).envelope;
     return [(await this.#complete(context, message)) ?? message, envelope];
   }

@@ -68,8 +68,8 @@ export class OrderCache {
   }
 }
 
-/** Rows written by earlier releases have no references: they are read from the message's header. */
-function withReferences({ core }: FolderContext, message: MessageFacts): Promise<MessageFacts> | null {
+/** Rows written by earlier releases have no references: they come from the outline of the body, or from its header. */
+function withReferences({ core, folder }: FolderContext, message: MessageFacts): Promise<MessageFacts> | null {
   if (message.header.referenceKeys !== undefined || message.body.sizeBytes === 0) return null;
   const read = async (bytesMax: number): Promise<MessageFacts> => {
     const length = Math.min(message.body.sizeBytes, bytesMax);
@@ -77,7 +77,11 @@ function withReferences({ core }: FolderContext, message: MessageFacts): Promise
     const isComplete = hasHeaderEnd || length < bytesMax || bytesMax === headerBytesMax;
     return isComplete ? { ...message, header: facts } : await read(headerBytesMax);
   };
-  return unlessDamaged(() => read(usualHeaderBytes), message);
+  return unlessDamaged(async () => {
+    const referenceKeys = (await folder.outlineOf(message))?.referenceKeys;
+    if (referenceKeys === undefined) return await read(usualHeaderBytes);
+    return { ...message, header: { ...message.header, referenceKeys } };
+  }, message);
 }
 
 const usualHeaderBytes = 16 * 1024;

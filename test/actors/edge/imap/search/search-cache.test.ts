@@ -39,6 +39,7 @@ const folder = {
   numbersIn: (ranges: readonly NumberRange[]) =>
     ranges.map(([from, to]) => [Math.max(1, from), Math.min(to, messages)]),
   read: pages,
+  outlineOf: () => Promise.resolve(null),
 } as unknown as SelectedFolder;
 
 void test('a search for a text in a large folder remembers a bounded part, which the next one finds', async () => {
