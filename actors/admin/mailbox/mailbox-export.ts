@@ -1,5 +1,5 @@
 /** `ringpost mailbox export`: writes a mailbox to files in a standard format. */
-import { refused } from '../../../runtime/base/errors.ts';
+import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
@@ -13,6 +13,8 @@ import { formatOption } from './mailbox-import.ts';
 import { type ExportHead, mailboxExport } from './mailbox-transfer.ts';
 
 const pageMessages = 200;
+/** While the object store is down, each further message would wait for its own timeout. */
+const outageFailuresMax = 10;
 
 export const mailboxExportCli: readonly CliRow[] = [
   {
@@ -48,20 +50,10 @@ export const mailboxExportCli: readonly CliRow[] = [
       const target = await openTarget(path, format);
       const progress = startProgress(cli.io, cli.clock, 'messages', input.flag('progress'));
       const total = folders.reduce((sum, folder) => sum + folder.messages, 0);
-      let written = 0;
-      const unread: string[] = [];
-      for (const folder of folders) {
-        await target.begin(folder.name);
-        for await (const { head, bytes } of folderMail(cli, address, folder.name, input.flag('as-received'))) {
-          const { uid, uidValidity, flags, dateMs, reversePath: sender, error } = head;
-          if (error !== null) {
-            unread.push(`${folder.name} ${uid}: ${error.text} [${error.code}]`);
-            continue;
-          }
-          await target.add({ folder: folder.name, uid, uidValidity, flags, dateMs, sender, bytes });
-          progress.report(++written, Math.min(1, written / total));
-        }
-      }
+      const messages = { cli, address, folders, asReceived: input.flag('as-received') };
+      const { written, unread, isTemporary } = await writeMessages(messages, target, (count) =>
+        progress.report(count, Math.min(1, count / total)),
+      );
       await target.end();
       progress.end();
       for (const line of unread) cli.note(line);
@@ -69,15 +61,56 @@ export const mailboxExportCli: readonly CliRow[] = [
         { written, unreadable: unread.length, path },
         () => `${formatPlural(written, 'message')} written to ${path}.`,
       );
-      if (unread.length > 0) {
-        throw refused('partlyExported', {
-          problem: `${formatPlural(unread.length, 'message')} could not be read.`,
-          fix: 'check "ringpost status" and the log of the node.',
-        });
-      }
+      if (unread.length > 0)
+        throw isTemporary ? exportIncomplete(Math.max(unread.length, total - written)) : partlyExported(unread.length);
     },
   },
 ];
+
+interface Messages {
+  readonly cli: Cli;
+  readonly address: string;
+  readonly folders: readonly Folder[];
+  readonly asReceived: boolean;
+}
+
+/** Returns a line for each message that could not be read, and whether all those failures were temporary. */
+async function writeMessages(
+  { cli, address, folders, asReceived }: Messages,
+  target: Awaited<ReturnType<typeof openTarget>>,
+  onWritten: (count: number) => void,
+) {
+  const result = { written: 0, unread: [] as string[], isTemporary: true };
+  let outageFailures = 0;
+  for (const folder of folders) {
+    await target.begin(folder.name);
+    for await (const { head, bytes } of folderMail(cli, address, folder.name, asReceived)) {
+      const { uid, uidValidity, flags, dateMs, reversePath: sender, error } = head;
+      if (error === null) {
+        await target.add({ folder: folder.name, uid, uidValidity, flags, dateMs, sender, bytes });
+        onWritten(++result.written);
+        continue;
+      }
+      result.unread.push(`${folder.name} ${uid}: ${error.text} [${error.code}]`);
+      result.isTemporary &&= error.transient;
+      if (error.code.startsWith('objectStore') && ++outageFailures >= outageFailuresMax)
+        return { ...result, isTemporary: true };
+    }
+  }
+  return result;
+}
+
+const partlyExported = (count: number): OperationError =>
+  refused('partlyExported', {
+    problem: `${formatPlural(count, 'message')} could not be read.`,
+    fix: 'check "ringpost status" and the log of the node.',
+  });
+
+const exportIncomplete = (count: number): OperationError =>
+  tryLater('exportIncomplete', {
+    problem: `The export lacks ${formatPlural(count, 'message')} that cannot be read at the moment.`,
+    fix: 'check "ringpost status", then export again to a new path.',
+  });
 
 /** One that is named, though empty; else all that hold mail, INBOX at least. */
 function chosenFolders(folders: readonly Folder[], name: string | null): readonly Folder[] {

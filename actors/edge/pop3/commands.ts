@@ -62,6 +62,9 @@ const rsetCommand = inDrop((dialogue, drop) => {
 const deleCommand = inDrop((dialogue, drop, argument) => {
   const number = numberOf(drop, argument);
   if (number === null) return dialogue.refuse(noSuchMail);
+  if (drop.hasFailedToRead(number)) {
+    return dialogue.refuse(`Message ${number} was not deleted, because it could not be retrieved`, 'SYS/TEMP');
+  }
   drop.delete(number);
   dialogue.ok();
 });
@@ -127,10 +130,15 @@ const numberOf = (drop: Maildrop, text: string): number | null =>
 
 async function sendMail(dialogue: Dialogue, drop: Maildrop, text: string, lines: MessageLines): Promise<void> {
   const number = numberOf(drop, text);
-  const message = number === null ? null : await drop.message(number);
+  if (number === null) return dialogue.refuse(noSuchMail);
+  await drop.reading(number, () => sendNumber(dialogue, drop, number, lines));
+}
+
+async function sendNumber(dialogue: Dialogue, drop: Maildrop, number: number, lines: MessageLines): Promise<void> {
+  const message = await drop.message(number);
   if (message === null) return dialogue.refuse(noSuchMail);
   const pieces = messageBytes(dialogue.edge, message, false);
-  // Before anything is said: what cannot be read is refused, and no answer that ends short.
+  // Read before the reply starts, so that an unreadable message gets an error instead of a closed connection.
   let piece = await pieces.next();
   dialogue.ok(`${message.sizeBytes} octets`);
   while (!piece.done && !lines.isDone) {

@@ -6,6 +6,7 @@
  * session has removed gets an error.
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { mailboxes, type Message } from '../../mailbox/protocol.ts';
 import type { InboxList, KnownLists } from './known-lists.ts';
@@ -22,6 +23,8 @@ export class Maildrop {
   readonly #uidValidity: number;
   readonly #list: InboxList;
   readonly #deleted = new Set<number>();
+  /** Messages whose last RETR or TOP failed temporarily. */
+  readonly #unavailable = new Set<number>();
 
   private constructor(
     core: CoreApi,
@@ -80,6 +83,22 @@ export class Maildrop {
   async message(number: number): Promise<Message | null> {
     const query = { kind: 'message', folderId: this.#folderId, uid: this.#uidOf(number) } as const;
     return await this.#core.query(mailboxes.ref(this.#mailboxId), query, this.#options);
+  }
+
+  /** Runs RETR or TOP of a message, and remembers a temporary failure. */
+  async reading(number: number, send: () => Promise<void>): Promise<void> {
+    try {
+      await send();
+      this.#unavailable.delete(number);
+    } catch (error) {
+      if (error instanceof OperationError && error.transient) this.#unavailable.add(number);
+      throw error;
+    }
+  }
+
+  /** A client that pipelines RETR, DELE and QUIT (RFC 2449 §6.6) would otherwise delete a message that it never received. */
+  hasFailedToRead(number: number): boolean {
+    return this.#unavailable.has(number);
   }
 
   delete(number: number): void {

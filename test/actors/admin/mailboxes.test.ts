@@ -6,7 +6,7 @@ import { decodeFrames } from '../../../actors/admin/mailbox/message-frames.ts';
 import { type ExportHead, mailboxExport } from '../../../actors/admin/mailbox/mailbox-transfer.ts';
 import { mailboxOf } from '../../../actors/admin/directory.ts';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { refused } from '../../../runtime/base/errors.ts';
+import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
@@ -240,6 +240,19 @@ void describe('mailbox list, show, import, export', () => {
       ['bodyDamaged', 0],
       [undefined, mail('whole').length],
     ]);
+  });
+
+  void test('export fails temporarily while the object store is down, and does not try every message', async (t) => {
+    const address = 'tiered@x.example';
+    await world.json(['account', 'add', address]);
+    for (let n = 0; n < 15; n++) await deliver(address, Buffer.from(mail(`tiered ${n}`)), '');
+    t.mock.method(world.context.core, 'readBody', () => Promise.reject(tryLater('objectStoreDown', 'It is down.')));
+    const path = join(world.directory, 'tiered-eml');
+    const said = await world.cli(['mailbox', 'export', address, path, '--format', 'eml']);
+    assert.equal(said.err.match(/\[objectStoreDown\]/g)?.length, 10);
+    assert.match(said.err, /lacks 15 messages.*\[exportIncomplete\]/s);
+    assert.match(said.text, /^0 messages written/);
+    assert.notEqual(said.status, 0);
   });
 
   void test('one mbox file refuses several folders, and takes one', async () => {

@@ -1,7 +1,7 @@
 /** POP3 as a program speaks it, on the real mailbox. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { refused } from '../../../../runtime/base/errors.ts';
+import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { LoopClock } from '../../../support/fake-clock.ts';
 import { ann, Pop3World } from './pop3-world.ts';
 
@@ -83,6 +83,26 @@ void test('a mail that cannot be read to its end cuts the connection: no answer 
     assert.match(said[0] ?? '', /^\+OK 28\d+ octets/);
     assert.deepEqual([...new Set(said.slice(-20_000))], ['x'.repeat(70)]);
   }
+});
+
+void test('a pipelined DELE does not delete a message whose RETR failed temporarily', async (t) => {
+  const own = await Pop3World.start();
+  t.after(() => own.stop());
+  await own.put('Subject: tiered\r\n\r\ntext\r\n');
+  const down = t.mock.method(own.admin.context.core, 'readBody', () =>
+    Promise.reject(tryLater('objectStoreDown', 'the object store is down')),
+  );
+  const hasty = await own.client();
+  hasty.say('RETR 1\r\nDELE 1\r\nQUIT\r\n');
+  assert.match(await hasty.line(), /^-ERR \[SYS\/TEMP\] /);
+  assert.match(await hasty.line(), /^-ERR \[SYS\/TEMP\] Message 1 was not deleted/);
+  assert.equal(await hasty.line(), '+OK Bye');
+
+  const patient = await own.client();
+  assert.match(await patient.ask('RETR 1'), /^-ERR \[SYS\/TEMP\] /);
+  down.mock.restore();
+  assert.match(await patient.list('RETR 1'), /text\r\n$/);
+  assert.equal(await patient.ask('DELE 1'), '+OK');
 });
 
 void test('what is marked goes at QUIT, and at nothing else', async () => {
