@@ -15,8 +15,13 @@ const readAheadMax = 16;
 const firstPiece = { offset: 0, length: bodyReadBytesMax };
 /** No body is longer than this. */
 const remainder = { offset: bodyReadBytesMax, length: 2 ** 30 };
+/**
+ * The backup lists such a body as omitted. The object errors are transient for readers, because an operator can put the object
+ * back, but they are definite answers of the store, and one lost object must not prevent all further backups.
+ */
+const lostCodes: ReadonlySet<string> = new Set(['bodyMissing', 'bodyDamaged', 'objectMissing', 'objectCorrupt']);
 
-/** @throws {OperationError} a transient error if a node that may have a body is unreachable */
+/** @throws {OperationError} a transient error if a node that may have a body, or the object store, is unreachable */
 export async function* readBodies(core: BodyReader, hashes: readonly string[]): AsyncIterable<SourceBody> {
   const ahead: Promise<Uint8Array | null>[] = [];
   let started = 0;
@@ -43,6 +48,6 @@ async function readPiece(core: BodyReader, hash: string, range: typeof firstPiec
 }
 
 function nullIfLost(error: unknown): null {
-  if (error instanceof OperationError && (error.code === 'bodyMissing' || error.code === 'bodyDamaged')) return null;
+  if (error instanceof OperationError && lostCodes.has(error.code)) return null;
   throw error;
 }

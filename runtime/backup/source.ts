@@ -31,7 +31,7 @@ export interface RowPage {
 
 export interface SourceBody {
   readonly hash: string;
-  /** Null if no node has an intact copy. */
+  /** Null if neither a node nor the object store has an intact copy. */
   readonly bytes: Uint8Array | null;
 }
 

@@ -49,6 +49,16 @@ void test('a body counts as lost only if no node has it, not while a node is unr
   await assert.rejects(Array.fromAsync(source.readBodies(['elsewhere', 'elsewhere'])), { transient: true });
 });
 
+void test('a lost or corrupt object is reported as lost, and an unavailable object store stops the read', async () => {
+  const source = sourceOver({ readBody: (code) => Promise.reject(tryLater(code, 'from the object store')) });
+  const read = await Array.fromAsync(source.readBodies(['objectMissing', 'objectCorrupt']));
+  assert.deepEqual(
+    read.map(({ bytes }) => bytes),
+    [null, null],
+  );
+  await assert.rejects(Array.fromAsync(source.readBodies(['objectStoreDown'])), { code: 'objectStoreDown' });
+});
+
 void test('no shard is touched while a node is too old for backups', async () => {
   const clock = new FakeClock();
   const source = sourceOver({ inspect: () => Promise.reject(tryLater('featureOff', 'upgrade n2')) }, clock);
