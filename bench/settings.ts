@@ -60,7 +60,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes
   --domains 10              smtp-out, queue-scale: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
-  --gigabytes 0.5           backup: size of the stored mail
+  --gigabytes 0.5           backup, object-storage: size of the stored mail
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
   --signed                  smtp-out: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers

@@ -33,6 +33,10 @@ export interface DrillOptions {
   readonly kinds: readonly FaultKind[];
   /** mbsync keeps an account and a Maildir the same meanwhile (`mail-program/`). */
   readonly mailProgram: boolean;
+  /** Every node encrypts its store. */
+  readonly encrypt: boolean;
+  /** Large mail moves to a MinIO server that is killed and restarted (`objects/`). */
+  readonly objects: boolean;
   /** No mail is sent out. */
   readonly inOnly: boolean;
   /** Data, logs and the timeline stay where they are. */
@@ -64,6 +68,9 @@ kill -9, SIGSTOP, restart, partition, one-way partition, network delay or slow d
   --faults LIST    inject only these faults, for example kill,partition
   --in-only        send no outbound mail
   --mail-program   also synchronize an account with mbsync, and check that no UID is reused and no message vanishes or returns
+  --encrypt        turn on encryption at rest on every node
+  --objects        move large mail to a temporary MinIO server that is killed and restarted; meanwhile append, read and delete
+                   such mail over IMAP, and read all of it back at the end; needs minio on the PATH, or its path in MINIO
   --keep           keep the data, the logs and a timeline of the faults
 
 ${conditionsUsage}
@@ -96,6 +103,8 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
       faults: text,
       'in-only': { type: 'boolean' },
       'mail-program': { type: 'boolean' },
+      encrypt: { type: 'boolean' },
+      objects: { type: 'boolean' },
       keep: { type: 'boolean' },
       ...conditionFlags,
     },
@@ -108,6 +117,9 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
   const membership = values.membership === true;
   if (membership && nodes > 1) throw new TypeError('--membership cannot be combined with --nodes.');
   if (nodes === 2) throw new TypeError('--nodes must be 1, or 3 or more: two nodes cannot tolerate a fault.');
+  const storage = (['encrypt', 'objects'] as const).find((name) => name in values);
+  if (storage !== undefined && (nodes === 1 || conditions !== null))
+    throw new TypeError(`--${storage} requires --nodes 3 or more, without --round-trip, --loss or --busy-loops.`);
   return {
     kills: wholeNumber('kills', values.kills, 10, 0),
     outbound: values.outbound === true,
@@ -124,6 +136,8 @@ export function parseOptions(words: readonly string[], drawnSeed: number): Drill
     minutes: minutesOf(values.minutes),
     kinds: kindsOf(values.faults),
     mailProgram: mailProgramOf(values['mail-program'], nodes),
+    encrypt: values.encrypt === true,
+    objects: values.objects === true,
     inOnly: values['in-only'] === true,
     keep: values.keep === true,
     conditions,

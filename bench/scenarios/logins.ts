@@ -7,7 +7,7 @@
 import { expectReply } from '../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
-import { ImapClient } from '../load/imap/client.ts';
+import { ImapClient } from '../../drill/harness/imap-client.ts';
 import { benchAddress, benchPassword } from '../load/recipients.ts';
 import { median } from '../measure/medians.ts';
 import type { RunningServer } from '../peers/server.ts';

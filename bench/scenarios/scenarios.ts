@@ -12,6 +12,7 @@ import { imapLarge } from './imap-large.ts';
 import { logins } from './logins.ts';
 import { logShipping } from './log-shipping.ts';
 import { mailboxScale } from './mailbox-scale.ts';
+import { objectStorage } from './object-storage.ts';
 import { queueScale } from './queue-scale.ts';
 import { rebalance } from './rebalance.ts';
 import { restart } from './restart.ts';
@@ -41,4 +42,5 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cluster-idle', clusterIdle],
   ['rebalance', rebalance],
   ['backup', backup],
+  ['object-storage', objectStorage],
 ]);

@@ -14,7 +14,9 @@ import type { ClusterDrillResult } from './cluster-report.ts';
 import { mountDisks, unmountDisks } from './disk-full.ts';
 import { canStallDisks } from './disk-stall.ts';
 import { MbsyncClient } from '../mail-program/mail-program.ts';
+import { ObjectSide } from '../objects/object-side.ts';
 import { domain } from './addresses.ts';
+import { encryptionSets, unencryptedNodes } from './encryption.ts';
 import { annotated, timelineOf } from './evidence.ts';
 import { type FaultKind, usualFaultKinds } from './fault-plan.ts';
 import { FaultRounds } from './fault-rounds.ts';
@@ -44,6 +46,7 @@ class ClusterDrill {
   #cluster: ProcessCluster | undefined;
   #traffic: MailTraffic | undefined;
   #program: MbsyncClient | undefined;
+  #objects: ObjectSide | undefined;
 
   constructor(options: DrillOptions, progress: (line: string) => void, directory: string) {
     this.#options = options;
@@ -55,12 +58,13 @@ class ClusterDrill {
     const { seed, minutes, recipients } = this.#options;
     const cluster = await this.#form();
     const { nodes } = cluster;
-    const traffic = await MailTraffic.prepare({
-      options: this.#options,
-      directory: this.#directory,
-      open: () => nodes,
-    });
+    const sandbox = { options: this.#options, directory: this.#directory, open: () => nodes };
+    const traffic = await MailTraffic.prepare(sandbox);
     this.#traffic = traffic;
+    if (this.#options.objects) {
+      this.#objects = new ObjectSide(sandbox, traffic, this.#progress);
+      await this.#objects.start();
+    }
     this.#progress(`${nodes.length} nodes, ${recipients} mailboxes; faults for ${minutes} min, seed ${seed}`);
     const rounds = this.#rounds(cluster, traffic);
     await traffic.start(() => rounds.happened());
@@ -78,12 +82,15 @@ class ClusterDrill {
     this.#program?.abandon();
     await this.#traffic?.end();
     await this.#cluster?.close();
+    await this.#objects?.end();
     unmountDisks();
   }
 
   async #form(): Promise<ProcessCluster> {
-    const { nodes, mailProgram } = this.#options;
-    const imapSets = mailProgram ? ['imap.allowClearAuth=true'] : [];
+    const { nodes, mailProgram, objects, encrypt, program } = this.#options;
+    const hasImap = mailProgram || objects;
+    const imapSets = hasImap ? ['imap.allowClearAuth=true'] : [];
+    const storeSets = encrypt ? await encryptionSets(program, this.#directory) : [];
     const directories = Array.from({ length: nodes }, (_, at) => join(this.#directory, `n${at + 1}`));
     if (this.#options.kinds.includes('diskFull') && !mountDisks(directories)) {
       throw new Error('The diskFull fault must mount a tmpfs. Run the drill as root, or under "unshare -rm".');
@@ -93,9 +100,9 @@ class ClusterDrill {
       nodes,
       directory: this.#directory,
       proxies: true,
-      sets: ['submission.allowClearAuth=true', ...imapSets],
-      listeners: mailProgram ? ['imap'] : [],
-      spec: { program: this.#options.program },
+      sets: ['submission.allowClearAuth=true', ...imapSets, ...storeSets],
+      listeners: hasImap ? ['imap'] : [],
+      spec: { program },
     });
     return this.#cluster;
   }
@@ -124,7 +131,7 @@ class ClusterDrill {
   async #judge(cluster: ProcessCluster, traffic: MailTraffic, rounds: FaultRounds): Promise<ClusterDrillResult> {
     const { nodes, minutes, seed } = this.#options;
     this.#progress('faults finished; sending the remaining messages');
-    await traffic.finish();
+    await Promise.all([traffic.finish(), this.#objects?.finish()]);
     await rounds.reviveTheDead();
     const failures = await this.#goal(cluster, rounds.failures);
     this.#progress('all messages sent; waiting for delivery, then checking the mailboxes');
@@ -132,8 +139,10 @@ class ClusterDrill {
     const mailProgram = (await this.#program?.finish()) ?? null;
     const living = cluster.nodes.filter(({ isRunning }) => isRunning);
     const mail = await traffic.judge(living, (fault) => annotated(fault, traffic.books, records, this.#startMs));
+    const objects = (await this.#objects?.judge(living)) ?? null;
+    if (this.#options.encrypt) failures.push(...unencryptedNodes(cluster.nodes));
     writeFileSync(join(this.#directory, 'timeline.json'), timelineOf(records, this.#startMs));
-    return { ...mail, mailProgram, nodes, minutes, seed, failures, records, skipped: this.#kinds().skipped };
+    return { ...mail, mailProgram, objects, nodes, minutes, seed, failures, records, skipped: this.#kinds().skipped };
   }
 
   async #startProgram(nodes: readonly ClusterNode[]): Promise<void> {

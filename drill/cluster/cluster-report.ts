@@ -1,5 +1,6 @@
 /** The result of a cluster drill, as a table and as JSON. */
 import type { MailProgramResult } from '../mail-program/mail-program.ts';
+import { objectRows, type ObjectsResult } from '../objects/objects-report.ts';
 import { percentiles, type Percentiles } from './failover.ts';
 import { type FaultKind, faultKinds } from './fault-plan.ts';
 import type { FaultRecord } from './fault-rounds.ts';
@@ -22,13 +23,15 @@ export interface ClusterDrillResult extends MailOutcome {
   readonly records: readonly FaultRecord[];
   /** Null: none ran. */
   readonly mailProgram: MailProgramResult | null;
-  /** Kinds of fault that could not be tried here, with the cure. */
+  /** Null without `--objects`. */
+  readonly objects: ObjectsResult | null;
+  /** Kinds of fault that could not be tried here, with the fix. */
   readonly skipped: readonly string[];
 }
 
 export function isClusterPassed(result: ClusterDrillResult): boolean {
-  const programFaults = result.mailProgram?.faults.length ?? 0;
-  return isMailRight(result) && result.failures.length + programFaults === 0;
+  const otherFaults = (result.mailProgram?.faults.length ?? 0) + (result.objects?.faults.length ?? 0);
+  return isMailRight(result) && result.failures.length + otherFaults === 0;
 }
 
 /** Seconds from the fault to the first 250 for a recipient whose leader it hit. */
@@ -41,7 +44,7 @@ const countOf = (records: readonly FaultRecord[], kind: FaultKind): number =>
   records.filter((record) => record.kind === kind).length;
 
 export function formatClusterJson(result: ClusterDrillResult): string {
-  const { nodes, minutes, seed, records, failures, skipped, mailProgram } = result;
+  const { nodes, minutes, seed, records, failures, skipped, mailProgram, objects } = result;
   const { count: _, ...failover } = failoverOf(records, faultKinds);
   return JSON.stringify({
     passed: isClusterPassed(result),
@@ -55,6 +58,7 @@ export function formatClusterJson(result: ClusterDrillResult): string {
     skipped,
     failures,
     mailProgram,
+    objects,
     ...mailJson(result),
   });
 }
@@ -63,7 +67,7 @@ const backTimes = (records: readonly FaultRecord[]): number[] =>
   records.flatMap(({ backMs, healedMs }) => (backMs === null ? [] : [backMs - healedMs]));
 
 export function formatClusterTable(result: ClusterDrillResult): string {
-  const { records, failures, faults, skipped, mailProgram } = result;
+  const { records, failures, faults, skipped, mailProgram, objects } = result;
   const back = percentiles(backTimes(records));
   return [
     ...formatRows([
@@ -71,12 +75,13 @@ export function formatClusterTable(result: ClusterDrillResult): string {
       ...mailRows(result),
       ['failures', failures.length, 'unexpected node exits and failed recoveries; must be 0'],
       ...(mailProgram === null ? [] : [programRow(mailProgram)]),
+      ...(objects === null ? [] : objectRows(objects)),
     ]),
     '',
     ...failoverTable(records),
     ...skipped.map((text) => `  skipped: ${text}`),
     ...putOffLines(result),
-    ...[...failures, ...faults, ...(mailProgram?.faults ?? [])].map((text) => `  ${text}`),
+    ...[...failures, ...faults, ...(mailProgram?.faults ?? []), ...(objects?.faults ?? [])].map((text) => `  ${text}`),
     `${isClusterPassed(result) ? 'passed' : 'FAILED'}, seed ${result.seed}`,
   ].join('\n');
 }

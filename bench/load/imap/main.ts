@@ -9,7 +9,7 @@ import { systemClock } from '../../../runtime/base/clock.ts';
 import { median } from '../../measure/medians.ts';
 import { MessageTemplate } from '../../../drill/harness/message.ts';
 import { benchAddress, benchPassword } from '../recipients.ts';
-import { ImapClient } from './client.ts';
+import { ImapClient } from '../../../drill/harness/imap-client.ts';
 import { makeMail } from './mail.ts';
 import { operations } from './operations.ts';
 

@@ -1,15 +1,26 @@
 /**
- * An IMAP client that does next to nothing: it sends a command and waits for the line with its tag, so that what is measured is
- * the server. What came in between is kept, and looked at when the time was taken.
+ * A minimal IMAP client for drills and benchmarks. It sends a command and waits for the line with its tag. Responses are kept
+ * unparsed, so that a benchmark measures the server.
  */
 import { connect, type Socket } from 'node:net';
-import { systemClock } from '../../../runtime/base/clock.ts';
+import { systemClock } from '../../runtime/base/clock.ts';
 
 export interface Answer {
   /** From the write of the command to the arrival of its tagged line. */
   readonly ms: number;
-  /** All that was sent, a byte a character. */
+  /** All responses, as latin1. */
   text(): string;
+}
+
+/** A tagged NO or BAD. */
+export class ImapRefusal extends Error {
+  /** The response code without brackets, such as `UNAVAILABLE`. */
+  readonly code: string | null;
+
+  constructor(command: string, line: string) {
+    super(`${command.slice(0, 80)}: ${line.trim()}`);
+    this.code = /^\S+ \S+ \[([A-Z-]+)/.exec(line)?.[1] ?? null;
+  }
 }
 
 const newline = 10;
@@ -34,23 +45,31 @@ export class ImapClient {
     socket.on('close', () => this.#fail(new Error('the server closed the connection')));
   }
 
-  /** Connected, greeted and logged in. */
-  static async logIn(port: number, user: string, password: string): Promise<ImapClient> {
-    const client = new ImapClient(connect({ port, host: '127.0.0.1' }));
-    await client.#answer('*');
-    await client.run(`LOGIN "${user}" "${password}"`);
+  /** @param silenceMsMax the connection is closed after this much silence; 0 for no limit */
+  static async logIn(port: number, user: string, password: string, silenceMsMax = 0): Promise<ImapClient> {
+    const socket = connect({ port, host: '127.0.0.1' });
+    socket.setTimeout(silenceMsMax, () => socket.destroy(new Error(`no response for ${silenceMsMax} ms`)));
+    const client = new ImapClient(socket);
+    try {
+      await client.#answer('*');
+      await client.run(`LOGIN "${user}" "${password}"`);
+    } catch (error) {
+      client.close();
+      throw error;
+    }
     return client;
   }
 
-  /** @throws {Error} with the server's words when it does not say OK */
+  /** @throws {ImapRefusal} or an error of the connection */
   async run(command: string, literal?: Buffer): Promise<Answer> {
+    if (this.#socket.destroyed) throw new Error('the server closed the connection');
     const tag = `bench${++this.#commands}`;
     const answered = this.#answer(tag);
     const startMs = systemClock.monotonicMs();
     if (literal === undefined) this.#socket.write(`${tag} ${command}\r\n`);
     else {
       this.#socket.cork();
-      // RFC 7888: nobody waits for leave.
+      // RFC 7888: a non-synchronizing literal.
       this.#socket.write(`${tag} ${command} {${literal.length}+}\r\n`);
       this.#socket.write(literal);
       this.#socket.write('\r\n');
@@ -58,7 +77,7 @@ export class ImapClient {
     }
     const last = await answered;
     const ms = systemClock.monotonicMs() - startMs;
-    if (!last.startsWith(`${tag} OK`)) throw new Error(`${command.slice(0, 80)}: ${last.trim()}`);
+    if (!last.startsWith(`${tag} OK`)) throw new ImapRefusal(command, last);
     const chunks = this.#chunks;
     return { ms, text: () => Buffer.concat(chunks).toString('latin1') };
   }
