@@ -28,4 +28,5 @@ export async function assertWebFiles(get: (path: string) => Response | Promise<R
   return [...paths];
 }
 
-if (import.meta.main) await assertWebFiles((path) => fetch(`${process.argv[2]}${path}`));
+// A top-level await would keep test files that share a process from loading this module. A rejection ends the process.
+if (import.meta.main) void assertWebFiles((path) => fetch(`${process.argv[2]}${path}`));

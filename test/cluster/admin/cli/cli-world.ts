@@ -15,6 +15,7 @@ import { withJoinTokens } from '../../../../cluster/admin/cli/token-row.ts';
 import { upgradeRow } from '../../../../cluster/admin/cli/upgrade-row.ts';
 import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
+import { tryLater } from '../../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { adminSocketPath } from '../../../../runtime/cli/admin-socket.ts';
 import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
@@ -99,7 +100,7 @@ export function emptyDirectory(t: TestContext): string {
   return path;
 }
 
-/** An admin API on the directory; its core knows `inspect` alone. */
+/** Starts an admin API on the directory. Its core answers only `inspect`, so audit records wait as they do without a quorum. */
 export async function serveInspections(
   t: TestContext,
   directory: string,
@@ -110,7 +111,12 @@ export async function serveInspections(
   };
   const chance = { clock: systemClock, random: systemRandom };
   const commands = {
-    core: { inspect: async (topic: string, argument: unknown) => await inspect(topic, argument) } as unknown as CoreApi,
+    core: {
+      async inspect(topic: string, argument: unknown) {
+        if (argument === 'accessControl') throw tryLater('notReached', 'This test has no audit log.');
+        return await inspect(topic, argument);
+      },
+    } as unknown as CoreApi,
     rows: endpoints,
     ...chance,
     hostname: 'mail.test',
