@@ -11,7 +11,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import { holdsNode, openDataDirectory } from '../../runtime/store/data-directory.ts';
 import { caHash } from '../identity/certificates.ts';
-import { readIdentity, readPendingCa } from '../identity/identity-files.ts';
+import { readCaCertificate } from '../identity/identity-files.ts';
 import { formatToken, newSecret, secretHashOf } from '../identity/token.ts';
 import type { MadeToken } from './status/report.ts';
 import { nodeStarting, pendingTokensDamaged, startFirst } from './cli/codes.ts';
@@ -34,7 +34,7 @@ export interface PendingTokenOrder {
 /** @throws {OperationError} `startFirst`, `nodeStarting`, what keeps the directory from being opened */
 export async function makePendingToken(order: PendingTokenOrder): Promise<Omit<MadeToken, 'address'>> {
   const { directory, clock, random } = order;
-  const ca = (await readPendingCa(directory))?.certificate ?? (await readIdentity(directory))?.caCertificate;
+  const ca = await readCaCertificate(directory);
   if (ca === undefined || !holdsNode(directory)) throw startFirst(directory);
   const secret = newSecret(random);
   const nowMs = clock.nowMs();

@@ -8,6 +8,7 @@
  *
  * Guarantees: each file is replaced atomically and is durable when the call resolves. An identity without `mesh.json` is
  * unfinished and counts as absent. One that lost a file later is rejected.
+ * The two private keys are encrypted if the directory has a key, and can then be read only once the store is open.
  * Leaves to others: the header and the store (`runtime/store/data-directory.ts`).
  */
 import { constants, existsSync } from 'node:fs';
@@ -15,6 +16,7 @@ import { open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { holdsNode, makeDirectory } from '../../runtime/store/data-directory.ts';
+import { openText, sealText } from '../../runtime/store/sealing/sealed-text.ts';
 import { newNodeKey, publicKeyOf } from './certificates.ts';
 import { identityDamaged, identityUnusable } from './codes.ts';
 
@@ -56,10 +58,25 @@ export interface Identity extends Members {
 }
 
 /**
- * Null: there is none yet, or making it was cut off.
- * @throws {OperationError} `identityDamaged`, `identityUnusable`
+ * Returns null if the node has no complete identity yet.
+ * @throws {OperationError} `identityDamaged`, `identityUnusable`, `fileEncrypted`, `dataFileDamaged`
  */
 export async function readIdentity(directory: string): Promise<Identity | null> {
+  const stored = await readStoredIdentity(directory);
+  return stored && { ...stored, key: openText(directory, keyName, stored.key) };
+}
+
+/** The identity without its private key, for callers that have not opened the store. */
+export const readMembership: (directory: string) => Promise<Omit<Identity, 'key'> | null> = readStoredIdentity;
+
+/** The CA certificates, also while founding is pending. Undefined if there are none yet. */
+export async function readCaCertificate(directory: string): Promise<string | undefined> {
+  const path = (name: string): string => join(resolve(directory), name);
+  const pending = existsSync(path(caKeyName)) ? await readIfThere(path(caName)) : undefined;
+  return pending ?? (await readMembership(directory))?.caCertificate;
+}
+
+async function readStoredIdentity(directory: string): Promise<Identity | null> {
   const path = (name: string): string => join(resolve(directory), name);
   const [members, key, certificate, caCertificate] = await Promise.all(
     [membersName, keyName, certificateName, caName].map((name) => readIfThere(path(name))),
@@ -138,15 +155,16 @@ export async function readOrMakeKey(directory: string): Promise<string> {
   if (there !== null) return there;
   makeDirectory(resolve(directory));
   const { key } = newNodeKey();
-  await replaceFile(directory, keyName, key, secretMode);
+  await replaceFile(directory, keyName, sealText(directory, keyName, key), secretMode);
   return key;
 }
 
 /** Null: none was made yet. @throws {OperationError} `identityDamaged` */
 export async function readKey(directory: string): Promise<string | null> {
   const path = join(resolve(directory), keyName);
-  const there = await readIfThere(path);
-  if (there === undefined) return null;
+  const stored = await readIfThere(path);
+  if (stored === undefined) return null;
+  const there = openText(directory, keyName, stored);
   try {
     publicKeyOf(there);
     return there;
@@ -162,7 +180,7 @@ export async function readPendingCa(
 ): Promise<{ readonly certificate: string | undefined; readonly key: string } | null> {
   const path = (name: string): string => join(resolve(directory), name);
   const [certificate, key] = await Promise.all([readIfThere(path(caName)), readIfThere(path(caKeyName))]);
-  return key === undefined ? null : { certificate, key };
+  return key === undefined ? null : { certificate, key: openText(directory, caKeyName, key) };
 }
 
 /** The key first: with it there, everything else can be made anew. */
@@ -170,7 +188,7 @@ export async function writePendingCa(
   directory: string,
   ca: { readonly certificate: string; readonly key: string },
 ): Promise<void> {
-  await replaceFile(directory, caKeyName, ca.key, secretMode);
+  await replaceFile(directory, caKeyName, sealText(directory, caKeyName, ca.key), secretMode);
   await replaceFile(directory, caName, ca.certificate, publicMode);
 }
 

@@ -38,7 +38,7 @@ import {
   notAMember,
   otherRole,
 } from './codes.ts';
-import { readIdentity, readKey, readOrMakeKey, writeIdentity } from './identity-files.ts';
+import { readKey, readMembership, readOrMakeKey, writeIdentity } from './identity-files.ts';
 import { callMember, requireInTime } from './join-call.ts';
 import {
   decodeJoinAnswer,
@@ -160,7 +160,7 @@ async function askMember(
 
 /** Why a directory that holds a node is refused: it may be that everything is done already. */
 async function heldBy(path: string, header: DataHeader, node: NodeId, pinned: string): Promise<OperationError> {
-  const identity = await readIdentity(path);
+  const identity = await readMembership(path);
   const isSame =
     header.nodeId === node &&
     identity !== null &&

@@ -46,7 +46,7 @@ export async function allCommands(facts: ProgramFacts): Promise<CommandTable> {
   const setup = setupCli(async () => (await import('./offline-node.ts')).setupParts(facts.program, facts.version));
   const doctor = doctorCli({
     configSchema,
-    membership: async (data) => (await import('../../cluster/identity/identity-files.ts')).readIdentity(data),
+    membership: async (data) => (await import('../../cluster/identity/identity-files.ts')).readMembership(data),
   });
   const node = nodeCommands(facts);
   return {

@@ -9,11 +9,13 @@ import { threadLogger } from '../observe/logger.ts';
 import { logsApi } from '../observe/logs/api.ts';
 import { entryOfLine } from '../observe/logs/entries.ts';
 import type { LogConsumer, LogEntry } from '../observe/logs/record.ts';
+import { sealSegments } from '../observe/logs/seal-segments.ts';
 import { searchLogs } from '../observe/logs/search.ts';
 import { logDirectoryName, Segments } from '../observe/logs/segments.ts';
 import { LogStore } from '../observe/logs/store.ts';
 import type { Shipping } from '../observe/shipping/shipping.ts';
 import { freeBytesAt } from '../store/file-system.ts';
+import { filesSealerOf } from '../store/sealing/files-key.ts';
 import { logThreadName } from '../threads/log-thread.ts';
 import { runLogThread } from '../threads/log-thread-main.ts';
 import { openLogConsumers } from './log-consumers.ts';
@@ -24,7 +26,8 @@ await runLogThread<LogWorkerSeed>(async ({ config, shipping }, count) => {
   const node = config.node.id;
   const log = threadLogger(logThreadName, level);
   const context = { clock, log, count };
-  const segments = new Segments(join(resolve(config.data), logDirectoryName));
+  const segments = new Segments(join(resolve(config.data), logDirectoryName), () => filesSealerOf(config.data));
+  const stopSealing = sealSegments(segments, clock, log);
   const space = { freeBytesMin: config.store.freeBytesMin, freeBytes: () => freeBytesAt(config.data) };
   const store = bytesMax === 0 ? [] : [new LogStore({ ...context, ...space, segments, bytesMax, ageMsMax })];
   const shippers: Shipping[] = [];
@@ -54,6 +57,9 @@ await runLogThread<LogWorkerSeed>(async ({ config, shipping }, count) => {
       ...shippers.flatMap(({ handlers }) => handlers),
     ]),
     bug: (err) => log.error({ err }, 'failed to answer a request to the log thread'),
-    close: async () => void (await Promise.all(consumers.map((consumer) => consumer.close()))),
+    async close() {
+      stopSealing();
+      await Promise.all(consumers.map((consumer) => consumer.close()));
+    },
   };
 });

@@ -1,4 +1,5 @@
 /** Connects the core thread to the log thread. */
+import { join } from 'node:path';
 import type { Inspection } from '../node/core-target.ts';
 import { systemClock } from '../base/clock.ts';
 import type { Core } from '../node/core.ts';
@@ -6,9 +7,12 @@ import type { Logger } from '../observe/logger.ts';
 import { logsApi } from '../observe/logs/api.ts';
 import { logStoreOff } from '../observe/logs/codes.ts';
 import { consumerCloseMsMax } from '../observe/logs/record.ts';
+import { sealSegments } from '../observe/logs/seal-segments.ts';
+import { logDirectoryName, Segments } from '../observe/logs/segments.ts';
 import type { Readings } from '../observe/metric-table.ts';
 import { shippingPort } from '../observe/shipping/core-side.ts';
 import { type ShippingOptions, shippingOptions } from '../observe/shipping/options.ts';
+import { filesSealerOf } from '../store/sealing/files-key.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import { coreThreadName, logFeedOf } from '../threads/log-feed.ts';
 import { LogThread, logThreadName } from '../threads/log-thread.ts';
@@ -40,6 +44,7 @@ export function composeLogs(config: Config, version: string, log: Logger, worker
   const feed = logFeedOf(coreThreadName);
   const earlyCounts: Parameters<CoreApi['count']>[] = [];
   let metrics: Pick<CoreApi, 'count'> | undefined;
+  let stopSealing: (() => void) | undefined;
   const seed: LogWorkerSeed = { config, shipping: shippingOptions(config, version, process.env) };
   const thread = new LogThread({
     entry: new URL('./log-worker.ts', import.meta.url).href,
@@ -55,13 +60,17 @@ export function composeLogs(config: Config, version: string, log: Logger, worker
   const shipping = shippingPort(seed.shipping, thread);
   return {
     readings: shipping.readings,
-    start({ engine }) {
+    start({ engine, ring }) {
       if (feed !== undefined) {
         thread.start();
         engine.watchEvents(({ kind, atMs, events }) => {
           const lines = events.reduce((sum, { logLines }) => sum + (logLines?.length || 1), 0);
           feed.add({ kind, atMs, events }, lines);
         });
+      } else {
+        // There is no log thread, but an earlier run may have left segments.
+        const segments = new Segments(join(config.data, logDirectoryName), () => filesSealerOf(config.data));
+        ring.whenFilesKey(() => (stopSealing = sealSegments(segments, systemClock, log)));
       }
       return [
         ...shipping.inspections,
@@ -77,6 +86,7 @@ export function composeLogs(config: Config, version: string, log: Logger, worker
     },
     async stop() {
       metrics = undefined;
+      stopSealing?.();
       feed?.flush();
       await thread.stop(consumerCloseMsMax);
     },

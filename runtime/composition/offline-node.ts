@@ -6,7 +6,7 @@ import type { SetupParts } from '../../actors/admin/setup/setup.ts';
 import { readTraffic } from '../../actors/edge/traffic.ts';
 import { newClusterSettings } from '../../actors/settings/seeds.ts';
 import { hintedKinds } from '../../actors/topics.ts';
-import { readIdentity } from '../../cluster/identity/identity-files.ts';
+import { readMembership } from '../../cluster/identity/identity-files.ts';
 import { meshAddress } from '../../cluster/mesh/advertised-address.ts';
 import { leadersFound } from '../../cluster/node/leaders-found.ts';
 import { NodeCluster } from '../../cluster/node/node-cluster.ts';
@@ -27,7 +27,7 @@ export function setupParts(program: string, version: string): SetupParts<Config>
     program,
     meshAddress,
     async hasPeers(dataDirectory) {
-      const identity = await readIdentity(dataDirectory);
+      const identity = await readMembership(dataDirectory);
       return identity !== null && (identity.nodes.length > 1 || identity.role === 'joined');
     },
     withOfflineNode: (config, storeKey, work) => withOfflineNode(config, storeKey, version, work),

@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import type { NodeHooks, ProgramFacts } from '../../actors/admin/startup/start-commands.ts';
 import { withoutClientListeners } from '../../actors/edge/config.ts';
 import { edgeSpecs } from '../../actors/edge/edge-specs.ts';
-import { readIdentity } from '../../cluster/identity/identity-files.ts';
+import { readMembership } from '../../cluster/identity/identity-files.ts';
 import { systemClock } from '../base/clock.ts';
 import { systemRandom } from '../base/random.ts';
 import type { LoadedConfig } from '../config/load.ts';
@@ -14,6 +14,7 @@ import { openNodeLog, runUntilStopped } from '../lifecycle/node-process.ts';
 import { Edges } from '../node/edges.ts';
 import { tracingOptions } from '../observe/tracing/options.ts';
 import { unlockDirectory } from '../store/sealing/key-source.ts';
+import { shareFilesKey } from '../store/sealing/files-key.ts';
 import type { CertificateSet } from '../threads/control-channel.ts';
 import { enableLogFeeds } from '../threads/log-feed.ts';
 import type { Config } from './config.ts';
@@ -35,12 +36,13 @@ export async function runNode(
     random: systemRandom,
     environment: io.environment,
   });
-  const isWitness = (await readIdentity(loaded.config.data))?.isWitness === true;
+  const isWitness = (await readMembership(loaded.config.data))?.isWitness === true;
   const config = isWitness ? withoutClientListeners(loaded.config) : loaded.config;
   const { listen, metricsTokenFile } = config.https;
   if (listen.length > 0 && metricsTokenFile !== '') {
     await (await import('../../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
   }
+  shareFilesKey(config.data);
   if (needsLogThread(config)) enableLogFeeds();
   const log = openNodeLog(loaded);
   const certificate = (): CertificateSet => composed.node.certificate;

@@ -4,8 +4,9 @@
  * Promises: they are gone once they were given; giving them twice is harmless, since a first value never goes over another.
  * Leaves to others: what they mean.
  */
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { eraseFile } from '../store/erase-file.ts';
 import { firstSettingsDamaged } from './codes.ts';
 
 const fileName = 'first-settings.json';
@@ -30,6 +31,7 @@ export function readFirstSettings(dataDirectory: string): readonly string[] {
   throw firstSettingsDamaged(path);
 }
 
+/** The settings may include a password, so the file is overwritten. */
 export function dropFirstSettings(dataDirectory: string): void {
-  rmSync(join(dataDirectory, fileName), { force: true });
+  eraseFile(join(dataDirectory, fileName));
 }

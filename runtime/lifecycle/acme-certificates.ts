@@ -1,10 +1,13 @@
 /**
  * A node's copy of the ACME certificates of the cluster, in `tls/acme.json`. With it, a node that restarts without a quorum still
  * serves them. The cluster replaces the copy, so a damaged one is only logged.
+ *
+ * Only the private keys are encrypted, so that `doctor` can check the names and dates without the node's key.
  */
 import { join } from 'node:path';
 import { formatTime } from '../cli/units.ts';
 import type { NodeProblem } from '../node/cluster-port.ts';
+import { openTextIfUnlocked, sealText } from '../store/sealing/sealed-text.ts';
 import type { CertificatePem } from '../threads/control-channel.ts';
 import { readIfThere, removeIfThere, writePrivateFile } from './certificate-files.ts';
 
@@ -15,12 +18,23 @@ export interface AcmeCertificate extends CertificatePem {
   readonly expiresMs: number;
 }
 
-export const acmeCopyPath = (dataPath: string): string => join(dataPath, 'tls', 'acme.json');
+export const acmeCopyName = 'tls/acme.json';
+export const acmeCopyPath = (dataPath: string): string => join(dataPath, acmeCopyName);
 
 /** @throws the error of the file system, or an error about the content */
 export async function readAcmeCopy(dataPath: string): Promise<readonly AcmeCertificate[]> {
   const text = await readIfThere(acmeCopyPath(dataPath));
   if (text === undefined) return [];
+  return parseCopy(text).map((each) => ({ ...each, key: openTextIfUnlocked(dataPath, acmeCopyName, each.key) }));
+}
+
+/** Returns the text of the file with its keys encrypted. @throws an error about the content */
+export const sealAcmeCopy = (dataPath: string, text: string): string => formatCopy(dataPath, parseCopy(text));
+
+const formatCopy = (dataPath: string, certificates: readonly AcmeCertificate[]): string =>
+  JSON.stringify(certificates.map((each) => ({ ...each, key: sealText(dataPath, acmeCopyName, each.key) })));
+
+function parseCopy(text: string): readonly AcmeCertificate[] {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -40,7 +54,7 @@ function isAcmeCertificate(value: unknown): value is AcmeCertificate {
 
 export function writeAcmeCopy(dataPath: string, certificates: readonly AcmeCertificate[]): Promise<void> {
   const path = acmeCopyPath(dataPath);
-  return certificates.length === 0 ? removeIfThere(path) : writePrivateFile(path, JSON.stringify(certificates));
+  return certificates.length === 0 ? removeIfThere(path) : writePrivateFile(path, formatCopy(dataPath, certificates));
 }
 
 /** Renewal is due with a third of the lifetime left, so a short-lived certificate is reported only once that is overdue. */

@@ -42,19 +42,29 @@ export async function readCertificate(paths: CertificatePaths): Promise<Certific
 
 /** @throws {OperationError} `badCertificate` when one cannot be parsed, or they do not belong together */
 export function checkCertificate(pem: CertificatePem): CertificateFacts {
-  let certificate: X509Certificate;
+  const certificate = parseCertificate(pem.certificate);
   let fits: boolean;
-  try {
-    certificate = new X509Certificate(pem.certificate);
-  } catch (cause) {
-    throw badCertificate('The certificate is not a valid PEM certificate', cause);
-  }
   try {
     fits = certificate.checkPrivateKey(createPrivateKey(pem.key));
   } catch (cause) {
     throw badCertificate('The key is not a PEM private key without a passphrase', cause);
   }
   if (!fits) throw badCertificate('The private key does not match the certificate');
+  return factsOf(certificate);
+}
+
+/** Checks a certificate whose key cannot be read. @throws {OperationError} `badCertificate` */
+export const checkCertificateAlone = (text: string): CertificateFacts => factsOf(parseCertificate(text));
+
+function parseCertificate(text: string): X509Certificate {
+  try {
+    return new X509Certificate(text);
+  } catch (cause) {
+    throw badCertificate('The certificate is not a valid PEM certificate', cause);
+  }
+}
+
+function factsOf(certificate: X509Certificate): CertificateFacts {
   return {
     startsMs: certificate.validFromDate.getTime(),
     expiresMs: certificate.validToDate.getTime(),
@@ -147,7 +157,10 @@ export function watchCertificate(paths: CertificatePaths, changed: () => void): 
   };
 }
 
+/** Within the data directory. */
+export const ownKeyName = 'tls/key.pem';
+
 export const ownCertificatePaths = (dataPath: string): CertificatePaths => ({
   certificate: join(dataPath, 'tls', 'certificate.pem'),
-  key: join(dataPath, 'tls', 'key.pem'),
+  key: join(dataPath, ownKeyName),
 });

@@ -7,13 +7,16 @@
 import { dirname } from 'node:path';
 import { formatTime } from '../cli/units.ts';
 import type { NodeProblem } from '../node/cluster-port.ts';
+import { isSealedText, openTextIfUnlocked } from '../store/sealing/sealed-text.ts';
 import type { CertificatePem } from '../threads/control-channel.ts';
 import { readAcmeCopy } from './acme-certificates.ts';
 import {
   type CertificateFacts,
   type CertificatePaths,
   checkCertificate,
+  checkCertificateAlone,
   ownCertificatePaths,
+  ownKeyName,
   readCertificate,
   readCertificateIfThere,
 } from './certificate-files.ts';
@@ -92,8 +95,11 @@ export const unusableCertificate = ({ certificate, key }: CertificatePaths, reas
 });
 
 /** Returns undefined if the node has yet to generate its certificate. @throws the error of the file system */
-export const readPair = (use: CertificateUse, paths: CertificatePaths): Promise<CertificatePem | undefined> =>
-  use.configured === undefined ? readCertificateIfThere(paths) : readCertificate(paths);
+export async function readPair(use: CertificateUse, paths: CertificatePaths): Promise<CertificatePem | undefined> {
+  if (use.configured !== undefined) return readCertificate(paths);
+  const pem = await readCertificateIfThere(paths);
+  return pem && { ...pem, key: openTextIfUnlocked(use.dataPath, ownKeyName, pem.key) };
+}
 
 /** Checks the files that a node would load at its next start. */
 export async function certificateFileProblems(use: CertificateUse, nowMs: number): Promise<NodeProblem[]> {
@@ -114,7 +120,9 @@ async function checkFiles(
   try {
     const pem = await readPair(use, paths);
     if (pem === undefined) return { problems: [] };
-    const facts = checkCertificate(pem);
+    // A command has not opened the store, so it cannot decrypt the node's own key.
+    const isLocked = use.configured === undefined && isSealedText(pem.key);
+    const facts = isLocked ? checkCertificateAlone(pem.certificate) : checkCertificate(pem);
     return { facts, problems: certificateProblems(facts, use, nowMs) };
   } catch (error) {
     return { problems: [unusableCertificate(paths, error instanceof Error ? error.message : String(error))] };

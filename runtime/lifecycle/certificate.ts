@@ -11,12 +11,14 @@ import type { Random } from '../base/random.ts';
 import { formatTime } from '../cli/units.ts';
 import type { NodeProblem } from '../node/cluster-port.ts';
 import type { Logger } from '../observe/logger.ts';
+import { sealText } from '../store/sealing/sealed-text.ts';
 import type { CertificatePem } from '../threads/control-channel.ts';
 import {
   type CertificateFacts,
   type CertificatePaths,
   checkCertificate,
   ownCertificatePaths,
+  ownKeyName,
   watchCertificate,
   writeCertificate,
 } from './certificate-files.ts';
@@ -63,7 +65,7 @@ export async function openCertificate(options: CertificateOptions): Promise<Node
     // Some two hundred modules, of which only the first start has any use.
     const { makeSelfSigned } = await import('./self-signed.ts');
     pem = await makeSelfSigned(options.hostname, options.clock.nowMs(), options.random);
-    await writeCertificate(paths, pem);
+    await writeCertificate(paths, { ...pem, key: sealText(options.dataPath, ownKeyName, pem.key) });
     options.log.info({ path: paths.certificate }, 'created a self-signed certificate');
   }
   let facts: CertificateFacts;

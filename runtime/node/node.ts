@@ -28,6 +28,7 @@ import type { CoreApi } from '../threads/core-api.ts';
 import type { CoreTarget } from '../threads/core-target.ts';
 import { LocalCore } from '../threads/local-core.ts';
 import type { RuntimeConfig } from './config.ts';
+import { sealSecretFiles } from './seal-files.ts';
 import { type Core, type CoreOptions, openCore } from './core.ts';
 import { coreTarget, type Inspection, type Topic } from './core-target.ts';
 import type { Edges } from './edges.ts';
@@ -216,6 +217,8 @@ export class Node {
       fatal,
     });
     this.#core = core;
+    const isStarting = core.ring.filesKey !== undefined;
+    core.ring.whenFilesKey(() => sealSecretFiles(core.directory.path, log, isStarting));
     const inMemory = inMemoryWarning(core.directory.path);
     if (inMemory !== null) log.warn({}, explained(inMemory).text);
     const space = watchSpace({

@@ -159,6 +159,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it writes log lines',
   },
+  { place: 'runtime/node/seal-files.ts', effects: ['files'], because: 'it encrypts the key files of the node' },
   { place: 'runtime/observe/logs/segments.ts', effects: ['files'], because: 'it holds the local log store' },
   {
     place: 'runtime/node/listening.ts',

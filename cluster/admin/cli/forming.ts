@@ -23,7 +23,7 @@ import { holdsNode, openDataDirectory } from '../../../runtime/store/data-direct
 import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
 import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import { prepareFounding } from '../../identity/founding.ts';
-import { readIdentity } from '../../identity/identity-files.ts';
+import { readMembership } from '../../identity/identity-files.ts';
 import { join, type Joined, type JoinOptions, planJoin } from '../../identity/join-client.ts';
 import { requireRoom } from '../../identity/join-free-space.ts';
 import { parseToken } from '../../identity/token.ts';
@@ -78,7 +78,7 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
   const { data: path, node } = config;
   await requireNoNode(path, clock);
   await storeKeyFor(order, config);
-  if ((await readIdentity(path))?.role === 'joined') throw joinUnfinished(path);
+  if ((await readMembership(path))?.role === 'joined') throw joinUnfinished(path);
   const nodeFile = keepConfig(order, config);
   const self = nodeId(node.id);
   const create = () => ({ clusterId: randomText(random, 26), nodeId: self, shardCount: shardCountOfNewCluster });

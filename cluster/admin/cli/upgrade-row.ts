@@ -3,7 +3,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { clusterReport } from '../endpoints.ts';
 import { dataFormatVersion, readDataHeader } from '../../../runtime/store/data-directory.ts';
-import { readIdentity } from '../../identity/identity-files.ts';
+import { readMembership } from '../../identity/identity-files.ts';
 import { ownProtocol } from '../../mesh/hello.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { upgradeRefused } from './codes.ts';
@@ -35,7 +35,7 @@ async function check(cli: Cli, own: ProgramFacts): Promise<void> {
   const isLocal = cli.remoteUrl === null;
   if (!isLocal) cli.note('The format of the data directory is checked only on the machine of the node.');
   const formatVersion = isLocal ? readDataHeader(cli.dataDirectory).formatVersion : dataFormatVersion;
-  const identity = isLocal ? await readIdentity(cli.dataDirectory) : null;
+  const identity = isLocal ? await readMembership(cli.dataDirectory) : null;
   const place: UpgradePlace = {
     dataFormat: formatVersion,
     features: report?.map?.features ?? identity?.features ?? [],

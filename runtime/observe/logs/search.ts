@@ -42,7 +42,7 @@ export async function searchLogs(segments: Segments, clock: Clock, search: LogSe
     lines: from === undefined ? lines.reverse() : lines,
     next: from === undefined ? end : next,
     stoppedBy,
-    stoppedAtMs: timeOfLine(lastLine) || null,
+    stoppedAtMs: timeOfLine(lastLine.trimStart()) || null,
   });
   for (const chunk of from === undefined ? backwards(segments, inRange) : forwards(segments, inRange, from)) {
     const text = chunk.bytes.toString();
@@ -62,7 +62,7 @@ export async function searchLogs(segments: Segments, clock: Clock, search: LogSe
       lines.push(bytes.toString());
       pageBytes += bytes.length;
     }
-    if (from === undefined && timeOfLine(text) < (filter.sinceMs ?? 0) - disorderMsMax) break;
+    if (from === undefined && timeOfLine(text.trimStart()) < (filter.sinceMs ?? 0) - disorderMsMax) break;
     if (clock.monotonicMs() >= deadlineMs) {
       return page('time', text, { segment: chunk.segment, offset: chunk.offset + chunk.bytes.length });
     }

@@ -24,10 +24,17 @@ const pruneEveryMs = 5_000;
 
 type Problem = 'diskLow' | 'writeFailed';
 
+interface OpenSegment {
+  readonly number: number;
+  readonly startedMs: number;
+  readonly isSealed: boolean;
+  sizeBytes: number;
+}
+
 export class LogStore implements LogConsumer {
   readonly #o: LogStoreOptions;
   /** Null until the first write, and after a failed one, which may have left a torn line. */
-  #current: { readonly number: number; readonly startedMs: number; sizeBytes: number } | null = null;
+  #current: OpenSegment | null = null;
   #lastNumber = 0;
   #isDiskLow = false;
   #problem: Problem | null = null;
@@ -66,15 +73,15 @@ export class LogStore implements LogConsumer {
       const nowMs = clock.monotonicMs();
       const current = this.#current;
       const isFull = current !== null && current.sizeBytes + bytes.length > fullBytes;
-      if (current === null || isFull || nowMs - current.startedMs > ageMsMax * segmentShare) {
+      const isSealed = segments.isSealing;
+      if (current?.isSealed !== isSealed || isFull || nowMs - current.startedMs > ageMsMax * segmentShare) {
         this.#current = null;
         this.#prune(Math.max(fullBytes, bytes.length));
       }
       if (!this.#isDiskLow) {
         if (this.#current === null) segments.createDirectory();
-        this.#current ??= { number: ++this.#lastNumber, startedMs: nowMs, sizeBytes: 0 };
-        segments.append(this.#current.number, bytes);
-        this.#current.sizeBytes += bytes.length;
+        this.#current ??= { number: ++this.#lastNumber, startedMs: nowMs, isSealed, sizeBytes: 0 };
+        this.#current.sizeBytes += segments.append(this.#current.number, bytes, isSealed);
       }
       this.#report(this.#isDiskLow ? 'diskLow' : null);
     } catch (error) {

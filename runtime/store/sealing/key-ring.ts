@@ -13,6 +13,7 @@ import type { Random } from '../../base/random.ts';
 import { syncDirectory } from '../data-directory.ts';
 import { dataDirectoryUnusable, dataFileDamaged } from '../store-errors.ts';
 import { storeKeyMissing, storeKeyWrong } from './errors.ts';
+import { setFilesKey } from './files-key.ts';
 import { type DataKeys, keyIdMax } from './frame.ts';
 import { Sealer } from './sealer.ts';
 import type { StoreKey } from './store-key.ts';
@@ -30,9 +31,10 @@ export class KeyRing implements DataKeys {
   #storeKeys: readonly StoreKey[];
   #keys: ReadonlyMap<string, KeyObject>;
   #sealers: (Sealer | undefined)[] = [];
+  readonly #awaitingFilesKey: (() => void)[] = [];
 
   /**
-   * Reads the ring, and writes nothing. It is empty if the directory has none.
+   * Reads the ring, and writes nothing. It is empty if the directory has none. This process can then use the encrypted files.
    * @throws {OperationError} `storeKeyMissing`, `storeKeyWrong`, `dataFileDamaged`
    */
   constructor(dataPath: string, storeKey: StoreKey | undefined, random: Random) {
@@ -40,6 +42,8 @@ export class KeyRing implements DataKeys {
     this.#random = random;
     this.#storeKeys = storeKey === undefined ? [] : [storeKey];
     this.#keys = unwrap(dataPath, storeKey, random);
+    setFilesKey(dataPath, undefined);
+    this.whenFilesKey(() => setFilesKey(dataPath, this.filesKey));
   }
 
   /** The operator's key, if one is configured. */
@@ -54,6 +58,12 @@ export class KeyRing implements DataKeys {
   /** The key for files beside the store, such as local logs, to be used with a `Sealer`. It exists with the first data key. */
   get filesKey(): KeyObject | undefined {
     return this.#keys.get(filesKeyName);
+  }
+
+  /** Calls `listener` once: now if `filesKey` exists, or else when it has become durable. It must not throw. */
+  whenFilesKey(listener: () => void): void {
+    if (this.filesKey === undefined) this.#awaitingFilesKey.push(listener);
+    else listener();
   }
 
   sealer(keyId: number): Sealer | undefined {
@@ -76,6 +86,7 @@ export class KeyRing implements DataKeys {
       if (!keys.has(name)) keys.set(name, createSecretKey(this.#random.bytes(keyBytes)));
     }
     this.#save(keys, this.#storeKeys);
+    for (const listener of this.#awaitingFilesKey.splice(0)) listener();
     return keyId;
   }
 
