@@ -19,6 +19,7 @@ import {
   renameUnfinished,
   type Scope,
   sendAsMax,
+  type SetAppPasswordsOnly,
 } from './protocol.ts';
 import { beginRequest, finishRequest, forgetRequests, releaseRequest } from './request-keys.ts';
 import { isTokenHash } from './token.ts';
@@ -28,6 +29,7 @@ type AccountRow = Omit<AccountFacts, 'exists' | 'accountId' | 'savesSent'> & Par
 type NewCredential = Omit<Credential, 'id' | 'createdMs'>;
 
 export const accountKey = ['f'];
+const factorsRevisionKey = ['v'];
 const credentialKey = (id: string): readonly string[] => ['k', id];
 
 /** Each is tried in turn at a login, and trying one is slow by design. */
@@ -94,9 +96,8 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     return {};
   },
 
-  setAppPasswordsOnly(turn, { isOn }) {
-    const { appPasswordsOnly: _replaced, ...rest } = accountOf(turn);
-    turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
+  setAppPasswordsOnly(turn, command) {
+    setAppPasswordsOnly(turn, accountOf(turn), command);
     return {};
   },
 
@@ -159,6 +160,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     if (turn.get(accountKey) === undefined) return { removed: false };
     for (const { id } of credentialsOf(turn)) turn.delete(credentialKey(id));
     turn.delete(accountKey);
+    turn.delete(factorsRevisionKey);
     return { removed: true };
   },
 };
@@ -199,8 +201,20 @@ export const account: ActorKind<AccountProtocol> = {
   rowVersion: 1,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
+  notice(turn, notice) {
+    // The account may have been removed since the notice was sent.
+    const row = turn.get<AccountRow>(accountKey);
+    if (row !== undefined) setAppPasswordsOnly(turn, row, notice);
+  },
   timer: (turn) => forgetRequests(turn),
 };
+
+function setAppPasswordsOnly(turn: Turn, row: AccountRow, { isOn, revision = 0 }: SetAppPasswordsOnly): void {
+  if (revision < (turn.get<number>(factorsRevisionKey) ?? 0)) return;
+  if (revision > 0) turn.put(factorsRevisionKey, revision);
+  const { appPasswordsOnly: _replaced, ...rest } = row;
+  turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
+}
 
 function accountOf(turn: Turn): AccountRow {
   const row = turn.get<AccountRow>(accountKey);

@@ -70,6 +70,14 @@ export const renameUnfinished = (from: string, to: string): OperationError =>
     fix: `run "ringpost account rename ${from} ${to}" first.`,
   });
 
+/** The sign-in actor sends it as a notice, which is certain to arrive. A request also sends it as a command, which is sooner. */
+export interface SetAppPasswordsOnly {
+  readonly kind: 'setAppPasswordsOnly';
+  readonly isOn: boolean;
+  /** The `FactorFacts.revision` that `isOn` was derived from. The account ignores an earlier one than it has seen. */
+  readonly revision?: number;
+}
+
 export type AccountCommand =
   /** Creates it, or repeats an equal creation (then nothing changes, the credential neither). */
   | {
@@ -90,7 +98,7 @@ export type AccountCommand =
   | { readonly kind: 'removeCredential'; readonly credentialId: string }
   | { readonly kind: 'setEnabled'; readonly enabled: boolean }
   /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
-  | { readonly kind: 'setAppPasswordsOnly'; readonly isOn: boolean }
+  | SetAppPasswordsOnly
   | { readonly kind: 'setSavesSent'; readonly savesSent: boolean }
   /** A null limit returns to the setting of the cluster. */
   | { readonly kind: 'setSendLimit'; readonly period: Period; readonly limit: number | null }
@@ -153,7 +161,7 @@ export interface AccountAnswers {
 export interface AccountProtocol {
   command: AccountCommand;
   query: AccountQuery;
-  notice: never;
+  notice: SetAppPasswordsOnly;
   answers: AccountAnswers;
 }
 

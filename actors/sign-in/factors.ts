@@ -28,6 +28,7 @@ export const passkeysKey = ['p'];
 export const recoveryKey = ['r'];
 export const failuresKey = ['f'];
 export const resetKey = ['z'];
+export const revisionKey = ['v'];
 
 /** The fifth wrong code locks TOTP for a minute. Each further one doubles that, so a year allows about 380 guesses. */
 const lockAtFailures = 5;
@@ -42,6 +43,7 @@ export function factorsOf(view: View): FactorFacts {
     passkeys: passkeysOf(view),
     recoveryCodesLeft: view.get<string[]>(recoveryKey)?.length ?? 0,
     resetMs: view.get<number>(resetKey) ?? null,
+    revision: view.get<number>(revisionKey) ?? 0,
   };
 }
 

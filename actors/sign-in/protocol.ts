@@ -71,6 +71,8 @@ export interface FactorFacts {
   readonly recoveryCodesLeft: number;
   /** When an operator removed the factors, until the next one is added. */
   readonly resetMs: number | null;
+  /** Increases whenever an account gets its first factor or loses its last. 0 before that, and for an operator. */
+  readonly revision: number;
 }
 
 export const hasSecondFactor = ({ totpCreatedMs, passkeys }: FactorFacts): boolean =>

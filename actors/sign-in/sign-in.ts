@@ -4,6 +4,7 @@
  * Callers verify passwords, ID tokens and WebAuthn signatures, because that takes longer than a turn may.
  */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
+import { accounts } from '../account/protocol.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import {
   lastFactor,
@@ -24,6 +25,7 @@ import {
   passkeysOf,
   recoveryKey,
   resetKey,
+  revisionKey,
   type TotpRow,
   totpKey,
   totpLockedMs,
@@ -140,6 +142,7 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
     if (!hasSecondFactor(factorsOf(turn))) {
       if (isOperator(turn)) throw lastFactor();
       deleteFactors(turn);
+      tellAccount(turn, false);
     }
     return factorsOf(turn);
   },
@@ -185,6 +188,7 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
     const before = factorsOf(turn);
     const hadFactors = hasSecondFactor(before);
     const revoked = erase(turn);
+    if (hadFactors) tellAccount(turn, false);
     const resetMs = hadFactors ? turn.nowMs : before.resetMs;
     if (resetMs !== null) turn.put(resetKey, resetMs);
     return { hadFactors, revoked };
@@ -192,6 +196,7 @@ const commands: CommandTable<Turn, SignInCommand, SignInAnswers> = {
 
   erase(turn) {
     erase(turn);
+    turn.delete(revisionKey);
     return {};
   },
 
@@ -250,8 +255,18 @@ function enrol(
   if (hasSecondFactor(factorsOf(turn))) return { session: withoutPendingKey(row), isFirst: false };
   turn.put(recoveryKey, recoveryHashes);
   turn.delete(resetKey);
+  tellAccount(turn, true);
   endSessions(turn, () => true);
   return { session: completeSession(turn, row, nextSecretHash, method), isFirst: true };
+}
+
+/** Commits with the change of the factors, so the account's rule for mail clients follows even if the request fails afterwards. */
+function tellAccount(turn: Turn, isOn: boolean): void {
+  if (isOperator(turn)) return;
+  // The time keeps the revision increasing even if a recovery from quorum loss has set this actor back.
+  const revision = Math.max(turn.nowMs, factorsOf(turn).revision + 1);
+  turn.put(revisionKey, revision);
+  turn.tell(accounts.ref(turn.key.slice('account:'.length)), { kind: 'setAppPasswordsOnly', isOn, revision });
 }
 
 function erase(turn: Turn): number {

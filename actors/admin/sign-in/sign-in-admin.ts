@@ -4,7 +4,7 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { clusterWide, type UserNotice } from '../../access/access.ts';
 import { byAccount } from '../../access/scope.ts';
 import { accounts } from '../../account/protocol.ts';
-import { hashSecret, type Subject, signInOf } from '../../sign-in/protocol.ts';
+import { hashSecret, hasSecondFactor, type Subject, signInOf } from '../../sign-in/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, settingOf } from '../directory.ts';
 import { managedOperator, operatorNamed, requireAccessControl } from '../operator/rights.ts';
@@ -172,7 +172,14 @@ export const accountFactorReset = adminRow({
     // `invoke` sends the notice only for remote callers.
     if (context.caller.kind === 'local') await notify(context, resetNotice(address));
     const answer = await ask(context, signInOf(subject), { kind: 'reset' });
-    await ask(context, accounts.ref(subject.id), { kind: 'setAppPasswordsOnly', isOn: false });
+    // The notice of the sign-in actor does the same, but the password should work once this request returns.
+    const factors = await query(context, signInOf(subject), { kind: 'factors' });
+    const command = {
+      kind: 'setAppPasswordsOnly',
+      isOn: hasSecondFactor(factors),
+      revision: factors.revision,
+    } as const;
+    await ask(context, accounts.ref(subject.id), command);
     return answer;
   },
 });

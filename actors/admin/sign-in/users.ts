@@ -65,7 +65,8 @@ async function accountUser(core: CoreApi, subject: Subject): Promise<User | null
 export async function alignAppPasswords(core: CoreApi, facts: AccountFacts, factors: FactorFacts): Promise<void> {
   const isOn = hasSecondFactor(factors);
   if (isOn === (facts.appPasswordsOnly === true)) return;
-  await core.ask(accounts.ref(facts.accountId), { kind: 'setAppPasswordsOnly', isOn }, signInOptions);
+  const command = { kind: 'setAppPasswordsOnly', isOn, revision: factors.revision } as const;
+  await core.ask(accounts.ref(facts.accountId), command, signInOptions);
 }
 
 /** Returns the token of a session or a link: the subject's id and 160 random bits. */

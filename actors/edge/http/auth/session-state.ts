@@ -73,7 +73,7 @@ export async function signedIn(request: AuthRequest, { user, session, token }: C
   };
 }
 
-/** Also makes the account's rule for mail clients match its factors. The two are in different actors, so each read repairs it. */
+/** Also makes the account's rule for mail clients match its factors. A notice does that too, but may arrive after the response. */
 export async function factorsOf({ core, log }: AuthRequest, { subject, facts }: User): Promise<FactorFacts> {
   const factors = await core.query(signInOf(subject), { kind: 'factors' }, signInOptions);
   try {
