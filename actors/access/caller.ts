@@ -14,6 +14,8 @@ export interface Caller {
   readonly via: 'socket' | 'token' | 'session';
   /** The id of the token or session, never its secret. */
   readonly credentialId: string | null;
+  /** When the token expires. Absent for other credentials, and for a token that does not expire. */
+  readonly tokenExpiresAtMs?: number;
   /** Null on the local socket. */
   readonly clientAddress: string | null;
 }

@@ -1,6 +1,7 @@
 /** The errors of the endpoints for operators, roles and tokens. */
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { nearest } from '../../../runtime/base/suggest.ts';
+import { formatTime } from '../../../runtime/cli/units.ts';
 
 const suggestion = (name: string, known: readonly string[]): string => {
   const near = nearest(name, known);
@@ -60,6 +61,12 @@ export const tokenMustExpire = (name: string, days: number): OperationError =>
   refused('tokenMustExpire', {
     problem: `A token of ${name} can last at most ${days} days, because it keeps working after the identity provider removes the user.`,
     fix: 'choose a shorter --expires, or add a local operator for the script.',
+  });
+
+export const tokenOutlivesCaller = (expiresAtMs: number): OperationError =>
+  refused('tokenOutlivesCaller', {
+    problem: `The new token would outlive the token of this request, which expires at ${formatTime(expiresAtMs)}.`,
+    fix: 'choose a shorter --expires or leave it out, or create the token in the console or on a node.',
   });
 
 export const sessionRequired = (): OperationError =>

@@ -12,7 +12,7 @@ import {
 } from '../../operators/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
-import { scopeNotHeld, tokenMustExpire } from './codes.ts';
+import { scopeNotHeld, tokenMustExpire, tokenOutlivesCaller } from './codes.ts';
 import { operatorName } from './operator-admin.ts';
 import { customRolesOf, expandPermissions, managedOperator, operatorNamed, unchanged } from './rights.ts';
 
@@ -32,6 +32,15 @@ async function scopesOf(context: AdminContext, access: OperatorAccess, names: re
   const missing = names.find((name) => isKnownPermission(name) && !isHeld(name));
   if (missing !== undefined) throw scopeNotHeld(operator.name, missing);
   return expandPermissions(names, await customRolesOf(context)).filter(isHeld);
+}
+
+/** A new token never outlives the caller's token. The default lifetime is shortened, and a requested one is refused. */
+function expiryOf({ caller, clock }: AdminContext, expiresInMs: number | null | undefined): number | null {
+  const latestMs = caller.tokenExpiresAtMs ?? Infinity;
+  if (expiresInMs === undefined) return Math.min(latestMs, clock.nowMs() + tokenDaysDefault * dayMs);
+  const expiresAtMs = expiresInMs === null ? null : clock.nowMs() + expiresInMs;
+  if ((expiresAtMs ?? Infinity) > latestMs) throw tokenOutlivesCaller(latestMs);
+  return expiresAtMs;
 }
 
 export const operatorTokenCreate = adminRow({
@@ -57,18 +66,20 @@ export const operatorTokenCreate = adminRow({
       .min(1)
       .max(tokenDaysMax * dayMs, 'must be at most ten years')
       .nullable()
-      .default(tokenDaysDefault * dayMs)
-      .describe('Null means never'),
+      .optional()
+      .describe(
+        `Null means never. The default is ${tokenDaysDefault} days, or less if the caller's token expires sooner`,
+      ),
   }),
   access: clusterWide,
   async run(context, args) {
     const access = await managedOperator(context, args.name);
     const { operator } = access;
-    const { label, expiresInMs } = args;
+    const { label, expiresInMs = tokenDaysDefault * dayMs } = args;
     if (operator.source === 'oidc' && (expiresInMs ?? Infinity) > tokenDaysDefault * dayMs)
       throw tokenMustExpire(operator.name, tokenDaysDefault);
     const scopes = args.scopes === null ? null : await scopesOf(context, access, args.scopes);
-    const expiresAtMs = expiresInMs === null ? null : context.clock.nowMs() + expiresInMs;
+    const expiresAtMs = expiryOf(context, args.expiresInMs);
     const secret = newTokenSecret(context.random);
     const facts = { label, scopes, expiresAtMs };
     const add = { kind: 'addToken', ...unchanged(operator), ...facts, hash: hashTokenSecret(secret) } as const;

@@ -25,7 +25,8 @@ const create: CliRow = {
   summary: operatorTokenCreate.summary,
   details:
     'The token is shown only once. Put it in RINGPOST_TOKEN, and name a node with --url. A token never has more rights than ' +
-    'its operator has at the time of the request. A scope is a permission, or a role that stands for its present permissions.',
+    'its operator has at the time of the request. A scope is a permission, or a role that stands for its present permissions. ' +
+    'A token that is created with another token cannot outlive that token.',
   args: [nameArgument],
   options: [
     {

@@ -38,6 +38,9 @@ const silenceMsMax = 300_000;
 /** The largest upload fits beside the small requests of other operators. */
 const receivingBytesMax = uploadBytesMax + 64 * 1024 * 1024;
 
+/** These need a recent sign-in, because a stolen session must not be able to create a lasting credential. */
+const credentialPermissions: ReadonlySet<string | undefined> = new Set(['operator.write', 'self.write', 'token.write']);
+
 const statusByCode: ReadonlyMap<string, ContentfulStatusCode> = new Map([
   ['notAuthenticated', 401],
   ['notSignedIn', 401],
@@ -93,8 +96,7 @@ async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }:
   if (header === undefined) {
     if (c.req.header('x-csrf-token') === undefined && readCookie(c, 'operator') === '') throw badToken();
     const permission = commands.rows.find(({ name }) => name === c.req.param('name'))?.permission;
-    // A stolen session must not be able to create a lasting credential.
-    const recent = permission === 'operator.write' || permission === 'self.write';
+    const recent = credentialPermissions.has(permission);
     return await sessionCaller(c, commands, { recent }).catch((error: unknown) => {
       throw error instanceof OperationError && error.transient ? accessUnavailable(error) : error;
     });

@@ -56,5 +56,7 @@ async function callerOf(core: TokenContext['core'], text: string, clientAddress:
   const held = { permissions: rightsOf(roles, found.customRoles) };
   const permissions =
     found.token.scopes?.filter(isKnownPermission).filter((scope) => holds(held, scope)) ?? held.permissions;
-  return { kind: 'operator', name, roles, permissions, domains, via: 'token', credentialId: tokenId, clientAddress };
+  const { expiresAtMs } = found.token;
+  const credential = { credentialId: tokenId, ...(expiresAtMs !== null && { tokenExpiresAtMs: expiresAtMs }) };
+  return { kind: 'operator', name, roles, permissions, domains, via: 'token', ...credential, clientAddress };
 }

@@ -6,6 +6,7 @@ import { ask, query } from '../../../../actors/admin/directory.ts';
 import { ownPassword } from '../../../../actors/admin/operator/operator-admin.ts';
 import { operatorTokenCreate } from '../../../../actors/admin/operator/token-admin.ts';
 import { clusterOperators } from '../../../../actors/operators/protocol.ts';
+import { formatTime } from '../../../../runtime/cli/units.ts';
 import { codeOf, type RemoteWorld, remoteWorld } from './remote-world.ts';
 
 const local = async (world: RemoteWorld, line: string, input?: string): Promise<string> =>
@@ -122,6 +123,21 @@ void test('a token expires after 90 days unless told otherwise, and is then refu
   equal((await world.post(old.token, 'whoami')).status, 401);
   const tokens: { isExpired: boolean }[] = await json(world, 'operator tokens ann');
   equal(tokens.filter(({ isExpired }) => isExpired).length, 1);
+});
+
+void test('a token cannot create a token that outlives it', async (t) => {
+  const world = await remoteWorld(t);
+  await json(world, 'operator add ann --role admin');
+  const create = async (token: string, args: object) =>
+    (await world.post(token, 'operator-token-create', { name: 'ann', ...args })).body;
+  const { token, expiresAt } = await json(world, 'operator token ann --expires 1h');
+  for (const expiresInMs of [null, 7_200_000])
+    equal((await create(token, { expiresInMs })).code, 'tokenOutlivesCaller');
+  equal(formatTime((await create(token, {})).expiresAtMs), expiresAt);
+  equal(codeOf(await world.remote(token, 'operator token ann')), 'done');
+  equal(codeOf(await world.remote(token, 'operator token ann --expires 5m')), 'done');
+  const lasting = await json(world, 'operator token ann --expires never');
+  equal((await create(lasting.token, { expiresInMs: null })).expiresAtMs, null);
 });
 
 void test('no operator can grant or take over rights that it lacks', async (t) => {

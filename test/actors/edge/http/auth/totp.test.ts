@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { accounts } from '../../../../../actors/account/protocol.ts';
 import { authenticate } from '../../../../../actors/account/authenticate.ts';
 import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
 import { changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
 import { totpCode } from '../../../../../actors/sign-in/totp.ts';
 import { requiresTool } from '../../../../../drill/harness/tools.ts';
+import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { AuthWorld, ann, minuteMs, password } from './auth-world.ts';
 
 const oathtool = requiresTool('oathtool');
@@ -156,4 +158,46 @@ void test('changing the settings of sign-in needs a recent sign-in', oathtool, a
   assert.equal(await set(' oidc.issuer', 'https://id.example.net'), 'recentSignInRequired');
   assert.equal(await browser.outcome('/admin/v1/setup-settings'), 'recentSignInRequired');
   assert.equal(await set('queue.expire', '4d'), 'ok');
+});
+
+void test('creating a token or an app password for an account needs a recent sign-in', oathtool, async () => {
+  const { world, browser } = await enrolledOperator();
+  await world.addAccount();
+  const create = async () => [
+    await browser.outcome('/admin/v1/token-create', { address: ann, scope: 'all', label: '', expiresInMs: null }),
+    await browser.outcome('/admin/v1/app-password-create', { address: ann, label: 'phone' }),
+  ];
+  assert.ok(!(await create()).includes('recentSignInRequired'));
+  world.advance(10 * minuteMs);
+  assert.deepEqual(await create(), ['recentSignInRequired', 'recentSignInRequired']);
+});
+
+void test('a notice switches an account to app passwords if the request could not', oathtool, async (t) => {
+  const world = new AuthWorld();
+  await world.addAccount();
+  const browser = await world.withPassword('account', ann);
+  const ask = world.core.ask.bind(world.core);
+  t.mock.method(world.core, 'ask', (...[ref, command]: Parameters<typeof ask>) =>
+    command.kind === 'setAppPasswordsOnly' ? Promise.reject(tryLater('noLeader', 'No leader.')) : ask(ref, command),
+  );
+  const takeNotice = () => {
+    const told = [...world.core.used].flatMap((bench) => bench.told.splice(0));
+    const { key = '', notice } = told.find(({ kind, notice: sent }) => kind === accounts.kind && 'isOn' in sent) ?? {};
+    assert.ok(notice);
+    return () => {
+      const account = world.core.bench(accounts.ref(key));
+      account.notify(notice);
+      return account.query({ kind: 'credentials', scope: 'mail' }).length;
+    };
+  };
+  await world.addTotp(browser);
+  const added = takeNotice();
+  assert.equal(added(), 0);
+  await browser.ok('totp/remove');
+  const removed = takeNotice();
+  assert.equal(removed(), 1);
+  await world.addTotp(browser);
+  assert.equal(takeNotice()(), 0);
+  // A late message about an earlier state changes nothing.
+  assert.equal(removed(), 0);
 });
