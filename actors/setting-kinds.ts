@@ -38,6 +38,8 @@ export interface SettingKind {
   readonly what: string;
   /** Only the workers of a node can read the value. Other principals see `set`. */
   readonly isSecret?: true;
+  /** Hides the secret parts of a value, for the audit log and for operators who may not change settings. */
+  redact?(text: string): string;
   /** Returns the canonical spelling, or null when the text is invalid. */
   canonical(text: string): string | null;
   /** Formats a canonical spelling for people, with its unit. Absent when the spelling needs no help. */

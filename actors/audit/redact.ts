@@ -6,7 +6,7 @@
  */
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { AuditRecord, AuditValue } from '../audit-log/protocol.ts';
-import { settingOf } from '../settings/lookup.ts';
+import { redactSetting, settingOf } from '../settings/lookup.ts';
 
 export const redacted = '[redacted]';
 
@@ -71,7 +71,8 @@ function redactFields(fields: Readonly<Record<string, unknown>>, depth: number):
       if (secretField.test(name) && !isEmpty) return [name, redacted];
       const isHarmless = name === 'value' ? isOpenSetting(fields['key']) : harmlessFields.has(name);
       if (name === 'value' && !isHarmless && !isEmpty) return [name, redacted];
-      return [name, redactValue(value, isHarmless, depth)];
+      const isSetting = name === 'value' && typeof value === 'string';
+      return [name, redactValue(isSetting ? redactSetting(String(fields['key']), value) : value, isHarmless, depth)];
     }),
   );
 }

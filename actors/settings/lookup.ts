@@ -63,6 +63,9 @@ export function formatSetting(key: string, value: string): string {
   return value === '' ? value : (kindOf(key)?.format?.(value) ?? value);
 }
 
+/** Hides the secret parts of a value that is not a secret as a whole. */
+export const redactSetting = (key: string, value: string): string => kindOf(key)?.redact?.(value) ?? value;
+
 /** Returns a warning about a value as it was typed, or null when it is plausible. */
 export function settingWarning(key: string, typed: string): string | null {
   const warning = kindOf(key)?.warning?.(typed) ?? null;

@@ -9,7 +9,7 @@ import { explained, OperationError, problemOf, refused } from '../../runtime/bas
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { settingPatterns, settingsTable } from '../settings-table.ts';
 import { clusterSettings, type SeededSetting } from './protocol.ts';
-import { formatSetting, isSettingKey, parseSetting, settingOf, settingWarning } from './lookup.ts';
+import { formatSetting, isSettingKey, parseSetting, redactSetting, settingOf, settingWarning } from './lookup.ts';
 
 export interface SplitSets {
   /** `key=value`, as they were given: for the configuration, which rejects unknown keys. */
@@ -113,7 +113,8 @@ async function giveAll(
   const principal = { kind: 'operator', id: '--set' } as const;
   const { kept } = await core.ask(clusterSettings, { kind: 'seed', settings }, { principal, timeoutMs: givenMsMax });
   for (const { key, value } of kept) {
-    const current = value === null ? 'its default' : value === '' ? 'none' : `"${formatSetting(key, value)}"`;
+    const current =
+      value === null ? 'its default' : value === '' ? 'none' : `"${formatSetting(key, redactSetting(key, value))}"`;
     const problem = `${key} stays at ${current}: it was set before, and --set gives only an initial value.`;
     tell(explained({ problem, fix: `change it with "ringpost set ${key} VALUE".` }).text);
   }

@@ -1,6 +1,6 @@
 /** The check `dnsbl`: asks each list of `spam.dnsbl` for its test entries (RFC 5782 §5), through the node's resolvers. */
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
-import { dnsListsOf, judgeAnswer, queryName } from '../../inspect/client/dns-list.ts';
+import { dnsListsOf, hiddenKey, judgeAnswer, queryName } from '../../inspect/client/dns-list.ts';
 import type { Lookup } from '../dns/dns-lookup.ts';
 import { type CheckContext, type CheckResult, type Finding, problem, skipped, warning } from './check.ts';
 
@@ -8,6 +8,8 @@ export async function checkDnsbl({ node, lookUp }: CheckContext): Promise<CheckR
   // A node of an earlier version does not report the setting.
   const setting: string | undefined = (await node?.cluster())?.dnsbl;
   if (setting === undefined) return skipped('needs a running node, which knows spam.dnsbl');
+  if (setting.includes(hiddenKey))
+    return skipped('needs the permission settings.write, because a list has an access key');
   const zones = [...new Set(dnsListsOf(setting).map(({ zone }) => zone))];
   if (zones.length === 0) return skipped('spam.dnsbl names no list');
   const findings = await Promise.all(zones.map((zone) => testList(zone, lookUp)));

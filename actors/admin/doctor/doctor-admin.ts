@@ -1,5 +1,6 @@
 /** The facts that `ringpost doctor` needs from a running node. */
 import { z } from 'zod';
+import { visibleSetting } from '../../access/visible-setting.ts';
 import { clusterSettings } from '../../settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { domainsOf, query } from '../directory.ts';
@@ -30,7 +31,7 @@ export const doctorCluster = adminRow({
       domains,
       relay: settings['relay']?.value ?? '',
       usesAcme: settings['acme.enabled']?.value === 'true',
-      dnsbl: settings['spam.dnsbl']?.value ?? '',
+      dnsbl: visibleSetting(context.caller, 'spam.dnsbl', settings['spam.dnsbl']?.value ?? ''),
     };
   },
 });

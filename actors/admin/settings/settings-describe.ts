@@ -1,6 +1,7 @@
 /** The endpoint behind the settings page of the console: every setting with its value, help text and default. */
 import { z } from 'zod';
 import { clusterWide } from '../../access/access.ts';
+import { visibleSetting } from '../../access/visible-setting.ts';
 import { clusterSettings, describeSetting, formatSetting, type SettingDescription } from '../../settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
@@ -31,7 +32,8 @@ export const settingsDescribe = adminRow({
       query(context, clusterSettings, { kind: 'patterns' }),
     ]);
     const settings = Object.entries(all).map(([key, { value, isDefault }]): DescribedSetting => {
-      return { key, text: formatSetting(key, value), isDefault, ...(describeSetting(key) ?? ofLaterVersion) };
+      const text = formatSetting(key, visibleSetting(context.caller, key, value));
+      return { key, text, isDefault, ...(describeSetting(key) ?? ofLaterVersion) };
     });
     return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns };
   },

@@ -5,6 +5,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
+import { visibleSetting } from '../../access/visible-setting.ts';
 import { keepDeletedKey } from '../../mailbox/protocol.ts';
 import { clusterSettings, formatSetting, settingWarning } from '../../settings/protocol.ts';
 import { ask, query } from '../directory.ts';
@@ -37,7 +38,10 @@ const settingsGet = adminRow({
   permission: 'settings.read',
   summary: 'Print the value of one setting',
   args: z.strictObject({ key: z.string() }),
-  run: (context, { key }) => query(context, clusterSettings, { kind: 'one', key }),
+  async run(context, { key }) {
+    const one = await query(context, clusterSettings, { kind: 'one', key });
+    return { ...one, value: visibleSetting(context.caller, one.key, one.value) };
+  },
 });
 
 const settingsAll = adminRow({
@@ -47,7 +51,11 @@ const settingsAll = adminRow({
   args: z.strictObject({}),
   async run(context) {
     const all = await query(context, clusterSettings, { kind: 'all' });
-    const rows = Object.entries(all).map(([key, { value, isDefault }]) => ({ key, value, isDefault }));
+    const rows = Object.entries(all).map(([key, { value, isDefault }]) => ({
+      key,
+      value: visibleSetting(context.caller, key, value),
+      isDefault,
+    }));
     return rows.sort((a, b) => (a.key < b.key ? -1 : 1));
   },
 });
@@ -65,7 +73,14 @@ const settingsHistory = adminRow({
   permission: 'settings.read',
   summary: 'Show the history of setting changes',
   args: z.strictObject({}),
-  run: (context) => query(context, clusterSettings, { kind: 'history', limit: historyLinesMax }),
+  async run(context) {
+    const changes = await query(context, clusterSettings, { kind: 'history', limit: historyLinesMax });
+    return changes.map((change) => {
+      const visible = (value: string | null): string | null =>
+        value && visibleSetting(context.caller, change.key, value);
+      return { ...change, before: visible(change.before), after: visible(change.after) };
+    });
+  },
 });
 
 export const settingsAdmin = [settingsSet, settingsGet, settingsAll, settingsPatterns, settingsHistory];

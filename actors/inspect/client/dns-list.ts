@@ -13,6 +13,8 @@ export interface DnsList {
 
 export type ListAnswer = 'listed' | 'notListed' | 'refused' | 'invalid';
 
+export const hiddenKey = '[redacted]';
+
 const defaultWeight = 5;
 /** The name of an IPv6 query has 64 characters before the zone, and 253 in all. */
 const zoneCharactersMax = 189;
@@ -33,6 +35,13 @@ export function parseDnsList(entry: string): DnsList | null {
 /** @param setting the value of `spam.dnsbl` */
 export const dnsListsOf = (setting: string): DnsList[] =>
   setting.split(' ').flatMap((entry) => parseDnsList(entry) ?? []);
+
+/**
+ * Hides the access keys in a zone, or in a value of `spam.dnsbl`. Providers put the key in a label before their own domain, in
+ * no common format, so every long label there counts as one.
+ */
+export const withoutAccessKeys = (zones: string): string =>
+  zones.replaceAll(/(?<![\w-])[\w-]{10,}(?=(?:\.[\w-]+){2})/g, hiddenKey);
 
 function rangesOf(octet: string): Range[] {
   const ranges = octet.replace(/[[\]]/g, '').split(';');

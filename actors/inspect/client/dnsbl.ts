@@ -9,7 +9,7 @@ import type { Answer } from '../../dns/resolver.ts';
 import type { InspectorContext } from '../inspector-row.ts';
 import type { Inspector, Reason } from '../inspector.ts';
 import { WindowCounter } from '../window-counter.ts';
-import { type DnsList, dnsListsOf, judgeAnswer, queryName } from './dns-list.ts';
+import { type DnsList, dnsListsOf, judgeAnswer, queryName, withoutAccessKeys } from './dns-list.ts';
 
 export const waitMsMax = 2_000;
 const warnEveryMs = 600_000;
@@ -36,13 +36,15 @@ export function dnsblInspector({ resolver, clock, log, setting }: InspectorConte
   const warnings = new WindowCounter(clock, warnEveryMs);
 
   function reasonsOf({ list, answer }: Lookup): Reason[] {
-    const { zone, weight } = list;
+    const { weight } = list;
+    // Reasons reach traces, logs and the header of the message.
+    const zone = withoutAccessKeys(list.zone);
     const records = answer?.status === 'found' ? answer.records : [];
     const result = answer === null ? 'timeout' : answer.status === 'failed' ? 'error' : judgeAnswer(list, records);
     if (result === 'notListed') return [];
     const detail = [zone, ...records].join(' ');
     if (result === 'listed') return [{ check: weight < 0 ? 'dnswl' : 'dnsbl', result, score: weight, detail }];
-    if (warnings.add(zone) === 1) {
+    if (warnings.add(list.zone) === 1) {
       log.warn({ zone, result, records }, 'a DNS list gave no usable answer; run "ringpost doctor --only dnsbl"');
     }
     return [{ check: 'dnsbl', result, detail }];

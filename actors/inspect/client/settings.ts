@@ -3,7 +3,7 @@ import { formatNetwork, networkBase, parseNetwork } from '../../../runtime/base/
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { parseAddress } from '../../mail/address.ts';
 import { count, domainOrNone, permission, type SettingKind, type SettingTable } from '../../setting-kinds.ts';
-import { parseDnsList } from './dns-list.ts';
+import { parseDnsList, withoutAccessKeys } from './dns-list.ts';
 
 /** A list that is stored with spaces between its entries, and as '' when it is empty. */
 function listOf(what: string, entriesMax: number, canonical: (entry: string) => string | null): SettingKind {
@@ -69,11 +69,14 @@ export const clientCheckSettings: SettingTable = {
   'inbound.messagesPerMinuteMax': perMinute(0, 'Messages'),
   'inbound.unknownRecipientsPerMinuteMax': perMinute(300, 'Unknown recipients'),
   'spam.dnsbl': {
-    is: listOf(
-      'lists as ZONE[=REPLY][*WEIGHT], such as bl.example.net, bl.example.net=127.0.0.[2..11]*3 or wl.example.net*-2',
-      20,
-      (entry) => (parseDnsList(entry) === null ? null : entry.toLowerCase()),
-    ),
+    is: {
+      ...listOf(
+        'lists as ZONE[=REPLY][*WEIGHT], such as bl.example.net, bl.example.net=127.0.0.[2..11]*3 or wl.example.net*-2',
+        20,
+        (entry) => (parseDnsList(entry) === null ? null : entry.toLowerCase()),
+      ),
+      redact: withoutAccessKeys,
+    },
     byDefault: '',
     does:
       'DNS lists in which the address of each client is looked up. A listing adds the weight (default 5) to the spam score. ' +

@@ -81,6 +81,23 @@ void describe('content and notices', () => {
     }
   });
 
+  void test('the access key in the zone of a DNS list is shown only to those who may change it', async () => {
+    const [key, admin] = ['spam.dnsbl', operator('admin')];
+    await world.call(admin, 'settings-set', { key, value: 'bl.example,TELLTALE0123456789.zen.dq.example.net*3' });
+    const requests = {
+      'settings-get': { key },
+      ...Object.fromEntries(
+        ['settings-all', 'settings-history', 'settings-describe', 'doctor-cluster', 'audit'].map((name) => [name, {}]),
+      ),
+    };
+    for (const [name, args] of Object.entries(requests)) {
+      const said = JSON.stringify(await world.call(operator('observer'), name, args));
+      assert.match(said, /bl\.example.\[redacted\]\.zen\.dq\.example\.net\*3/, name);
+      assert.doesNotMatch(said, /telltale0/i, name);
+      assert.equal(/telltale0/i.test(JSON.stringify(await world.call(admin, name, args))), name !== 'audit', name);
+    }
+  });
+
   void test('the notice of a password reset passes a forward, a script and a full mailbox, and the reset is audited', async () => {
     const address = 'ann@a.example';
     await local('account-add', { ...newAccount(address), quotaBytes: 1 });

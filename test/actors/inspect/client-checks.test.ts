@@ -137,6 +137,14 @@ void test('DNS lists: weights add up, filters select replies, and refusals are l
   assert.equal(world.complaints.length, 1);
 });
 
+void test('DNS lists: the access key in a zone is used in the query, and kept out of the reasons', async (t) => {
+  const zone = 'k3y0123456789.zen.example.net';
+  const inspectors = [dnsblWith({ [`1.2.0.192.${zone}`]: ['127.0.0.2'] })];
+  const { send, last } = await inboundWorld(t, { inspectors }, { 'spam.dnsbl': zone });
+  await send('192.0.2.1');
+  assert.equal(last().message.inspection?.reasons, 'dnsbl listed +5 ([redacted].zen.example.net 127.0.0.2)');
+});
+
 void test('DNS lists: a silent list delays no command before the end of data, and is then left out', async (t) => {
   const inspectors = [dnsblWith({ '1.2.0.192.bl.example': ['127.0.0.2'] })];
   const { world, connect, last } = await inboundWorld(t, { inspectors }, { 'spam.dnsbl': 'slow.example bl.example' });
