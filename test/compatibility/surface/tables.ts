@@ -1,13 +1,17 @@
 /** Public names that the program declares: commands, flags, settings, admin routes, metric labels and error codes. */
 import { adminRows } from '../../../actors/admin/admin-rows.ts';
 import { endpoints } from '../../../cluster/admin/endpoints.ts';
+import { authApp } from '../../../actors/edge/http/auth/auth-app.ts';
+import { ownEndpoints } from '../../../actors/edge/http/self-service/endpoints.ts';
 import { statusOf } from '../../../actors/edge/http/v1/problem.ts';
 import { mailEventFields, mailEventNames } from '../../../actors/mail-log/fields.ts';
 import { settingNames } from '../../../actors/settings/seeds.ts';
+import { systemClock } from '../../../runtime/base/clock.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { exitStatusOf } from '../../../runtime/cli/codes.ts';
 import { metrics } from '../../../runtime/composition/metrics.ts';
 import { describeMetrics } from '../../../runtime/observe/metrics.ts';
+import { BenchCore } from '../../support/bench-core.ts';
 import { productFiles, readRepository } from '../../tidy/repository.ts';
 import { type Node, nodesOf } from '../../tidy/syntax.ts';
 import { commandRows } from './command-line.ts';
@@ -17,11 +21,20 @@ export function declaredNames(): string[] {
     ...commandRows.flatMap(namesOfCommand),
     ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),
     ...[...adminRows, ...endpoints].map(({ name }) => `route POST /admin/${name}`),
+    ...browserRoutes(),
     ...describeMetrics(metrics).flatMap(({ name, labels }) => labels.map((label) => `metric ${name}{${label}}`)),
     ...mailEventNames.map((name) => `log event ${name}`),
     ...mailEventFields.map((name) => `log field ${name}`),
     ...errorCodes().flatMap(namesOfErrorCode),
   ];
+}
+
+/** The routes that the console and the self-service pages call. `http.ts` has the pages themselves. */
+function browserRoutes(): string[] {
+  const context = { core: new BenchCore(), clock: systemClock } as unknown as Parameters<typeof authApp>[0];
+  const signIn = authApp(context).routes.map(({ method, path }) => `${method} ${path}`);
+  const selfService = Object.keys(ownEndpoints).map((name) => `POST /account/api/${name}`);
+  return [...signIn, ...selfService].map((route) => `route ${route}`);
 }
 
 /** Arguments are listed by position, and flags without their placeholder: both of those names are only help text. */
