@@ -6,7 +6,11 @@ import { domainToASCII } from 'node:url';
 import type { AdminContext } from '../admin/admin-context.ts';
 import { allDomains } from '../admin/directory.ts';
 import { domainOf } from '../delivery-domain/lanes.ts';
+import type { QueueItem } from '../delivery-domain/protocol.ts';
 import { domainOfAddress } from './scope.ts';
+
+/** A queue item or an entry of the in-doubt ledger. */
+export type QueueRow = Pick<QueueItem, 'sender' | 'recipients' | 'via' | 'isMixed'>;
 
 const hiddenName = '[another domain]';
 
@@ -40,14 +44,42 @@ export class DomainView {
     return this.#own === null || (typeof address === 'string' && this.#own.has(domainOfAddress(address)));
   }
 
-  /** Mail belongs to the domain that receives it. It also belongs to the domain of its sender, unless it stays in the cluster. */
-  ownsDelivery(sender: unknown, recipientDomain: string): boolean {
-    return this.owns(recipientDomain) || (this.ownsAddress(sender) && !this.#namesOther(`@${recipientDomain}`));
+  /**
+   * Mail belongs to the domain that receives it. It also belongs to the domain of its origin, unless it stays in the cluster.
+   * @param origin the hosted address that passed the mail on (`via`), or else the sender
+   */
+  ownsDelivery(origin: unknown, recipientDomain: string): boolean {
+    return this.owns(recipientDomain) || (this.ownsAddress(origin) && !this.#namesOther(`@${recipientDomain}`));
   }
 
-  /** @param entry a row of a queue, whose `domain` can name a sub-queue */
-  ownsEntry(entry: { readonly sender: string; readonly domain: string }): boolean {
-    return this.ownsDelivery(entry.sender, domainOf(entry.domain));
+  /** Returns true if all recipients of a row are the caller's. Only then may the caller change it. */
+  ownsEntry(queue: string, row: QueueRow): boolean {
+    return !this.#ownedRecipients(queue, row).includes(false);
+  }
+
+  /** Reduces a row to the caller's recipients. Returns null if it has none. */
+  visibleEntry<Row extends QueueRow>(queue: string, row: Row): Row | null {
+    if (!this.isLimited) return row;
+    const owned = this.#ownedRecipients(queue, row);
+    if (!owned.includes(true)) return null;
+    const isOwned = (_: unknown, index: number): boolean => owned[index] === true;
+    const { via: all, isMixed, ...rest } = row;
+    const via = all?.filter(isOwned) ?? [];
+    return {
+      ...rest,
+      // Masked before any filter applies, so that a filter cannot confirm a guess.
+      sender: this.masked(row.sender),
+      recipients: row.recipients.filter(isOwned),
+      ...(via.some((each) => each !== null) && { via }),
+      ...(isMixed === true && { lastReply: null }),
+    } as unknown as Row;
+  }
+
+  /** @param queue the key of a queue, which can name a sub-queue */
+  #ownedRecipients(queue: string, { sender, recipients, via }: QueueRow): boolean[] {
+    const domain = domainOf(queue);
+    const ownsDirect = this.ownsDelivery(sender, domain);
+    return recipients.map((_, index) => (via?.[index] == null ? ownsDirect : this.ownsDelivery(via[index], domain)));
   }
 
   /** Replaces each address and host name of another hosted domain in the strings of a JSON value. */

@@ -13,13 +13,15 @@ type Fields = Readonly<Record<string, unknown>>;
 type TraceEvent = MessageTrace['events'][number];
 
 /** The fields by which a log line can belong to a domain. */
-export const ownerFields = ['from', 'to', 'account'];
+export const ownerFields = ['from', 'to', 'via', 'account'];
 
 const standardFolders: ReadonlySet<unknown> = new Set(['INBOX', 'Junk', 'Sent', 'Drafts', 'Trash', 'Archive']);
 /** An address of one domain can lead to a mailbox of another, and these fields describe the mailbox. */
 const mailboxFields = ['mailboxId', 'uid', 'script', 'target', 'replyId'];
 /** When the sender is of another hosted domain, these describe that user and their other recipients. */
 const senderFields = ['submitter', 'recipients', 'account', 'client', 'helo'];
+/** In a queue event about the recipients of several domains, these can describe those of another domain. */
+const mixedFields = ['recipients', 'viaDomains', 'direct', 'code', 'enhanced', 'text'];
 
 export class EventView {
   readonly domains: DomainView;
@@ -67,9 +69,10 @@ export class EventView {
 
   #ownsLine(fields: Fields): boolean {
     if (!this.domains.isLimited) return true;
-    const { to, event, account, mailboxId } = fields;
+    const { to, via, event, account, mailboxId } = fields;
     if (event === undefined) return this.domains.ownsAddress(account);
-    if (typeof to === 'string' && to !== '') return this.domains.ownsDelivery(senderOf(fields), domainOfAddress(to));
+    if (typeof to === 'string' && to !== '')
+      return this.domains.ownsDelivery(via ?? senderOf(fields), domainOfAddress(to));
     return this.domains.ownsAddress(senderOf(fields)) && mailboxId === undefined;
   }
 
@@ -77,9 +80,17 @@ export class EventView {
   #ownsEvent({ kind, actor, key, detail }: TraceEvent, sender: unknown): boolean | null {
     if (!this.domains.isLimited) return true;
     if (kind === 'accepted' || kind === 'checked') return null;
-    if (actor === deliveryDomains.kind) return this.domains.ownsDelivery(sender, domainOf(key));
+    if (actor === deliveryDomains.kind) return this.#ownedOrigins({ key, detail }, sender).includes(true);
     if ('address' in detail) return this.domains.ownsAddress(detail['address']);
     return this.#ownsLine({ ...detail, event: kind });
+  }
+
+  /** Returns for each origin of the recipients of a queue event whether it is the caller's. */
+  #ownedOrigins({ key, detail }: Pick<TraceEvent, 'key' | 'detail'>, sender: unknown): boolean[] {
+    const { viaDomains, direct } = detail;
+    const forwarders = typeof viaDomains === 'string' ? viaDomains.split(' ').map((domain) => `@${domain}`) : [];
+    const origins = forwarders.length === 0 || direct !== undefined ? [sender, ...forwarders] : forwarders;
+    return origins.map((origin) => this.domains.ownsDelivery(origin, domainOf(key)));
   }
 
   #reducedEvent(event: TraceEvent, sender: unknown): TraceEvent {
@@ -87,11 +98,17 @@ export class EventView {
     // A script can quote the message in the reason of a rejection, and in its errors.
     const quoting = isOfFilter && !this.#readsMail ? ['reason'] : [];
     const targets = isOfFilter && event.actor !== 'log' && this.domains.isLimited ? ['to'] : [];
-    const detail = this.#reduced(without(event.detail, [...quoting, ...targets]), sender) as TraceEvent['detail'];
+    const mixed = 'viaDomains' in event.detail && this.#ownedOrigins(event, sender).includes(false) ? mixedFields : [];
+    const detail = this.#reduced(
+      without(event.detail, [...quoting, ...targets, ...mixed]),
+      sender,
+    ) as TraceEvent['detail'];
     if (!this.domains.isLimited) return { ...event, detail };
     // The first recipient's mailbox or queue records the acceptance, so its key can be that of another domain.
-    const isQueueEvent = event.actor === deliveryDomains.kind && event.kind !== 'accepted' && event.kind !== 'checked';
-    return { ...event, ...(isQueueEvent || event.actor === 'log' ? {} : { key: '', shard: -1 }), detail };
+    const isAcceptance = event.kind === 'accepted' || event.kind === 'checked';
+    if (event.actor === 'log' || (event.actor === deliveryDomains.kind && !isAcceptance)) return { ...event, detail };
+    // The kind of that actor would show that an address of another domain forwards.
+    return { ...event, ...(isAcceptance && { actor: '' }), key: '', shard: -1, detail };
   }
 
   #reduced(fields: Fields, sender: unknown): Fields {
@@ -101,6 +118,8 @@ export class EventView {
       // A script can name a folder after the subject.
       ...(this.#readsMail || standardFolders.has(fields['folder']) ? [] : ['folder']),
       ...(domains.isLimited ? mailboxFields : []),
+      // The line of one recipient counts the others of its queue entry.
+      ...(domains.isLimited && typeof fields['to'] === 'string' ? ['recipients'] : []),
       ...(domains.ownsAddress(sender) ? [] : isSenderHidden ? senderFields : ['recipients', 'submitter']),
     ];
     return domains.masked(without(fields, hidden));

@@ -11,6 +11,7 @@ import type { DeliveryDomainAnswers, DeliveryDomainCommand, ItemFilter } from '.
 import type { Item, Queue } from './queue.ts';
 import { itemKey, type ItemRow, type StateRow } from './rows.ts';
 import { recipientLines } from './log-lines.ts';
+import { viaDetail } from './via.ts';
 
 type Control = DeliveryDomainCommand & { readonly kind: 'control' };
 type Changes = (queue: Queue, item: Item, command: Control) => Partial<StateRow> | null;
@@ -56,11 +57,10 @@ export function control(queue: Queue, command: Control): DeliveryDomainAnswers['
     count++;
     if (preview) continue;
     queue.change(item, changes);
-    const detail = { domain: queue.domain, item: id, by: `${turn.principal.kind}:${turn.principal.id}` };
-    const logLines = recipientLines(
-      item.row.message,
-      queue.left(item).map(([, { address }]) => address),
-    );
+    const left = queue.left(item).map(([, recipient]) => recipient);
+    const by = `${turn.principal.kind}:${turn.principal.id}`;
+    const detail = { domain: queue.domain, item: id, by, ...viaDetail(left) };
+    const logLines = recipientLines(item.row.message, left);
     turn.record({ subject: item.row.message.mailId, kind: words[action], detail, logLines });
   }
   if (!preview && action !== 'hold' && action !== 'drop') {

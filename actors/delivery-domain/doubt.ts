@@ -10,6 +10,7 @@ import { enterLedger } from './memory.ts';
 import type { DeliveryPolicy, InDoubtEntry } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { recipientLines } from './log-lines.ts';
+import { viaDetail, viaList } from './via.ts';
 
 /** Looked at in one turn; more than a turn may work through (`Queue.mayGoOn`). */
 export const attemptsPerTurnMax = 1_000;
@@ -27,7 +28,7 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
   const { cause, mx, positions, policy } = doubt;
   const attempt = item.state.attempt!;
   const { message, recipients } = item.row;
-  const addresses = positions.map((position) => recipients[position]!.address);
+  const doubted = positions.map((position) => recipients[position]!);
   enterLedger(queue, {
     entryId: turn.newId(),
     atMs: turn.nowMs,
@@ -35,7 +36,8 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
     mailId: message.mailId,
     attemptId: attempt.id,
     sender: message.envelope.reversePath,
-    recipients: addresses,
+    recipients: doubted.map(({ address }) => address),
+    ...viaList(doubted),
     begunAtMs: attempt.begunMs,
     mx,
     cause,
@@ -48,14 +50,15 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
     cause,
     mx,
     decided: policy.inDoubt,
+    ...viaDetail(doubted),
   };
-  const logLines = recipientLines(message, addresses);
+  const logLines = recipientLines(message, doubted);
   turn.record({ subject: message.mailId, kind: 'inDoubt', detail: withTraceId(detail, message.envelope), logLines });
   if (policy.inDoubt === 'drop') {
     turn.record({
       subject: message.mailId,
       kind: 'dropped',
-      detail: { domain: queue.domain, item: item.id, by: 'policy' },
+      detail: { domain: queue.domain, item: item.id, by: 'policy', ...viaDetail(doubted) },
       logLines,
     });
     return queue.remove(item);

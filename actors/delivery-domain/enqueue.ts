@@ -14,6 +14,7 @@ import { type DeliveryDomainAnswers, deliveryDomains, type ItemId, itemRecipient
 import type { Queue } from './queue.ts';
 import type { StateRow } from './rows.ts';
 import { recipientLines } from './log-lines.ts';
+import { viaDetail } from './via.ts';
 
 interface Arrival {
   readonly message: OutgoingMessage;
@@ -52,11 +53,8 @@ export function enqueue(
     queue.add(itemId, { message, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
     const [first] = part;
     const to = part.length === 1 && first !== undefined ? first.address : null;
-    const detail = { domain: queue.domain, item: itemId, recipients: part.length, to };
-    const logLines = recipientLines(
-      message,
-      part.map(({ address }) => address),
-    );
+    const detail = { domain: queue.domain, item: itemId, recipients: part.length, to, ...viaDetail(part) };
+    const logLines = recipientLines(message, part);
     turn.record({ subject: message.mailId, kind: 'queued', detail: withTraceId(detail, message.envelope), logLines });
   }
   return { mailId: message.mailId, resend: false };

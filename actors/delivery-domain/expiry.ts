@@ -4,7 +4,8 @@ import { forgetMail } from './memory.ts';
 import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
 import { report } from './reports.ts';
-import { resultLines } from './log-lines.ts';
+import { recipientLines, resultLines } from './log-lines.ts';
+import { isMixed, viaDetail } from './via.ts';
 
 /** One recipient's result. */
 export interface Settled {
@@ -28,8 +29,18 @@ export function isTooOld({ turn }: Queue, { row }: Item, { expireMs }: DeliveryP
  */
 export function expire(queue: Queue, item: Item, left?: readonly Settled[]): void {
   const results = left ?? lastWords(queue, item, 'failed', '4.4.7');
-  const detail = { domain: queue.domain, item: item.id, recipients: results.length, attempts: item.state.attempts };
-  const logLines = resultLines(item.row.message, results);
+  const { row, state } = item;
+  const expired = results.map(({ position }) => row.recipients[position]!);
+  const detail = {
+    domain: queue.domain,
+    item: item.id,
+    recipients: results.length,
+    attempts: state.attempts,
+    ...viaDetail(expired),
+  };
+  // The last reply is about one recipient, and must not appear in the line of another domain's recipient.
+  const hasOwnReplies = left !== undefined || !isMixed(row.recipients);
+  const logLines = hasOwnReplies ? resultLines(row, results) : recipientLines(row.message, expired);
   queue.turn.record({
     subject: item.row.message.mailId,
     kind: 'expired',

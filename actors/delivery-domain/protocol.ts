@@ -219,7 +219,12 @@ export type DeliveryDomainCommand =
       readonly progress?: { readonly after: ItemId; readonly count: number };
     };
 
-export interface QueueItem {
+export interface RecipientsVia {
+  /** The `via` of each of `recipients`, or null for a direct one. Absent if all are direct. */
+  readonly via?: readonly (string | null)[];
+}
+
+export interface QueueItem extends RecipientsVia {
   readonly itemId: ItemId;
   readonly mailId: string;
   readonly state: ItemState;
@@ -233,11 +238,13 @@ export interface QueueItem {
   readonly nextAttemptAtMs: number | null;
   readonly expiresAtMs: number | null;
   readonly lastReply: string | null;
+  /** Set if the item has or had recipients that came through different domains, so `lastReply` can be about any of them. */
+  readonly isMixed?: true;
   readonly sizeBytes: number;
 }
 
 /** A line of the in-doubt ledger, kept for 30 days. */
-export interface InDoubtEntry {
+export interface InDoubtEntry extends RecipientsVia {
   readonly entryId: string;
   readonly atMs: number;
   readonly itemId: ItemId;

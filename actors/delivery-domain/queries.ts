@@ -20,6 +20,7 @@ import {
   type StateRow,
   stateKey,
 } from './rows.ts';
+import { isMixed, viaList } from './via.ts';
 
 const pageMax = 500;
 
@@ -115,19 +116,21 @@ function oldestByState(view: View, head: HeadRow): DeliveryDomainAnswers['summar
 
 function queueItem(itemId: ItemId, row: ItemRow, state: StateRow, expireMs: number | null): QueueItem {
   const { message, recipients, enqueuedMs } = row;
-  const positions = state.left ?? [...recipients.keys()];
+  const left = state.left?.map((position) => recipients[position]!) ?? recipients;
   return {
     itemId,
     mailId: message.mailId,
     state: state.state,
     droppedUntilMs: state.droppedUntilMs,
     sender: message.envelope.reversePath,
-    recipients: positions.map((position) => recipients[position]!.address),
+    recipients: left.map(({ address }) => address),
+    ...viaList(left),
     attempts: state.attempts,
     enqueuedAtMs: enqueuedMs,
     nextAttemptAtMs: state.droppedUntilMs === null ? state.dueMs : null,
     expiresAtMs: expireMs === null ? null : enqueuedMs + expireMs,
     lastReply: state.lastReply,
+    ...(isMixed(recipients) && { isMixed: true }),
     sizeBytes: message.prefix.byteLength + message.body.sizeBytes,
   };
 }

@@ -10,6 +10,7 @@ import type { Item, Queue } from './queue.ts';
 import { report } from './reports.ts';
 import type { StateRow } from './rows.ts';
 import { resultLines } from './log-lines.ts';
+import { viaDetail } from './via.ts';
 
 const replyCharactersMax = 300;
 
@@ -196,11 +197,12 @@ function record(
     text: text.slice(0, replyCharactersMax),
     tookMs,
     tls: tls.outcome,
+    ...viaDetail(settled.map(({ position }) => item.row.recipients[position]!)),
   };
   queue.turn.record({
     subject: item.row.message.mailId,
     kind,
     detail: withTraceId(detail, item.row.message.envelope),
-    logLines: resultLines(item.row.message, settled),
+    logLines: resultLines(item.row, settled),
   });
 }

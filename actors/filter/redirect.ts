@@ -10,7 +10,8 @@ import { nothingWished } from '../mail/dsn-wishes.ts';
 import type { Onward } from '../mail/filter-plan.ts';
 import { digest } from '../mail/fingerprint.ts';
 import { returnPathLine } from '../mail/received.ts';
-import { headerLines, originalOf, withoutSuccess } from '../routing/copies.ts';
+import { mailboxes } from '../mailbox/protocol.ts';
+import { headerLines, originalOf, type RoutedRecipient, withoutSuccess } from '../routing/copies.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { type Arrival, type FilterRun, isSpam } from './filtered-mail.ts';
 import { allowsForward, forwardPolicyOf } from './forward-policy.ts';
@@ -47,9 +48,19 @@ export async function prepareRedirect(run: FilterRun, arrival: Arrival, address:
   return {
     address,
     mark: key === null ? null : { key, periodMs: rememberedMs },
-    ...onwardCopies(mail, routed, lines),
+    ...onwardCopies(mail, await withVia(run, arrival, routed), lines),
     outgoing: { prefix: headerLines(signature + lines), dsn: mail.dsn, smtpUtf8 },
   };
+}
+
+/** Marks an outside target with the account that owns the script. The recipient's address can be an alias in another domain. */
+async function withVia(run: FilterRun, { recipient }: Arrival, routed: RoutedRecipient): Promise<RoutedRecipient> {
+  const [target] = routed.remote;
+  // The targets of a hosted address have their own `via`.
+  if (target === undefined || target.via !== undefined || target.isRelayed === true) return routed;
+  const { accountId } = await run.core.query(mailboxes.ref(recipient.mailboxId), { kind: 'summary' }, run.options);
+  const owner = accountId === null ? null : await run.router.primaryAddressOf(accountId);
+  return { ...routed, remote: [{ ...target, via: owner ?? recipient.address }] };
 }
 
 /** Checked at delivery, because a script can compute its address and may be older than the limit. */

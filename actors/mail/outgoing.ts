@@ -11,6 +11,11 @@ export interface RemoteRecipient {
   readonly orcpt: string | null;
   /** As `Recipient.fingerprint`. */
   readonly fingerprint: string | null;
+  /**
+   * The hosted address whose alias, forward or Sieve redirect names this outside recipient. Absent if the sender named it.
+   * It decides which domain admin sees the delivery, so it is never taken from a client, as `orcpt` can be.
+   */
+  readonly via?: string;
 }
 
 export interface OutgoingMessage extends IncomingMessage {

@@ -87,15 +87,22 @@ export function withoutSuccess(wishes: DsnWishes): DsnWishes {
 export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[]): RemoteShare[] {
   const byDomain = new Map<string, Map<string, RemoteRecipient>>();
   for (const recipient of routed) {
-    for (const { address: routedAddress, normalised, domain, isRelayed } of recipient.remote) {
+    for (const { address: routedAddress, normalised, domain, isRelayed, via } of recipient.remote) {
       // RFC 5321 §2.4: only the relay host may ignore the case of its local parts.
       const isAsGiven = isRelayed === true && normalised === recipient.normalised && recipient.given.includes('@');
       const address = isAsGiven ? conformantAddress(recipient.given) : routedAddress;
       let share = byDomain.get(domain);
       if (share === undefined) byDomain.set(domain, (share = new Map<string, RemoteRecipient>()));
-      if (share.has(address)) continue;
+      const known = share.get(address);
+      if (known !== undefined) {
+        // An address that the sender named stays the sender's, even if a forward leads to it too.
+        const { via: _dropped, ...direct } = known;
+        if (via === undefined) share.set(address, direct);
+        continue;
+      }
       const orcpt = recipient.orcpt ?? (normalised === recipient.normalised ? null : originalOf(recipient.given));
-      share.set(address, { address, notify: recipient.notify, orcpt, fingerprint: fingerprintFor(mail, address) });
+      const remote = { address, notify: recipient.notify, orcpt, fingerprint: fingerprintFor(mail, address) };
+      share.set(address, via === undefined ? remote : { ...remote, via });
     }
   }
   return [...byDomain].map(([domain, share]) => ({ domain, recipients: [...share.values()] }));

@@ -13,6 +13,7 @@
  */
 import type { AskOptions } from '../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import { accounts } from '../account/protocol.ts';
 import { mailboxBehind } from '../address/protocol.ts';
 import { type Address, conformantAddress, parseAddress, parseSender } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
@@ -28,6 +29,8 @@ export interface RemoteAddress {
   readonly domain: string;
   /** Set if the domain is hosted here, and the mail goes to its relay host. */
   readonly isRelayed?: true;
+  /** As in `RemoteRecipient`. */
+  readonly via?: string;
 }
 
 export interface Destinations {
@@ -92,6 +95,10 @@ interface Member {
   readonly key: string;
   readonly address: Address;
   readonly text: string;
+  /** The address that names it. */
+  readonly holder: string;
+  /** Set if the forward is that of an account, and `holder` is only an alias of that account. */
+  readonly accountId: string | null;
 }
 
 export class RecipientRouter {
@@ -240,6 +247,7 @@ export class RecipientRouter {
       isOwnership: evenFull,
     };
     const { mailboxIds, remote } = gathered;
+    const owners = new Map<string, string>();
     let next = members(first.normalised, start, gathered);
     for (let depth = 0; next.length > 0; depth++) {
       if (depth >= aliasDepthMax) return refuse('aliasLoops');
@@ -250,11 +258,12 @@ export class RecipientRouter {
       );
       next = [];
       for (const [i, each] of found.entries()) {
-        const { key, text, address } = level[i] as Member;
+        const member = level[i] as Member;
+        const { key, text, address } = member;
         if (each.kind === 'notLocal' || each.kind === 'relay') gathered.delivering.add(key);
         if (each.kind === 'notLocal') {
           const one = remoteAddress(text, address);
-          remote.set(one.address, one);
+          remote.set(one.address, { ...one, via: await this.#viaOf(member, owners) });
         } else if (each.kind === 'relay') {
           remote.set(each.recipient.address.normalised, relayedAddress(each.recipient.address));
         } else if (each.kind === 'target') {
@@ -270,6 +279,23 @@ export class RecipientRouter {
     const bypassed = bypassedMailboxIds.length === 0 ? {} : { bypassedMailboxIds };
     const filtered = gathered.filtered.size === 0 ? {} : { filteredMailboxIds: [...gathered.filtered] };
     return { kind: 'taken', mailboxIds: [...mailboxIds], remote: [...remote.values()], ...bypassed, ...filtered };
+  }
+
+  /**
+   * A forward belongs to its account, also when the mail came to an alias of that account in another domain.
+   * @param owners the primary addresses that were already read, by account id
+   */
+  async #viaOf({ holder, accountId }: Member, owners: Map<string, string>): Promise<string> {
+    if (accountId === null) return holder;
+    const owner = owners.get(accountId) ?? (await this.primaryAddressOf(accountId)) ?? holder;
+    owners.set(accountId, owner);
+    return owner;
+  }
+
+  /** Returns null if the account does not exist. */
+  async primaryAddressOf(accountId: string): Promise<string | null> {
+    const { exists, address } = await this.#core.query(accounts.ref(accountId), { kind: 'facts' }, this.#options);
+    return exists ? address : null;
   }
 }
 
@@ -312,6 +338,7 @@ function members(key: string, { target, full, relayAs, isFiltered }: FoundTarget
   else if (mailboxId !== null) addMailbox(gathered, mailboxId, full);
   if (mailboxId !== null && !gathered.bypassed.has(key)) gathered.delivering.add(key);
   const fresh: Member[] = [];
+  const accountId = target.type === 'mailbox' && !target.primary ? target.accountId : null;
   for (const text of (target.type === 'mailbox' ? forward?.targets : target.targets) ?? []) {
     const address = parseSender(text);
     const { address: outgoing } = remoteAddress(text, address);
@@ -320,7 +347,7 @@ function members(key: string, { target, full, relayAs, isFiltered }: FoundTarget
     else holders.push(key);
     if (seen.has(outgoing)) continue;
     seen.add(outgoing);
-    fresh.push({ key: outgoing, address, text });
+    fresh.push({ key: outgoing, address, text, holder: key, accountId });
   }
   return fresh;
 }

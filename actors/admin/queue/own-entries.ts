@@ -4,13 +4,15 @@
  * The queues are kept by recipient domain and mix the mail of all senders. So a page is filled with the caller's entries however
  * many others lie between them, and its cursor is one of the caller's entries.
  */
-import { DomainView } from '../../access/domain-view.ts';
+import { DomainView, type QueueRow } from '../../access/domain-view.ts';
 import { deliveryDomains, type QueueItem, type QueueState, type QueueSummary } from '../../delivery-domain/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { type PageReader, type QueueCursor, type QueuePage, readPage, rowsPerPage } from './queue-pages.ts';
 
 type Entry<Row> = QueuePage<Row>['rows'][number];
+
+type Purpose = 'read' | 'change';
 
 interface Place {
   readonly domain: string | null;
@@ -24,22 +26,25 @@ export const itemReader =
     return { rows: items, next };
   };
 
-export async function* ownEntries<Row extends { readonly sender: string }>(
+/** @param purpose `change` leaves out the entries that also have recipients of another domain */
+async function* ownEntries<Row extends QueueRow>(
   context: AdminContext,
   place: Place,
   read: PageReader<Row>,
+  purpose: Purpose = 'read',
 ): AsyncGenerator<Entry<Row>, void, undefined> {
   const view = await DomainView.of(context);
   let { after } = place;
   do {
     const page: QueuePage<Row> = await readPage(context, place.domain, after, read);
-    yield* page.rows.filter((row) => view.ownsEntry(row));
+    const rows = purpose === 'read' ? page.rows : page.rows.filter((row) => view.ownsEntry(row.domain, row));
+    yield* rows.flatMap((row) => view.visibleEntry(row.domain, row) ?? []);
     after = page.next;
   } while (after !== null);
 }
 
 /** Reads a page of the entries that the caller may see. @param keyOf returns the cursor of a row within its queue */
-export async function visiblePage<Row extends { readonly sender: string }>(
+export async function visiblePage<Row extends QueueRow>(
   context: AdminContext,
   place: Place,
   read: PageReader<Row>,
@@ -58,9 +63,10 @@ export async function visiblePage<Row extends { readonly sender: string }>(
 export async function* ownItemsByQueue(
   context: AdminContext,
   place: Place,
+  purpose: Purpose = 'read',
 ): AsyncGenerator<{ readonly domain: string; readonly items: readonly QueueItem[] }, void, undefined> {
   let current: { readonly domain: string; readonly items: QueueItem[] } | null = null;
-  for await (const item of ownEntries(context, place, itemReader(context))) {
+  for await (const item of ownEntries(context, place, itemReader(context), purpose)) {
     if (current !== null && current.domain !== item.domain) {
       yield current;
       current = null;

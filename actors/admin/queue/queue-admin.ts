@@ -1,5 +1,6 @@
 /** The admin API endpoints that read and pause the outbound queues. `queue-control.ts` changes entries. */
 import { z } from 'zod';
+import { DomainView } from '../../access/domain-view.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import {
   deliveryDomains,
@@ -54,8 +55,10 @@ async function pageById(context: AdminContext, id: string, domain: string | null
   const places = (await locate(context, id)).places.filter(
     (place) => domain === null || domainOf(place.domain) === queueOf(domain),
   );
+  const view = await DomainView.of(context);
   const items = await mapBounded(places, domainsAtOnceMax, async (place) => {
-    const item = await itemOf(context, place);
+    const stored = await itemOf(context, place);
+    const item = stored && view.visibleEntry(place.domain, stored);
     return item === null ? [] : [{ domain: place.domain, ...item }];
   });
   return { rows: items.flat(), next: null };

@@ -36,7 +36,7 @@ export const queueChange = adminRow({
     const view = await DomainView.of(context);
     const changed = await mapBounded(entries, domainsAtOnceMax, async ({ domain, itemId, staysHeld = false }) => {
       const item = await itemOf(context, { domain, itemId });
-      if (item === null || !view.ownsEntry({ domain, sender: item.sender })) return [];
+      if (item === null || !view.ownsEntry(domain, item)) return [];
       const command = { kind: 'control', action, filter: { itemIds: [itemId] }, preview: false, staysHeld } as const;
       const { count } = await ask(context, deliveryDomains.ref(domain), command);
       return count === 0 ? [] : [{ domain, itemId, wasHeld: item.state === 'held' }];

@@ -1,10 +1,12 @@
 /** `ringpost queue retry|hold|release|drop|undrop|reroute`: previews a change, then applies it once it is confirmed. */
 import { z } from 'zod';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
+import { DomainView } from '../../access/domain-view.ts';
 import { domainOf } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemFilter } from '../../delivery-domain/protocol.ts';
 import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
@@ -61,13 +63,17 @@ interface Targets {
 
 async function targetsOf(
   context: AdminContext,
-  { domain, id }: QueueSelection,
+  { domain, id, sender }: QueueSelection,
   after: string | null,
 ): Promise<Targets> {
+  // A filter must not confirm a sender that is hidden from the caller.
+  if ((await DomainView.of(context)).masked(sender) !== sender) return { domains: [], next: null };
   if (id !== null) {
     const { places, unplaced } = await locate(context, id);
     if (places.length + unplaced === 0) throw noSuchQueued(id);
-    const byDomain = Map.groupBy(places, (place) => place.domain);
+    const owned = places.filter(({ isPartial }) => isPartial !== true);
+    if (owned.length === 0 && places.length > 0) throw notEntirelyOwned(id);
+    const byDomain = Map.groupBy(owned, (place) => place.domain);
     const wanted = [...byDomain].filter(([name]) => domain === null || domainOf(name) === queueOf(domain));
     return {
       domains: wanted.map(([name, there]) => ({ domain: name, itemIds: there.map(({ itemId }) => itemId) })),
@@ -84,10 +90,16 @@ async function targetsOf(
   return { domains: names.map((name) => ({ domain: name })), next };
 }
 
+const notEntirelyOwned = (id: string): OperationError =>
+  refused('notAllowed', {
+    problem: `The queue entry of ${id} also has recipients that do not belong to your domains.`,
+    fix: 'ask an operator who is not limited to domains.',
+  });
+
 /** Names the entries of a caller that is limited to domains, in batches that fit into one turn. */
 async function ownTargets(context: AdminContext, named: string | null): Promise<Targets> {
   const domains: { readonly domain: string; readonly itemIds: readonly string[] }[] = [];
-  for await (const { domain, items } of ownItemsByQueue(context, { domain: named, after: null })) {
+  for await (const { domain, items } of ownItemsByQueue(context, { domain: named, after: null }, 'change')) {
     for (let at = 0; at < items.length; at += itemsPerCommand) {
       domains.push({ domain, itemIds: items.slice(at, at + itemsPerCommand).map(({ itemId }) => itemId) });
     }

@@ -101,6 +101,8 @@ async function domainsFrom(context: AdminContext, domain: string | null, after: 
 export interface Located {
   readonly domain: string;
   readonly itemId: ItemId;
+  /** True if only some recipients of the entry are the caller's. */
+  readonly isPartial?: boolean;
 }
 
 export interface Whereabouts {
@@ -123,7 +125,9 @@ export async function locate(context: AdminContext, id: string): Promise<Whereab
   const view = await DomainView.of(context);
   const owned = await mapBounded(places, domainsAtOnceMax, async (place) => {
     const item = await itemOf(context, place);
-    return item !== null && view.ownsEntry({ ...place, sender: item.sender }) ? [place] : [];
+    return item !== null && view.visibleEntry(place.domain, item) !== null
+      ? [{ ...place, isPartial: !view.ownsEntry(place.domain, item) }]
+      : [];
   });
   return { places: owned.flat(), unplaced: 0 };
 }

@@ -105,7 +105,14 @@ const policy: DeliveryPolicy = {
 };
 
 /** Attempts all due mail of a queue, and leaves each attempt in doubt. */
-export async function leaveInDoubt({ admin }: AccessWorld, domain: string): Promise<void> {
+export const leaveInDoubt = (world: AccessWorld, domain: string): Promise<void> => attemptAll(world, domain, 'inDoubt');
+
+/** Attempts all due mail of a queue. Each reply names its recipient. */
+export async function attemptAll(
+  { admin }: AccessWorld,
+  domain: string,
+  outcome: 'inDoubt' | 'deferred',
+): Promise<void> {
   const { core, principal } = admin.context;
   const [ref, courier] = [deliveryDomains.ref(domain), { node: 'n1', start: 's1' }];
   const { dialogue, jobs } = await core.ask(ref, { kind: 'begin', courier, policy, mailsMax: 10 }, { principal });
@@ -117,10 +124,10 @@ export async function leaveInDoubt({ admin }: AccessWorld, domain: string): Prom
     dsnPassedOn: false,
     recipients: recipients.map(({ address }) => ({
       address,
-      outcome: 'inDoubt' as const,
+      outcome,
       code: 0,
       enhanced: '',
-      text: '',
+      text: `<${address}> is busy`,
     })),
   }));
   await core.ask(

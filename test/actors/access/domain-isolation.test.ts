@@ -110,6 +110,8 @@ void describe('a domain admin', () => {
       await world.send(other.user, [own.user, 'zebra-friend@shared.test']),
       await world.send('fan@outside.test', ['link@alpha.example']),
     ];
+    await local('address-add', newAlias('out@zebra.example', 'zebra-home@zebra-private.test'));
+    sharedIds.push(await world.send(own.user, ['out@zebra.example']));
     const fields = { mailId: 'r1', from: own.user, to: 'zebra-pal@outside.test', account: other.user };
     world.log([new MailEventLines('n1').ofEdge({ event: 'refused', atMs: Date.now(), fields }, 'smtp')]);
     await leaveInDoubt(world, 'shared.test');
@@ -208,7 +210,8 @@ void describe('a domain admin', () => {
       { domain: 'alpha-partner.test', count: 1 },
       { domain: 'shared.test', count: 1 },
     ]);
-    assert.deepEqual([await entriesOf(own.user), await entriesOf(other.user)], [[], untouched]);
+    const forwardedBy = (await entriesOf(own.user)).map(({ via }: any) => via);
+    assert.deepEqual([forwardedBy, await entriesOf(other.user)], [[['out@zebra.example']], untouched]);
     assert.equal((await clean('queue-pause', { domain: 'shared.test' })).error?.code, 'notAllowed');
   });
 
