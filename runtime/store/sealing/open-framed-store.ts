@@ -1,6 +1,7 @@
 /** Puts the frame wrapper over the tree of a data directory. Every reader and writer of values opens the tree through it. */
 import { join } from 'node:path';
 import { CorruptRowError } from '../../codec/row.ts';
+import { storeCompressor } from '../compression/compressor.ts';
 import { type DataDirectory, unframedFormatVersion } from '../data-directory.ts';
 import type { RowKey } from '../keys.ts';
 import { dataFileDamaged, dataMissing } from '../store-errors.ts';
@@ -26,7 +27,12 @@ export async function openFramedStore(options: OpenFramedOptions): Promise<Frame
     const keyId = ring.storeKey === undefined ? clearKeyId : (ring.keyIds[0] ?? ring.addKey());
     await tree.write([frameStateRow({ isFramed: true, cursor: null, keyId, isEncrypted: keyId !== clearKeyId }, ring)]);
   }
-  return new FramedStore({ ...options, keys: ring, state: stateOf(options) });
+  return new FramedStore({
+    compressor: storeCompressor(options.clock),
+    ...options,
+    keys: ring,
+    state: stateOf(options),
+  });
 }
 
 function stateOf({ tree, directory, ring }: OpenFramedOptions): FrameState {
