@@ -16,6 +16,7 @@ import { open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { type NodeId, nodeId } from '../../runtime/base/ids.ts';
 import { holdsNode, makeDirectory } from '../../runtime/store/data-directory.ts';
+import { eraseFile } from '../../runtime/store/erase-file.ts';
 import { openText, sealText } from '../../runtime/store/sealing/sealed-text.ts';
 import { newNodeKey, publicKeyOf } from './certificates.ts';
 import { identityDamaged, identityUnusable } from './codes.ts';
@@ -192,9 +193,9 @@ export async function writePendingCa(
   await replaceFile(directory, caName, ca.certificate, publicMode);
 }
 
-/** It is committed: from now on the cluster keeps it. */
+/** Call this once the cluster has committed the key. `init` wrote it in clear, so it is overwritten. */
 export async function removePendingCa(directory: string): Promise<void> {
-  await rm(join(resolve(directory), caKeyName), { force: true });
+  eraseFile(join(resolve(directory), caKeyName));
   await syncDirectory(resolve(directory));
 }
 
