@@ -1,4 +1,4 @@
-# Shared by the Debian maintainer scripts and the tarball's installer. Nothing here deletes mail.
+# Shared by the Debian maintainer scripts and the tarball's installer. Nothing here deletes mail or its key.
 
 # Exists from the stop of a running service until the upgrade has started it again.
 restart_marker=/run/ringpost.restart
@@ -18,6 +18,9 @@ create_user_and_directories() {
       install -d -o ringpost -g ringpost -m 0700 "$directory"
     fi
   done
+  # "ringpost setup" creates the store key here. No package owns the directory, so a purge leaves the key.
+  [ -d /etc/ringpost ] || install -d -m 0755 /etc/ringpost
+  [ -d /etc/ringpost/keys ] || install -d -o ringpost -g ringpost -m 0700 /etc/ringpost/keys
   [ -d /run/ringpost ] || install -d -o ringpost -g ringpost -m 0755 /run/ringpost
 }
 
@@ -62,4 +65,7 @@ forget_service() {
   rm -f /etc/systemd/system/multi-user.target.wants/ringpost.service "$restart_marker"
   rm -rf /var/cache/ringpost
   echo 'Ringpost keeps its data directory (by default /var/lib/ringpost) and the user ringpost.'
+  if [ -d /etc/ringpost/keys ] && ! rmdir /etc/ringpost/keys 2>/dev/null; then
+    echo 'It also keeps /etc/ringpost/keys. The data cannot be read without the key in it.'
+  fi
 }

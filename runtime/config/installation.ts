@@ -13,6 +13,8 @@ export const installLayout = {
   programDirectory: '/usr/lib/ringpost',
   configFile: '/etc/ringpost/ringpost.toml',
   dataDirectory: '/var/lib/ringpost',
+  /** Belongs to the service user, so that `setup` can create the store key. The unit lets the service only read it. */
+  keyDirectory: '/etc/ringpost/keys',
   cacheDirectory: '/var/cache/ringpost',
   runtimeDirectory: '/run/ringpost',
   /** The name of both the user and the group. */

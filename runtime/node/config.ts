@@ -220,6 +220,7 @@ export const storeConfig = configPart({
 });
 
 const keySources = ['keyFile', 'keyCredential', 'keyCommand'] as const;
+export const keySourceNames: readonly string[] = keySources.map((name) => `store.${name}`);
 
 /** Returns the names of the configuration keys that name a source of the store key. */
 export function keySourcesOf(store: Readonly<Record<(typeof keySources)[number], string>>): string[] {

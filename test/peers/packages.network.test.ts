@@ -20,6 +20,7 @@ const root = join(import.meta.dirname, '../..');
 const dpkg = 'dpkg --no-triggers --force-unsafe-io';
 const asNobody = 'setpriv --reuid nobody --regid nogroup --clear-groups env HOME=/nonexistent';
 const mainPid = 'systemctl show ringpost --value --property MainPID';
+const storeKey = '/etc/ringpost/keys/store.key';
 const setup = 'ringpost setup ann@example.org --hostname mx1.example.org';
 
 const send = (system: Container, subject: string): Promise<string> =>
@@ -61,12 +62,14 @@ async function servesPort25(system: Container): Promise<void> {
   await system.run('install -g ringpost -m 0640 /shared/mx1.crt /shared/mx1.key /etc/ringpost');
   await system.run('install -d -o ringpost -g ringpost -m 0700 /var/backups/ringpost');
   await system.run(`cd ~; ${setup} --tls-certificate /etc/ringpost/mx1.crt --tls-key /etc/ringpost/mx1.key`);
+  assert.equal(await system.run(`stat -c '%U %a' ${storeKey}`), 'ringpost 600');
   await system.run('ringpost token create');
   await assertServiceOwnsData(system);
   await system.run('systemctl enable --now ringpost');
   await untilServing(system);
   await send(system, 'before-upgrade');
   await untilStored(system, 'before-upgrade');
+  await system.run('! grep -r before-upgrade /var/lib/ringpost');
   await assertServesWebPages(system);
   const pid = await system.run(mainPid);
   assert.equal(await system.run(`ps -o user= -p ${pid}`), 'ringpost');
@@ -145,10 +148,20 @@ async function keepsMailWhenRemoved(system: Container): Promise<void> {
   await system.run(`${dpkg} --force-depends --remove ringpost-sendmail ringpost`);
   await system.run('test ! -e /usr/lib/ringpost; test -e /etc/ringpost/ringpost.toml');
   assert.equal(await system.run('ss -Hltn'), '');
-  await system.run(`${dpkg} --purge ringpost; test ! -e /etc/ringpost/ringpost.toml`);
+  await system.run(`${dpkg} --purge ringpost; test ! -e /etc/ringpost/ringpost.toml; test -s ${storeKey}`);
   await system.run(`${dpkg} --install /shared/ringpost_*.deb`);
   assert.equal((await system.attempt('systemctl is-enabled ringpost')).output, 'disabled');
   await system.run('systemctl start ringpost');
+  await untilStored(system, 'before-upgrade');
+}
+
+async function takesCredential(system: Container): Promise<void> {
+  await system.run(`mv ${storeKey} /etc/ringpost/root.key; chown root /etc/ringpost/root.key; systemctl stop ringpost`);
+  await assertRefused(system, 'ringpost start', /\[storeKeyUnreadable\]/);
+  await system.run(`printf 'store.keyFile = ""\\nstore.keyCredential = "store"\\n' >>/etc/ringpost/ringpost.toml
+    mkdir /etc/systemd/system/ringpost.service.d
+    printf '[Service]\\nLoadCredential=store:/etc/ringpost/root.key\\n' >/etc/systemd/system/ringpost.service.d/key.conf
+    systemctl daemon-reload; systemctl start ringpost`);
   await untilStored(system, 'before-upgrade');
 }
 
@@ -162,7 +175,8 @@ async function testDebianPackage(t: TestContext, shared: string): Promise<void> 
   await t.test('any user can send through /usr/sbin/sendmail', () => providesSendmail(system));
   await t.test('it has a man page, completions and licences', () => documentsCommands(system));
   await t.test('an upgrade restarts the service, and keeps mail and configuration', () => upgrades(system));
-  await t.test('removal and purge keep the mail', () => keepsMailWhenRemoved(system));
+  await t.test('removal and purge keep the mail and its key', () => keepsMailWhenRemoved(system));
+  await t.test('the key can be a systemd credential that only root can read', () => takesCredential(system));
 }
 
 async function testTarball(t: TestContext, shared: string): Promise<void> {
@@ -194,7 +208,7 @@ async function testTarball(t: TestContext, shared: string): Promise<void> {
   assert.notEqual(await system.run(mainPid), pid);
   await system.run('mailq; /opt/unpacked/install.sh --uninstall');
   assert.equal(await system.run('ss -Hltn; find /usr -xdev -iname "*ringpost*" -o -lname "*ringpost*"'), '');
-  await system.run('test -s /var/lib/ringpost/store.lmdb');
+  await system.run(`test -s /var/lib/ringpost/store.lmdb; test -s ${storeKey}`);
 }
 
 async function lint(shared: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** `setup`, `doctor` and `join --cluster-defaults` as an operator runs them, with loopback ports and a local name server. */
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DnsRecord } from '../../actors/admin/dns/dns-records.ts';
@@ -16,6 +16,8 @@ interface Report {
   readonly generatedPassword: string | null;
   readonly needsRestart: boolean;
   readonly changed: object;
+  readonly encryption: object;
+  readonly nextSteps: readonly string[];
   readonly certificates: { readonly source: string };
   readonly listeners: readonly { readonly address: string }[];
   readonly dns: { readonly records: readonly DnsRecord[] };
@@ -47,6 +49,11 @@ void test('setup can be repeated before and after the start, doctor accepts its 
   );
   assert.equal(first.certificates.source, 'acme');
   assert.deepEqual(dns.asked, []);
+  assert.deepEqual(first.encryption, { isEnabled: true, keyFile: `${dataDir}.key` });
+  assert.equal(statSync(`${dataDir}.key`).mode & 0o777, 0o600);
+  assert.match(first.nextSteps[0]!, /^Copy the store key/);
+  assert.ok(!readFileSync(join(dataDir, 'store.lmdb')).includes('PRIVATE KEY'));
+  assert.match((await run(dataDir, 'setup', ann, '--no-encryption')).stderr, /already encrypted/);
 
   appendFileSync(file, '# my note\n');
   const imaps = await loopback('imaps');
@@ -84,5 +91,7 @@ void test('setup can be repeated before and after the start, doctor accepts its 
   const words = ['join', address, '--token', token, '--cluster-defaults', '--hostname', 'mx2.example.org'];
   assert.equal((await json<{ node: string }>(second, ...words, await loopback('mesh'))).node, 'mx2');
   assert.ok(readFileSync(join(second, 'ringpost.toml'), 'utf8').includes(`[imaps]\nlisten = "${imaps.split('=')[2]}"`));
+  assert.ok(readFileSync(join(second, 'ringpost.toml'), 'utf8').includes(`keyFile = "${second}.key"`));
+  assert.ok(existsSync(`${second}.key`));
   assert.match((await run(second, 'setup', ann)).stderr, /setupNeedsNode/);
 });

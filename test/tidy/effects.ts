@@ -179,6 +179,7 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it reads and writes the mail files that a user named, in the process of the command line',
   },
+  { place: 'runtime/cli/first-store-key.ts', effects: ['files'], because: 'it checks the place of a new key' },
   { place: 'runtime/cli/secret-file.ts', effects: ['files'], because: 'it creates key files' },
   {
     place: 'actors/dns/name-servers.ts',

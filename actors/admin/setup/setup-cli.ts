@@ -10,8 +10,10 @@ export function setupCli(parts: () => Promise<SetupParts>): CliRow {
     summary: 'Prepare a public mail server, and show the DNS records to publish',
     details:
       'Saves the host name and the listeners (ports 25, 465, 587, 993, 443, 80 for ACME and 2580 for other nodes) in the ' +
-      'configuration file, turns on automatic certificates, and creates the domain, its DKIM keys and the account. It does not ' +
+      'configuration file, turns on encryption at rest and automatic certificates, and creates the domain, its DKIM keys and the account. It does not ' +
       'start the node, and neither listens nor connects to the network.\n\n' +
+      'The key for encryption is created in /etc/ringpost/keys/store.key for the installed node, and otherwise beside the data ' +
+      'directory. Keep a copy of it.\n\n' +
       "Automatic certificates come from Let's Encrypt unless you set acme.directory. By using them you accept its Subscriber " +
       'Agreement (https://letsencrypt.org/repository/).\n\n' +
       'You can repeat the command, also while the node runs. It keeps the password, and every key and setting that you have set.',
@@ -21,6 +23,8 @@ export function setupCli(parts: () => Promise<SetupParts>): CliRow {
       { flags: '--tls-certificate <file>', summary: 'use this PEM certificate and chain instead of ACME' },
       { flags: '--tls-key <file>', summary: 'private key of --tls-certificate' },
       { flags: '--no-acme', summary: 'turn ACME off; without certificate files, the certificate is self-signed' },
+      { flags: '--key-file <file>', summary: 'key for encryption at rest; it is created if it does not exist' },
+      { flags: '--no-encryption', summary: 'create no key, and store mail unencrypted' },
       { flags: '--password-stdin', summary: 'read the password from standard input instead of generating one' },
       dataOption,
       ...configOptions,

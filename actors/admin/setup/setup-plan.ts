@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
+import { defaultKeyFile } from '../../../runtime/cli/first-store-key.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { sourcesOf } from '../../../runtime/cli/node-rows.ts';
 import { type KeyValues, keyValuesOf, requireSavable, setsOf } from '../../../runtime/config/edit-file.ts';
@@ -11,6 +12,7 @@ import type { ConfigSchema, ConfigSources, LoadedConfig } from '../../../runtime
 import { productionListeners, productionMesh, requireHostname, unsetOf } from '../../../runtime/config/production.ts';
 import { certificateFileProblems, certificateUseOf } from '../../../runtime/lifecycle/certificate-problems.ts';
 import { holdsNode } from '../../../runtime/store/data-directory.ts';
+import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import type { MailConfig } from '../../edge/config.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { SeededSetting } from '../../settings/protocol.ts';
@@ -31,6 +33,8 @@ export interface SetupPlan<Config> {
   /** Initial values. They do not replace a setting that was set before. */
   readonly settings: readonly SeededSetting[];
   readonly turnsAcmeOff: boolean;
+  /** Whether `store.keyFile` is created if it does not exist. */
+  readonly createsKey: boolean;
 }
 
 /** @throws {OperationError} for an invalid address, option, configuration or certificate */
@@ -43,11 +47,16 @@ export async function planSetup<Config extends MailConfig>(
   const given = sourcesOf(input, cli.io.environment);
   const split = splitSets(given.sets ?? []);
   for (const warning of split.warnings) cli.note(`warning: ${warning}`);
-  const sets = [...split.node, ...optionSets(input)];
+  const sets = [...split.node, ...optionSets(input), ...keySets(input)];
   const current = schema.load({ ...given, sets, alsoKnown: settingNames });
   requireHostname(current);
   requireSavable(schema, { ...given, sets });
-  const defaults = unsetOf(new Map([...productionListeners, ...productionMesh]), current);
+  if (!input.flag('encryption') && hasKeyRing(current.config.data)) {
+    throw wrongUsage('The data of this node is already encrypted, and --no-encryption cannot undo that.');
+  }
+  const defaults = new Map(unsetOf(new Map([...productionListeners, ...productionMesh]), current));
+  const keyFile = defaultKeyFile(current);
+  if (keyFile !== null) defaults.set('store.keyFile', keyFile);
   const sources = { ...given, sets: [...sets, ...setsOf(defaults)] };
   const loaded = schema.load(sources);
   const { config } = loaded;
@@ -60,7 +69,16 @@ export async function planSetup<Config extends MailConfig>(
   const first = holdsNode(config.data) ? readFirstSettings(config.data) : newClusterSettings;
   const { cluster } = splitSets([...sendingLimits, canary, ...acme, ...first, ...(given.sets ?? [])]);
   const settings = cluster.filter(({ key }) => !turnsAcmeOff || key !== 'acme.enabled');
-  return { address, sources, loaded, keys: keyValuesOf(sources.sets), settings, turnsAcmeOff };
+  const createsKey = keyFile !== null || input.option('key-file') !== null;
+  return { address, sources, loaded, keys: keyValuesOf(sources.sets), settings, turnsAcmeOff, createsKey };
+}
+
+function keySets(input: Input): string[] {
+  const file = input.option('key-file');
+  if (input.flag('encryption')) return file === null ? [] : [`store.keyFile=${resolve(file)}`];
+  if (file !== null) throw wrongUsage('--key-file and --no-encryption cannot be combined.');
+  // The empty value is saved, so that repeating the command does not turn encryption on.
+  return ['store.keyFile='];
 }
 
 function optionSets(input: Input): string[] {

@@ -1,10 +1,13 @@
 /** The result of `ringpost setup`: what is in place, what this run changed, the DNS records and the next steps. */
 import { resolve } from 'node:path';
+import { keepKeyCopy } from '../../../runtime/cli/first-store-key.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatHostPort } from '../../../runtime/config/host-ports.ts';
 import { isInstalledData, startCommandFor } from '../../../runtime/config/installation.ts';
 import { isLoopback, isLoopbackAddress } from '../../../runtime/config/loopback.ts';
 import { productionListeners } from '../../../runtime/config/production.ts';
+import { keySourcesOf } from '../../../runtime/node/config.ts';
+import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import { clientListeners, type MailConfig } from '../../edge/config.ts';
 import { formatSetting } from '../../settings/protocol.ts';
 import { formatZone } from '../dns/dns.ts';
@@ -49,6 +52,7 @@ export function setupReport(input: Input, program: Program, facts: SetupFacts) {
     listeners,
     meshAddress,
     certificates: certificatesOf(facts),
+    encryption: encryptionOf(config),
     changed: { keys: changedKeys, settings: settings.changed, domain: isDomainNew, account: isAccountNew },
     isRunning: facts.isRunning,
     needsRestart: facts.isRunning && changedKeys.length > 0,
@@ -61,6 +65,11 @@ export function setupReport(input: Input, program: Program, facts: SetupFacts) {
 function certificatesOf({ config, settings: { acme } }: SetupFacts) {
   const source = config.tls.certificate === '' ? (acme.isEnabled ? 'acme' : 'selfSigned') : 'files';
   return { source, acmeDirectory: acme.isEnabled ? acme.directory : null } as const;
+}
+
+function encryptionOf({ data, store }: MailConfig) {
+  const isEnabled = keySourcesOf(store).length > 0 || hasKeyRing(data);
+  return { isEnabled, keyFile: store.keyFile === '' ? null : resolve(store.keyFile) };
 }
 
 type Command = (words: string) => string;
@@ -94,7 +103,9 @@ function nextSteps({ config, isRunning, changedKeys }: SetupFacts, command: Comm
   const isService = isInstalledData(config.data);
   const how = isService ? ': sudo systemctl restart ringpost' : '.';
   const restart = changedKeys.length > 0 ? [`Restart the node, so that it uses the new configuration${how}`] : [];
+  const { keyFile } = encryptionOf(config);
   return [
+    ...(keyFile === null ? [] : [keepKeyCopy(keyFile)]),
     `Publish the DNS records above, and set the reverse DNS of this machine to ${config.hostname}.`,
     ...(ports.length === 0 ? [] : [`Open these TCP ports in the firewall: ${ports.join(', ')}.`]),
     ...(isRunning ? restart : [`Start the node: ${isService ? startCommandFor(config.data) : command('start')}`]),
@@ -104,7 +115,8 @@ function nextSteps({ config, isRunning, changedKeys }: SetupFacts, command: Comm
 }
 
 export function formatSetup(report: SetupReport): string {
-  const { changed, generatedPassword } = report;
+  const { changed, generatedPassword, encryption } = report;
+  const key = encryption.keyFile === null ? '' : `, with the key ${encryption.keyFile}`;
   const changes = [
     ...changed.keys,
     ...changed.settings,
@@ -120,6 +132,7 @@ export function formatSetup(report: SetupReport): string {
     ...(report.configFile === null ? [] : [`  Configuration  ${report.configFile}`]),
     `  Listeners      ${report.listeners.map(({ key, address }) => `${key.split('.')[0]} ${address}`).join(', ')}`,
     `  Mesh address   ${report.meshAddress ?? 'off'}`,
+    `  Encryption     ${encryption.isEnabled ? `on${key}` : 'off, so mail is stored in clear'}`,
     `  Certificates   ${certificateSources[report.certificates.source]}`,
     ...termsOf(report.certificates.acmeDirectory),
     ...report.notes.map((note) => `note: ${note}`),

@@ -1,7 +1,7 @@
 /**
  * The steps of `ringpost setup`.
  *
- *     check the input -> save the keys -> settings -> acme.listen, if ACME is on -> domain -> account -> print
+ *     check the input -> store key -> save the keys -> settings -> acme.listen, if ACME is on -> domain -> account -> print
  *
  * Each step does only what is missing, so repeating the command finishes an interrupted one. A running node makes the changes to the
  * cluster. Otherwise this process opens the data directory, without any listener or connection.
@@ -10,6 +10,7 @@ import { resolve } from 'node:path';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { AdminClient } from '../../../runtime/cli/admin-client.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { provideKeyFile } from '../../../runtime/cli/first-store-key.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { saveKeys, setsOf } from '../../../runtime/config/edit-file.ts';
 import { dropFirstSettings } from '../../../runtime/config/first-settings.ts';
@@ -58,9 +59,11 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
   try {
     const isRunning = await answers(client);
     if (!isRunning && (await parts.hasPeers(config.data))) throw setupNeedsNode(config.data);
-    const storeKey = isRunning
-      ? undefined
-      : await unlockDirectory(config, { clock: cli.clock, random: cli.random, environment: cli.io.environment });
+    if (plan.createsKey) await provideKeyFile(config.store.keyFile, config.data, cli.random);
+    // A credential or a command may work only for the service, and a running node already has its key.
+    const needsKey = !isRunning || config.store.keyFile !== '';
+    const surroundings = { clock: cli.clock, random: cli.random, environment: cli.io.environment };
+    const storeKey = needsKey ? await unlockDirectory(config, surroundings) : undefined;
     const saved = saveKeys(plan.sources, config.data, plan.keys);
     const finish = async (call: Call): Promise<void> => {
       const done = await changeCluster(call, plan, password, parts);

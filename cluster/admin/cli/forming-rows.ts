@@ -83,7 +83,8 @@ function joinRow(commands: FormingCommands): CliRow {
       },
       {
         flags: '--cluster-defaults',
-        summary: "copy the member's listeners, listen for nodes on :2580, and name this node after --hostname",
+        summary:
+          "copy the member's listeners, listen for nodes on :2580, create a store key, and name this node after --hostname",
       },
       { flags: '--hostname <name>', summary: 'public name of this node, e.g. mx2.example.org' },
       dryRun,
@@ -133,11 +134,18 @@ function joinRow(commands: FormingCommands): CliRow {
       const formed = await joinCluster(order);
       if (formed.plan !== null) notePlan(cli, `Joining ${formed.node}`, formed.plan);
       for (const note of formed.defaults?.notes ?? []) cli.note(`note: ${note}`);
+      if (takesDefaults) await noteKeyFile(cli, order);
       const nodes = formed.members.map(({ id }) => id).join(', ');
       const what = isWitness ? 'the witness of' : 'a member of';
       await printFormed(cli, input, formed, `${formed.node} is now ${what} cluster ${formed.clusterId} (${nodes}).`);
     },
   };
+}
+
+async function noteKeyFile(cli: Cli, { configSchema, sources }: JoinOrder): Promise<void> {
+  const { keyFile } = configSchema.load(sources).config.store;
+  const { keepKeyCopy } = await import('../../../runtime/cli/first-store-key.ts');
+  if (keyFile !== '') cli.note(`note: ${keepKeyCopy(keyFile)}`);
 }
 
 /** As they were given, without the node's own. */

@@ -11,6 +11,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { nodeId, randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { provideKeyFile } from '../../../runtime/cli/first-store-key.ts';
 import { keyValuesOf, saveKeys } from '../../../runtime/config/edit-file.ts';
 import { parseHostPort } from '../../../runtime/config/host-ports.ts';
 import type { ConfigSchema, ConfigSources } from '../../../runtime/config/load.ts';
@@ -21,7 +22,6 @@ import type { ClusterConfig } from '../../membership/config.ts';
 import { shardCountOfNewCluster } from '../../../runtime/node/core.ts';
 import { holdsNode, openDataDirectory } from '../../../runtime/store/data-directory.ts';
 import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
-import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import { prepareFounding } from '../../identity/founding.ts';
 import { readMembership } from '../../identity/identity-files.ts';
 import { join, type Joined, type JoinOptions, planJoin } from '../../identity/join-client.ts';
@@ -56,6 +56,8 @@ export interface JoinOrder extends FormingOrder {
   readonly address: string;
   readonly token: string;
   readonly role: NodeRole;
+  /** Whether `store.keyFile` is created if it does not exist. */
+  readonly createsKey?: boolean;
   /** Of the program. */
   readonly version: string;
   readonly features: readonly string[];
@@ -77,7 +79,7 @@ export async function formCluster(order: FormingOrder): Promise<Formed> {
   const config = configOf(order);
   const { data: path, node } = config;
   await requireNoNode(path, clock);
-  await storeKeyFor(order, config);
+  await requireStoreKey(order, config);
   if ((await readMembership(path))?.role === 'joined') throw joinUnfinished(path);
   const nodeFile = keepConfig(order, config);
   const self = nodeId(node.id);
@@ -99,7 +101,8 @@ type JoinedNode = Formed & Pick<Joined, 'members' | 'plan'> & { readonly default
 export async function joinCluster(order: JoinOrder): Promise<JoinedNode> {
   const config = configOf(order);
   const { options, roomBytes } = checkJoin(order, config);
-  await storeKeyFor(order, config);
+  if (order.createsKey === true) await provideKeyFile(config.store.keyFile, config.data, order.random);
+  await requireStoreKey(order, config);
   if (!holdsNode(config.data)) keepConfig(order, config);
   const taken: { defaults?: TakenDefaults } = {};
   const { plan, ...joined } = await join({
@@ -122,7 +125,7 @@ export async function joinCluster(order: JoinOrder): Promise<JoinedNode> {
 export async function planJoining(order: JoinOrder): Promise<{ readonly node: string; readonly plan: MemberPlan }> {
   const config = configOf(order);
   const { options, roomBytes } = checkJoin(order, config);
-  await storeKeyFor(order, config);
+  if (order.createsKey !== true) await requireStoreKey(order, config);
   return { node: options.node, plan: againstRoom(await planJoin(options), roomBytes) };
 }
 
@@ -168,11 +171,8 @@ export function configOf({ configSchema, sources, node, takesDefaults }: Forming
 }
 
 /** Fetches the store key of a new node, so that an unusable one is refused before anything is written. */
-export function storeKeyFor(
-  { sources, clock, random }: FormingOrder,
-  config: ClusterConfig,
-): Promise<StoreKey | undefined> {
-  return unlockDirectory(config, { clock, random, environment: sources.env ?? {} });
+async function requireStoreKey({ sources, clock, random }: FormingOrder, config: ClusterConfig): Promise<void> {
+  await unlockDirectory(config, { clock, random, environment: sources.env ?? {} });
 }
 
 /** Saves the keys in the data directory, unless the node starts from a file that the operator named. Returns the path. */

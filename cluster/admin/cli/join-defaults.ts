@@ -1,9 +1,11 @@
-/** `ringpost join --cluster-defaults`: the name, the mesh listener and the mail listeners of a node that is given only a host name. */
+/** `ringpost join --cluster-defaults`: the name, the store key, the mesh listener and the mail listeners of a node that is given only a host name. */
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import { defaultKeyFile } from '../../../runtime/cli/first-store-key.ts';
 import { requireSavable, saveKeys, setsOf } from '../../../runtime/config/edit-file.ts';
 import { findNodeFile, isNodeFileOwn } from '../../../runtime/config/node-file.ts';
 import { challengeListener, productionListeners, productionMesh } from '../../../runtime/config/production.ts';
 import { requireHostname, unsetOf } from '../../../runtime/config/production.ts';
+import { holdsNode } from '../../../runtime/store/data-header-file.ts';
 import type { SharedListeners } from '../../identity/join-protocol.ts';
 import { sharedListenerKeys } from '../../identity/shared-listeners.ts';
 import type { JoinOrder } from './forming.ts';
@@ -25,11 +27,15 @@ export function withDefaults(order: JoinOrder): JoinOrder {
   // A generated file has the name of an attempt that failed, perhaps for a mistyped host name.
   const isNamed = source !== undefined && !(source === findNodeFile(data) && isNodeFileOwn(data));
   const label = hostname.toLowerCase().replace(/\..*/, '').slice(0, 32);
+  const defaults = new Map(unsetOf(productionMesh, loaded));
+  const newKeyFile = holdsNode(data) ? null : defaultKeyFile(loaded);
+  if (newKeyFile !== null) defaults.set('store.keyFile', newKeyFile);
   return {
     ...order,
     takesDefaults: true,
+    createsKey: newKeyFile !== null,
     node: order.node ?? (isNamed ? node.id : label),
-    sources: { ...sources, sets: [...(sources.sets ?? []), ...setsOf(unsetOf(productionMesh, loaded))] },
+    sources: { ...sources, sets: [...(sources.sets ?? []), ...setsOf(defaults)] },
   };
 }
 

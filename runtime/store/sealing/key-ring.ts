@@ -120,6 +120,9 @@ export class KeyRing implements DataKeys {
   }
 }
 
+/** True if the node in the directory needs a key to start. */
+export const hasKeyRing = (dataPath: string): boolean => existsSync(join(dataPath, keyRingName));
+
 /** Checks that the key opens the ring of the directory, if it has one. Writes nothing. @throws {OperationError} */
 export function requireKeyOpens(dataPath: string, storeKey: StoreKey | undefined, random: Random): void {
   unwrap(dataPath, storeKey, random);

@@ -44,10 +44,12 @@ export function parseStoreKey(bytes: Uint8Array, source: string): StoreKey {
   return storeKeyOf(key, source);
 }
 
+const isText = (bytes: Uint8Array): boolean => !/[\0-\x08\x0e-\x1f\ufffd]/.test(Buffer.from(bytes).toString());
+
 function keyIn(bytes: Uint8Array): Uint8Array | string {
   if (bytes.length > keySourceBytesMax) return 'is too large to be a key';
-  // 32 printable characters are a password or a shorter key. Random bytes are practically never all printable.
-  if (bytes.length === keyBytes && /[^\s\x20-\x7e]/.test(Buffer.from(bytes).toString('latin1'))) return bytes;
+  // Text of 32 bytes is a password or a shorter key. Random bytes pass for text less than once in a billion times.
+  if (bytes.length === keyBytes && !isText(bytes)) return bytes;
   const text = keyTextOf(bytes);
   if (text === '') return 'contains no key';
   if (text.toLowerCase().startsWith(prefix)) return parseKeyText(prefix, text);
