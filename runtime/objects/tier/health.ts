@@ -32,6 +32,8 @@ export class StoreHealth {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #failures = new Map<Operation, { readonly error: ErrorData; readonly count: number }>();
   readonly #damaged = new Map<string, DamagedObject>();
+  /** Of all operations together. */
+  #failuresInRow = 0;
   #slow: { readonly error: ErrorData; readonly count: number } | null = null;
   #throttles: { readonly url: string; readonly atMs: number }[] = [];
   /** The store of the latest failed request. */
@@ -50,6 +52,7 @@ export class StoreHealth {
     this.#count(operation, durationMs);
     this.bytes[operation] += bytes;
     this.#failures.delete(operation);
+    this.#failuresInRow = 0;
     // A listing has any number of pages, and an upload is read back.
     if (operation === 'list') return;
     const isSlow = durationMs > (slowMs + bytes / 1_000) * (operation === 'upload' ? 2 : 1);
@@ -66,7 +69,8 @@ export class StoreHealth {
     }
     if (isOfObject) return;
     this.failedUrl = url;
-    this.#failures.set(operation, { error: error.data, count: (this.#failures.get(operation)?.count ?? 0) + 1 });
+    const count = Math.max(++this.#failuresInRow, (this.#failures.get(operation)?.count ?? 0) + 1);
+    this.#failures.set(operation, { error: error.data, count });
   }
 
   markDamaged(body: TieredBody, error: ErrorData): void {

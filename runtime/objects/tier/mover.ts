@@ -49,12 +49,14 @@ export class Mover {
   /** Repeats `round` until `stop`. Never rejects. */
   async run(): Promise<void> {
     for (let failures = 0; !this.#isStopped; ) {
+      const { moved } = this.#uploader;
       try {
         await this.round();
         failures = 0;
       } catch (error) {
         if (!this.#isStopped) this.#p.report(error);
-        failures++;
+        // A store that fails now and then must not slow a long backlog to the longest wait.
+        failures = this.#uploader.moved > moved ? 1 : failures + 1;
       }
       if (this.#hasNewSettings) failures = 0;
       else await this.#pause(this.#delayMs(failures));

@@ -1,8 +1,8 @@
 /**
  * The names of objects: `<cluster ID>/<generation>-<key ID>/<shard>/<random>`.
  *
- * Two clusters that were restored from one backup have the same ID and generation, but each makes its own key. So the key in the
- * name decides which cluster may delete an object.
+ * A restored cluster keeps the ID of its predecessor, so the generation decides which of them may delete an object. The key ID
+ * leads from a name to the URL that the object was stored at.
  */
 import { randomText } from '../../base/ids.ts';
 import type { Random } from '../../base/random.ts';

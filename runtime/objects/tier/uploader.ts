@@ -29,6 +29,8 @@ export class Uploader {
   readonly #postponed = new Map<string, Postponement>();
   /** The earliest start of the next upload, by the monotonic clock. */
   #nextStartMs = 0;
+  /** The number of bodies whose location was committed. */
+  moved = 0;
 
   /** @param pause may resolve early if the settings change or the node stops */
   constructor(parts: TierParts, pause: (delayMs: number) => Promise<void>) {
@@ -62,7 +64,7 @@ export class Uploader {
     // A recall may have begun meanwhile.
     if (!isWanted()) return await calls.abandonUpload(shard, name);
     const location = { name, sizeBytes, keyId: key.id, ...(outline === null ? {} : { outline }) };
-    await calls.commitUpload(shard, { hash, location });
+    if (await calls.commitUpload(shard, { hash, location })) this.moved++;
   }
 
   /** Forgets the bodies that were due when a complete round began, and did not fail in it. They are no longer candidates. */

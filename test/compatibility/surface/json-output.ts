@@ -225,6 +225,10 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
   await cli.run('top');
   await cli.run('queue resume example.net');
   for (const line of ['list', 'retry --all', 'drop --all']) await cli.run(`dead-letters ${line}`);
+  await cli.run(`set objects.endpoint http://127.0.0.1:${await steadyPort()}`);
+  for (const verb of ['status', 'verify', 'recall']) await cli.run(`objects ${verb}`);
+  await cli.run('status');
+  await cli.run('set objects.endpoint --default');
   for (const line of ['store compact --dry-run', 'store compact']) await cli.run(line);
 }
 

@@ -1,0 +1,142 @@
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { tryLater } from '../../../../runtime/base/errors.ts';
+import { badCredentials, unexpectedReply, unreachable } from '../../../../runtime/objects/s3/codes.ts';
+import { TierWorld } from './world.ts';
+
+const isProbe = (name: string): boolean => name.includes('/probe/');
+
+void test('a name is registered before its upload, and reveals nothing of the body', async () => {
+  const world = new TierWorld();
+  world.store.before = (operation, name) => ok(operation !== 'put' || isProbe(name) || world.uploading.has(name));
+  const { body } = await world.addMoved(1_000);
+  ok(/^c1\/1-k0\/7\/[0-9a-z]{26}$/.test(body.name), body.name);
+  deepEqual([...world.store.objects.keys()], [body.name]);
+});
+
+void test('an upload that the store loses or damages is not committed', async () => {
+  for (const code of ['objectMissing', 'objectCorrupt']) {
+    const world = new TierWorld();
+    world.add(1_000);
+    world.store.before = (operation, name) => {
+      if (operation !== 'get' || isProbe(name)) return;
+      if (code === 'objectMissing') world.store.objects.delete(name);
+      else world.store.objects.get(name)![500]! ^= 1;
+    };
+    await rejects(world.mover.round(), { code });
+    deepEqual([world.locations.size, world.bodies.size, world.retired.size], [0, 1, 1]);
+  }
+});
+
+void test('an object whose commit had an unknown outcome is kept', async () => {
+  const world = new TierWorld();
+  const commit = world.calls.commitUpload.bind(world.calls);
+  world.calls.commitUpload = (...args) => commit(...args).then(() => Promise.reject(tryLater('notLeader', 'Lost.')));
+  const { body, bytes } = await world.addMoved(1_000);
+  world.clock.advance(3_600_000);
+  await world.mover.round();
+  deepEqual(await world.reader.read(body), bytes);
+});
+
+void test('an outage is reported, costs few requests and no log entries, and its backlog moves afterwards', async () => {
+  const failures = {
+    objectStoreDown: unreachable('endpoint', 'refused'),
+    objectStoreCredentials: badCredentials('endpoint', 'ExpiredToken'),
+  };
+  for (const [code, error] of Object.entries(failures)) {
+    const world = new TierWorld();
+    for (let count = 0; count < 20; count++) world.add(100);
+    let requests = 0;
+    world.store.before = () => (requests++, Promise.reject(error));
+    const running = world.mover.run();
+    await world.pass(120_000, 1_000);
+    deepEqual([world.problemCodes, world.uploading.size + world.retired.size], [[code], 0]);
+    ok(requests < 15, `${requests} requests`);
+    world.store.before = () => undefined;
+    await world.pass(31_000, 1_000);
+    deepEqual([world.problemCodes, world.locations.size], [[], 20]);
+    world.mover.stop();
+    await running;
+    equal(world.clock.alarms, 0);
+  }
+});
+
+void test('bodies that the store always rejects are reported, and do not hold up the others', async () => {
+  const world = new TierWorld();
+  for (let count = 0; count < 14; count++) world.add(count < 9 ? 5_000 : 100);
+  const put = world.store.put.bind(world.store);
+  world.store.put = (name, bytes) =>
+    bytes.length > 1_000 ? Promise.reject(unexpectedReply('endpoint', 'HTTP 413')) : put(name, bytes);
+  void world.mover.run();
+  await world.pass(300_000, 1_000);
+  equal(world.locations.size, 5);
+  ok(world.problemCodes.includes('objectUploadFailing'));
+  world.bodies.clear();
+  await world.pass(1_200_000, 30_000);
+  deepEqual(world.problemCodes, []);
+  world.mover.stop();
+});
+
+void test('uploads keep to objects.rate', async () => {
+  const world = new TierWorld();
+  world.policy = { ...world.policy, bytesPerSecond: 1_000 };
+  for (let count = 0; count < 10; count++) world.add(1_000);
+  const round = world.mover.round();
+  await world.pass(4_500);
+  equal(world.locations.size, 5);
+  await world.pass(5_000);
+  await round;
+  equal(world.locations.size, 10);
+});
+
+void test('the sweep deletes an old orphan, and nothing that is foreign, in use or young', async () => {
+  const world = new TierWorld();
+  const { body } = await world.addMoved(100);
+  const [folder, random] = ['c1/1-k0/7/', 'a'.repeat(26)];
+  const uploading = folder + 'b'.repeat(26);
+  world.uploading.add(uploading);
+  const foreign = [
+    `${folder}notes.txt`,
+    `${body.name}.bak`,
+    `${folder}sub/${random}`,
+    `c2/1-k0/7/${random}`,
+    `c1/1-twin/7/${random}`,
+    `c1/1-k0/70/${random}`,
+  ];
+  for (const name of [...foreign, uploading, folder + random]) await world.store.put(name, Buffer.from('x'));
+  world.clock.advance(61_000);
+  const young = folder + 'c'.repeat(26);
+  await world.store.put(young, Buffer.from('x'));
+  await world.mover.round();
+  deepEqual([...world.store.objects.keys()], [body.name, ...foreign, uploading, young]);
+  equal(world.mover.orphansDeleted, 1);
+});
+
+void test('a later generation deletes its own objects, and never those of its predecessor', async () => {
+  const world = new TierWorld();
+  const [retired, forgotten] = [await world.addMoved(100), await world.addMoved(100)];
+  world.policy = { ...world.policy, generation: 2 };
+  const own = await world.addMoved(100);
+  world.retire(retired.body.hash);
+  world.retire(own.body.hash);
+  world.locations.delete(forgotten.body.hash);
+  world.clock.advance(61_000);
+  await world.mover.round();
+  deepEqual([[...world.store.objects.keys()], world.retired.size], [[retired.body.name, forgotten.body.name], 0]);
+});
+
+void test('recall needs objects.url unset, goes on past a lost object, and lets a slow step be joined', async () => {
+  const world = new TierWorld();
+  const [lost, intact] = [await world.addMoved(100), await world.addMoved(200)];
+  const request = { run: 'r', job: 'recall', shard: 7, after: null } as const;
+  await rejects(world.jobs.step(request), { code: 'objectsStillMoving' });
+  world.policy = { ...world.policy, url: '' };
+  world.store.objects.delete(lost.body.name);
+  let gets = 0;
+  world.store.before = () => new Promise((resolve) => (gets++, world.clock.after(4_000, resolve)));
+  equal((await Promise.all([world.jobs.step(request), world.pass(3_000)]))[0], null);
+  const [step] = await Promise.all([world.jobs.step(request), world.pass(2_000)]);
+  deepEqual([step?.objects, step?.failures.map(({ name }) => name), gets], [1, [lost.body.name], 2]);
+  deepEqual([...world.bodies], [[intact.body.hash, intact.bytes]]);
+  equal((await world.jobs.step({ ...request, after: step!.next }))?.next, null);
+});
