@@ -89,6 +89,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
+    problems: () => services.problems(),
     topics(core) {
       services.attach(core);
       const { engine } = core;
