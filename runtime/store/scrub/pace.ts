@@ -1,0 +1,68 @@
+/** Divides a scan into short slices with pauses between them, so that it does not delay commits on the same thread. */
+import type { Clock } from '../../base/clock.ts';
+
+export interface Speed {
+  readonly bytesPerSecond: number;
+  /** The pause after a slice, as a multiple of its duration. A slow disk therefore slows the scan down. */
+  readonly restFactor: number;
+}
+
+/** For a scan that an operator or another node waits for. It takes at most half of the thread's time. */
+export const fullSpeed: Speed = { bytesPerSecond: Number.POSITIVE_INFINITY, restFactor: 1 };
+export const backgroundSpeed = (bytesPerSecond: number): Speed => ({ bytesPerSecond, restFactor: 9 });
+
+const sliceMsMax = 2;
+const sliceBytesMax = 512 * 1024;
+const restMsMax = 1_000;
+
+export class ScanStoppedError extends Error {
+  override readonly name = 'ScanStoppedError';
+}
+
+export class Pace {
+  readonly #clock: Clock;
+  readonly #speed: Speed;
+  #sliceStartMs: number;
+  #sliceBytes = 0;
+  #isStopped = false;
+  #endPause: (() => void) | undefined;
+
+  constructor(clock: Clock, speed: Speed) {
+    this.#clock = clock;
+    this.#speed = speed;
+    this.#sliceStartMs = clock.monotonicMs();
+  }
+
+  /** Counts bytes, and pauses if the slice is used up. The store may be read until the next `await`. @throws {ScanStoppedError} */
+  async spend(bytes: number): Promise<void> {
+    this.#sliceBytes += bytes;
+    const tookMs = this.#clock.monotonicMs() - this.#sliceStartMs;
+    if (tookMs >= sliceMsMax || this.#sliceBytes >= sliceBytesMax) {
+      const { bytesPerSecond, restFactor } = this.#speed;
+      const restMs = Math.min(restMsMax, tookMs * restFactor);
+      await this.pause(Math.max(restMs, (1000 * this.#sliceBytes) / bytesPerSecond - tookMs));
+    }
+    if (this.#isStopped) throw new ScanStoppedError();
+  }
+
+  /** @throws {ScanStoppedError} */
+  async pause(delayMs: number): Promise<void> {
+    if (!this.#isStopped) {
+      await new Promise<void>((resolve) => {
+        const cancel = this.#clock.after(Math.ceil(delayMs), resolve);
+        this.#endPause = () => {
+          cancel();
+          resolve();
+        };
+      });
+    }
+    if (this.#isStopped) throw new ScanStoppedError();
+    this.#sliceStartMs = this.#clock.monotonicMs();
+    this.#sliceBytes = 0;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#endPause?.();
+  }
+}
