@@ -1,4 +1,5 @@
 /** Adds the calls that administer and observe the whole cluster to the target of a node's edges. */
+import type { NodeId } from '../../runtime/base/ids.ts';
 import { kpiPort } from '../../runtime/node/kpi-port.ts';
 import { logsApi } from '../../runtime/observe/logs/api.ts';
 import type { CoreTarget } from '../../runtime/threads/core-target.ts';
@@ -8,6 +9,7 @@ import { type EdgeTargetParts, wholeTarget } from '../rpc/edge-target.ts';
 import { clusterApi } from './api.ts';
 import { answeringDrain, askingDrain } from './operations/peer-drain.ts';
 import { withRebuild } from './rebuild/rebuild-target.ts';
+import { answeringRepairs, repairPeerTopics, withRepairs } from './repair/repair-target.ts';
 import { BulletinBoard, bulletinTopic } from './status/bulletin-board.ts';
 import { withLogSearch } from './status/log-search.ts';
 import { withMergedReports } from './status/merged-report.ts';
@@ -28,26 +30,27 @@ const peerTopics = [
   kpiPort.recent.name,
   kpiPort.history.name,
   logsApi.search.name,
+  ...repairPeerTopics,
 ];
 
 export function adminTarget(local: CoreTarget, { slackMs, rebuild, ...edge }: AdminTargetParts): CoreTarget {
-  const { liveness } = edge;
-  const { self, clock } = edge.parts;
+  const { liveness, host } = edge;
+  const { self, clock, store } = edge.parts;
   const board = new BulletinBoard({
     self,
     clock,
     clusterId: async () => (await clusterApi.report.call(local)).clusterId,
     peers: () => liveness.peers(),
   });
-  const { target, gathering } = wholeTarget(board.answering(withNodeHealth(answeringDrain(local))), {
-    ...edge,
-    peerTopics,
-  });
-  const searchable = withLogSearch(board.asking(askingDrain(target, gathering), gathering), {
+  const answering = answeringRepairs(withNodeHealth(answeringDrain(local)), { store, clock, host });
+  const { target, gathering, bodies } = wholeTarget(board.answering(answering), { ...edge, peerTopics });
+  const others = {
     self,
     peers: () => liveness.peers().map(({ node }) => node),
-    isAlive: (node) => liveness.isAlive(node),
-    inspectAt: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
-  });
+    isAlive: (node: NodeId) => liveness.isAlive(node),
+    inspectAt: (node: NodeId, topic: string, argument: unknown) => gathering.inspectAt(node, topic, argument),
+  };
+  const repairing = withRepairs(target, { ...others, store, clock, host, remote: bodies });
+  const searchable = withLogSearch(board.asking(askingDrain(repairing, gathering), gathering), others);
   return withRebuild(withMergedReports(searchable, gathering, clock, slackMs), gathering, rebuild);
 }

@@ -26,6 +26,14 @@ import { type GroupStatus, statusOf } from './status.ts';
 /** The minimum time between two leadership changes of one shard because of a corrupt row. */
 const handOverMsMin = 24 * 3_600_000;
 
+/** The access to a host that `recovery/local-repairs.ts` needs. */
+export interface HostInternals extends Pick<HostOptions, 'store' | 'bodies'> {
+  readonly parts: HostParts;
+  /** Runs `act` as one event, unless the host has stopped. */
+  readonly event: (act: () => void) => void;
+  readonly isStopped: () => boolean;
+}
+
 export class GroupHost implements ShardLog {
   readonly #o: HostOptions;
   readonly #parts: HostParts;
@@ -272,6 +280,12 @@ export class GroupHost implements ShardLog {
     this.#event(() => {
       for (const shard of shards) this.#parts.quarantine.reinstall(this.#group(shard));
     });
+  }
+
+  get internals(): HostInternals {
+    const { store, bodies } = this.#o;
+    const isStopped = (): boolean => this.#isStopped || this.#isHalted;
+    return { store, bodies, parts: this.#parts, event: (act) => this.#event(act), isStopped };
   }
 
   /** True while the replica waits for a snapshot and still has rows of its old state. */

@@ -2,8 +2,10 @@
 import type { LogParts } from '../../runtime/actor/log.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { CorruptRowError } from '../../runtime/codec/row.ts';
 import { locationsOf } from '../../runtime/store/body-locations.ts';
 import { bodyInfo } from '../../runtime/store/body-rows.ts';
+import type { ReadableStore } from '../../runtime/store/layered-store.ts';
 import type { CoreTarget } from '../../runtime/threads/core-target.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { LeaderHints } from './leader-hints.ts';
@@ -29,7 +31,7 @@ export interface EdgeTargetParts {
 export function wholeTarget(
   local: CoreTarget,
   { parts, calls, leaders, host, liveness, router, peerTopics }: EdgeTargetParts,
-): { readonly target: CoreTarget; readonly gathering: ScatterGather } {
+): { readonly target: CoreTarget; readonly gathering: ScatterGather; readonly bodies: RemoteBodies } {
   const { self, clock, shardCount, store } = parts;
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
   const members = (): readonly NodeId[] => liveness.peers().map(({ node }) => node);
@@ -38,7 +40,7 @@ export function wholeTarget(
     isAlive,
     members,
     readHere: (hash, range) => local.readBody(hash, range),
-    sizeHere: (hash) => bodyInfo(store, hash)?.sizeBytes ?? [...locationsOf(store, hash)][0]?.sizeBytes,
+    sizeHere: (hash) => sizeOf(store, hash),
   });
   const gathering = new ScatterGather({
     self,
@@ -62,5 +64,15 @@ export function wholeTarget(
     leaderOf: (shard) => leaders.of(shard),
     inspectAt: (node, topic, argument) => gathering.inspectAt(node, topic, argument),
   });
-  return { target: clusterTarget(local, { router, bodies, gathering, news }), gathering };
+  return { target: clusterTarget(local, { router, bodies, gathering, news }), gathering, bodies };
+}
+
+/** A corrupt row counts as missing, so that the node that asks tries another one. */
+function sizeOf(store: ReadableStore, hash: string): number | undefined {
+  try {
+    return bodyInfo(store, hash)?.sizeBytes ?? [...locationsOf(store, hash)][0]?.sizeBytes;
+  } catch (error) {
+    if (error instanceof CorruptRowError) return undefined;
+    throw error;
+  }
 }

@@ -16,6 +16,7 @@ import type { ConfigOf } from '../config/schema.ts';
 import { dnsConfig, logConfig, nodeConfig, storeConfig, tlsConfig } from '../node/config.ts';
 import { shippingConfig } from '../observe/shipping/config.ts';
 import { telemetryConfig } from '../observe/tracing/config.ts';
+import { scrubConfig } from '../store/scrub/config.ts';
 
 const parts = [
   nodeConfig,
@@ -35,6 +36,7 @@ const parts = [
   shippingConfig,
   telemetryConfig,
   storeConfig,
+  scrubConfig,
 ] as const;
 
 export type Config = ConfigOf<typeof parts>;

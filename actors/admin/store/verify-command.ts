@@ -27,10 +27,12 @@ const storeDamaged = (node: string, count: number): OperationError =>
   });
 
 export async function runVerify(cli: Cli, input: Input): Promise<void> {
-  const usesBackup = input.option('from') !== undefined;
-  if (!usesBackup && input.option('backup') !== undefined) throw wrongUsage('--backup needs --from.');
+  const usesBackup = input.option('from') !== null;
+  if (!usesBackup && input.option('backup') !== null) throw wrongUsage('--backup needs --from.');
   // Opened first, so that a wrong target is reported before a long check.
-  const reader = usesBackup ? await (await openTarget(cli, input, 'from')).repository.read(input.option('backup')) : null;
+  const reader = usesBackup
+    ? await (await openTarget(cli, input, 'from')).repository.read(input.option('backup'))
+    : null;
   try {
     if (!input.flag('last')) await check(cli, input);
     if (reader !== null) await repairFrom(cli, input, reader);
@@ -83,7 +85,9 @@ function describe(result: VerifyResult): string {
   if (startedMs === null) return `The store of ${node} has not been checked yet.`;
   const amount = `${formatPlural(rows, 'row')} and ${formatPlural(bodies, 'message body', 'message bodies')} (${formatSize(bytes)})`;
   const when =
-    endedMs === null ? `so far, since ${formatTime(startedMs)}` : `from ${formatTime(startedMs)} to ${formatTime(endedMs)}`;
+    endedMs === null
+      ? `so far, since ${formatTime(startedMs)}`
+      : `from ${formatTime(startedMs)} to ${formatTime(endedMs)}`;
   const unlisted = repaired + unrepaired - findings.length;
   return [
     `Checked ${amount} on ${node} ${when}.`,

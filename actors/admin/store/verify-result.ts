@@ -117,9 +117,11 @@ function fixOf({ damage, outcome, owners }: Finding): string | null {
   if (outcome === 'repaired') return null;
   if (outcome === 'rebuilding') return 'wait for the replica to be rebuilt; "ringpost cluster status" shows it';
   const space = damage.kind === 'row' ? damage.key.charAt(0) : null;
-  if (space === keyspace.log) return 'bring all nodes up, and run "ringpost store verify" again before you restart this one';
+  if (space === keyspace.log)
+    return 'bring all nodes up, and run "ringpost store verify" again before you restart this one';
   if (outcome === 'localOnly') return replaceNode;
-  const wait = outcome === 'noIntactCopy' ? 'bring all nodes up and upgrade them, because the repair is retried; otherwise ' : '';
+  const wait =
+    outcome === 'noIntactCopy' ? 'bring all nodes up and upgrade them, because the repair is retried; otherwise ' : '';
   if (damage.kind === 'body') {
     return `${wait}run "ringpost store verify --last --from <backup target>", or delete the message`;
   }

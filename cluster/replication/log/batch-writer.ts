@@ -98,6 +98,11 @@ export class BatchWriter {
     return this.#o.reclaimer.reclaimNow();
   }
 
+  /** Checkpoints all batches that were built so far. */
+  checkpoint(options: { readonly expiresLog: boolean }): Promise<void> {
+    return this.#o.reclaimer.checkpointNow(options);
+  }
+
   /** Starts no more writes of its own accord. */
   stop(): void {
     this.#o.reclaimer.stop();

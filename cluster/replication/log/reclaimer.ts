@@ -98,6 +98,19 @@ export class Reclaimer {
     }
   }
 
+  /** Checkpoints all batches that were built so far. With `expiresLog`, it also deletes them, unless a member is down. */
+  async checkpointNow({ expiresLog }: { readonly expiresLog: boolean }): Promise<void> {
+    const { checkpoints, compaction, wake } = this.#o;
+    const batch = this.#lastBatch;
+    checkpoints.request(batch);
+    wake();
+    await this.#until(() => checkpoints.covers(batch));
+    if (!expiresLog) return;
+    compaction.expire(batch, 0);
+    wake();
+    await this.#until(() => !compaction.hasExpired);
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#cancelRound?.();

@@ -1,6 +1,5 @@
 /** Checks one row or one body. A frame that fails its authentication tag is read as a value that fails these checks. */
 import { createHash } from 'node:crypto';
-import { messageOf } from '../../base/errors.ts';
 import { CorruptRowError, openRow } from '../../codec/row.ts';
 import { needsBytes } from '../body-locations.ts';
 import { type BodyInfo, bodyHeadKey, bodyInfo, bodyKeysOf, chunkBytesMax, readBody } from '../body-rows.ts';
@@ -90,6 +89,6 @@ export function readPage(
     return last !== undefined && last.key < start ? { problem: 'the keys of the database are out of order' } : rows;
   } catch (error) {
     // LMDB throws if the header of a page is corrupt.
-    return { problem: messageOf(error) };
+    return { problem: String(error) };
   }
 }

@@ -3,8 +3,13 @@ import type { MetricTable, ReadingsOf } from '../../observe/metric-table.ts';
 import { type ScrubState, unrepairedCount } from './state.ts';
 
 export const scrubMetrics = {
+  counters: {},
+  histograms: {},
   gauges: {
-    ringpost_scrub_checked_bytes_total: { help: 'Bytes of rows and bodies that the scrub has checked.', type: 'counter' },
+    ringpost_scrub_checked_bytes_total: {
+      help: 'Bytes of rows and bodies that the scrub has checked.',
+      type: 'counter',
+    },
     ringpost_scrub_found_total: { help: 'Damaged rows and bodies that the scrub has found.', type: 'counter' },
     ringpost_scrub_repaired_total: { help: 'Findings of the scrub that were repaired or deleted.', type: 'counter' },
     ringpost_scrub_unrepaired: { help: 'Damaged rows and bodies on this node that are not repaired yet.' },
