@@ -16,6 +16,7 @@ import { logMetrics } from '../observe/logs/metrics.ts';
 import { mergeMetrics } from '../observe/metric-table.ts';
 import { shippingMetrics } from '../observe/shipping/metrics.ts';
 import { tracingMetrics } from '../observe/tracing/metrics.ts';
+import { scrubMetrics } from '../store/scrub/metrics.ts';
 
 export const metrics = mergeMetrics([
   edgeMetrics,
@@ -32,6 +33,7 @@ export const metrics = mergeMetrics([
   shippingMetrics,
   clusterMetrics,
   runtimeMetrics,
+  scrubMetrics,
   logMetrics,
   tracingMetrics,
 ]);

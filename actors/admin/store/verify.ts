@@ -3,12 +3,14 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { scrubApi } from '../../../runtime/store/scrub/api.ts';
+import { clusterWide } from '../../access/access.ts';
 import { adminRow } from '../admin-context.ts';
 import { fromOptions } from '../backup/target-options.ts';
 
 export const verifyStart = adminRow({
   name: 'store-verify-start',
   permission: 'store.write',
+  access: clusterWide,
   summary: 'Start a check of all rows and messages on this node, which repairs damage from other replicas',
   args: z.strictObject({}),
   run: async ({ core }) => ({ isRunning: (await scrubApi.verify.call(core)).isVerifying }),
@@ -17,6 +19,7 @@ export const verifyStart = adminRow({
 export const verifyProgress = adminRow({
   name: 'store-verify-progress',
   permission: 'store.read',
+  access: clusterWide,
   summary: 'Report the progress of the check of this node',
   args: z.strictObject({}),
   async run({ core }) {
@@ -29,6 +32,7 @@ export const verifyProgress = adminRow({
 export const verifyResult = adminRow({
   name: 'store-verify-result',
   permission: 'store.write',
+  access: clusterWide,
   summary: 'Report what the latest check of this node has found, with the affected mailboxes and messages',
   args: z.strictObject({}),
   run: async (context) =>
@@ -38,6 +42,7 @@ export const verifyResult = adminRow({
 export const verifySupply = adminRow({
   name: 'store-verify-supply',
   permission: 'store.write',
+  access: clusterWide,
   summary: 'Replace a damaged message body on this node with bytes that have the same hash',
   transfer: 'upload',
   args: z.strictObject({}),

@@ -100,7 +100,10 @@ export class RowRepair {
     const isUnchanged = this.#otherReplicas().join() === others.join() && others.every(isAlive);
     if (!isUnchanged || !host.holds(shard)) return 'noIntactCopy';
     if (!this.#isCorrupt()) return 'repaired';
+    const { leader, term } = host.statusOf(shard);
     host.discard([shard]);
+    // The discard forgets the leader, which sends nothing while the shard is quiet.
+    if (leader !== null) host.claimed(leader, [[shard, term]]);
     return 'rebuilding';
   }
 

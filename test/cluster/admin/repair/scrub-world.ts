@@ -92,11 +92,16 @@ export class ScrubWorld {
     for (let step = 0; step < 2_000; step++) {
       await new Promise(setImmediate);
       if (isDone) break;
-      await this.groups.pass(50, 50);
+      await this.pass(50);
     }
     assert.ok(isDone, 'the work ends');
     assert.deepEqual([...this.errors, ...[...this.groups.nodes.values()].flatMap(({ fatals }) => fatals)], []);
     return await work;
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.groups.settle();
+    await this.groups.pass(ms, Math.min(ms, 200));
   }
 
   /** Reads from the disk as a power loss would leave it. */

@@ -45,7 +45,7 @@ void test('scrub: every kind of damage to a body is repaired from a replica', as
   assert.deepEqual(outcomes(state!), Array(5).fill('body repaired'));
   world.groups.crash('n2');
   world.groups.start('n2');
-  await world.groups.pass(2_000);
+  await world.pass(2_000);
   world.assertIntact('n2');
 });
 
@@ -78,8 +78,11 @@ void test('scrub: a repair does not overwrite a row that changes while the peer 
 void test('scrub: the row of a replica that is behind is not used', async () => {
   const world = await ScrubWorld.withMail(three);
   world.groups.cut('n1', 'n3');
-  world.groups.append('n1', 0, { rows: [row('s', 0, 'newer')] });
-  await world.groups.pass(2_000);
+  // The second entry makes the follower checkpoint the first.
+  for (const name of [0, 'other']) {
+    world.groups.append('n1', 0, { rows: [row('s', name, 'newer')] });
+    await world.pass(2_000);
+  }
   for (const name of ['n1', 'n2']) world.flip(name, stateRow(0).key);
   assert.deepEqual(outcomes((await world.verify('n2'))[0]!), ['row noIntactCopy']);
 });
@@ -89,7 +92,7 @@ for (const name of ['n2', 'n1']) {
     const world = await ScrubWorld.withMail(three);
     const key = corruptKey(world, name, 1);
     assert.deepEqual(outcomes((await world.verify(name))[0]!), ['row repaired']);
-    await world.groups.pass(2_000);
+    await world.pass(2_000);
     world.assertIntact(name);
     assert.ok(!world.groups.node(name).store.has(key));
   });
@@ -103,7 +106,7 @@ void test('scrub: a replica with the last good copy of a body is not rebuilt unt
   await world.verify('n1', 'n3');
   const restarted = world.scrubber('n2');
   await world.until(restarted.maintain(false));
-  await world.groups.pass(10_000);
+  await world.pass(10_000);
   await world.until(restarted.maintain(false));
   assert.deepEqual(restarted.state.unrepaired, []);
   for (const name of three) world.assertIntact(name);
@@ -139,7 +142,7 @@ void test('scrub: a single node rewrites its own rows and references, and drops 
   }
   world.groups.crash('n1');
   world.groups.start('n1');
-  await world.groups.pass(2_000);
+  await world.pass(2_000);
   assert.ok(world.groups.host('n1').serves(zero));
   world.assertIntact('n1');
 });
