@@ -159,6 +159,8 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it writes log lines',
   },
+  { place: 'runtime/store/erase-file.ts', effects: ['files'], because: 'it overwrites files that held secrets' },
+  { place: 'runtime/store/sealing/files-key.ts', effects: ['threads'], because: 'it shares a key with all threads' },
   { place: 'runtime/node/seal-files.ts', effects: ['files'], because: 'it encrypts the key files of the node' },
   { place: 'runtime/observe/logs/segments.ts', effects: ['files'], because: 'it holds the local log store' },
   {
