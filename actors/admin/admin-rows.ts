@@ -41,6 +41,7 @@ import { logShippingAdmin } from './status/log-shipping.ts';
 import { statusAdmin } from './status/status.ts';
 import { objectsAdmin } from './objects/objects-admin.ts';
 import { storeAdmin } from './store/store.ts';
+import { verifyAdmin } from './store/verify.ts';
 import { tokenAdmin } from './token/token.ts';
 import { logsAdmin } from './logs/logs.ts';
 import { mailSearchAdmin } from './logs/mail-search.ts';
@@ -91,6 +92,7 @@ export const adminRows: readonly AdminRow[] = [
   ...backupAdmin,
   backupStatus,
   ...storeAdmin,
+  ...verifyAdmin,
   ...objectsAdmin,
   ...scheduleAdmin,
 ];

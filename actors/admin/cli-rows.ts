@@ -37,6 +37,7 @@ import { statusCli } from './status/status.ts';
 import { storeKeygenCli } from './store/keygen.ts';
 import { objectsCli } from './objects/objects-cli.ts';
 import { storeCli } from './store/store.ts';
+import { verifyCli } from './store/verify.ts';
 import { tokenCli } from './token/token.ts';
 import { logsCli } from './logs/logs.ts';
 import { traceCli } from './status/trace.ts';
@@ -80,6 +81,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...deadLettersCli,
   ...backupCli,
   ...storeCli,
+  verifyCli,
   ...objectsCli,
   storeKeygenCli,
 ];

@@ -20,6 +20,8 @@ import { drainProgress } from '../lifecycle/drain-progress.ts';
 import { exitOnFatalError, type ManagedNode } from '../lifecycle/node-process.ts';
 import { ShutdownRequest } from '../lifecycle/shutdown-request.ts';
 import { Node, type NodeOptions } from '../node/node.ts';
+import { NodeScrub } from '../node/node-scrub.ts';
+import type { CoreTarget } from '../threads/core-target.ts';
 import type { Config } from './config.ts';
 import { features, kinds } from './kinds.ts';
 import { kpisOf } from './kpis.ts';
@@ -45,6 +47,8 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
   const shutdown = new ShutdownRequest();
   // `openLog` sets it before the node calls any other option.
   let opened: NodeCluster | undefined;
+  let scrub: NodeScrub | undefined;
+  let wholeTarget: CoreTarget | undefined;
   let unfollowSettings = (): void => undefined;
   let latestSettings: SettingsAnswers['all'] | null = null;
   const services = composeServices({
@@ -65,11 +69,16 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     kpisOf,
     log,
     edges,
-    setUp: (core) => setUp(core).then(() => services.start(core)),
+    async setUp(core) {
+      await setUp(core);
+      await services.start(core);
+      scrub!.start();
+    },
     listeners: clientListeners(config),
     traffic: readTraffic,
     warnings: httpWarnings(config),
     async openLog(parts) {
+      scrub = new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! });
       opened = await NodeCluster.open(
         {
           config,
@@ -89,7 +98,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
-    problems: () => services.problems(),
+    problems: () => [...services.problems(), ...scrub!.problems()],
     topics(core) {
       services.attach(core);
       const { engine } = core;
@@ -106,15 +115,18 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       const { router, hints } = opened!.cluster;
       return acmeCertificates({ engine, router, hints, clock: systemClock });
     },
-    wrapTarget: (target) =>
-      withLessons(
+    wrapTarget(target) {
+      wholeTarget = target;
+      return withLessons(
         withRetention(target, { settings: () => latestSettings, isSupported: () => opened!.keepsDeletedMail }),
         () => isOn(opened!.cluster.membership.map, feature.spamLearning),
-      ),
+      );
+    },
     inspections: (core) =>
       new Map([
         ...opened!.inspections,
         ...services.inspections,
+        ...scrub!.inspections,
         ...logs.start(core),
         drainProgress.handledBy(async () => ({
           unconfirmed: await readUnconfirmed(edges),
@@ -125,6 +137,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       ...(await services.readings()),
       ...(await logs.readings()),
       ...opened!.readings(),
+      ...scrub!.readings(),
     })),
     ...(isWitness ? { heap: witnessHeap } : {}),
     fatal: (error) => exitOnFatalError(log, error),
@@ -135,11 +148,12 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     // Other nodes take over leadership first, so that the open sessions can finish.
     async beforeStop() {
       opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
-      await Promise.all([edges.finishWork(), services.stop()]);
+      await Promise.all([edges.finishWork(), services.stop(), scrub?.stop()]);
     },
     afterStop() {
       unfollowSettings();
       void services.stop();
+      void scrub?.stop();
       services.close();
     },
   };

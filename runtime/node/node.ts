@@ -64,6 +64,8 @@ export interface NodeOptions {
   readonly traffic: NodeFacts['traffic'];
   /** Warnings about the configuration, for `ringpost status`. */
   readonly warnings?: NodeFacts['warnings'];
+  /** Problems beside those that the node finds itself, for `ringpost status`. */
+  readonly problems?: NodeFacts['problems'];
   readonly log: Logger;
   /** Wraps the target that the edges call, to amend their requests. */
   readonly wrapTarget?: (target: CoreTarget) => CoreTarget;
@@ -269,6 +271,7 @@ export class Node {
       edges: this.#o.edges,
       traffic: this.#o.traffic,
       warnings: this.#o.warnings ?? [],
+      problems: this.#o.problems,
       certificate: () => (this.#hasListeners ? this.#certificate : undefined),
       readings: () => this.#readings?.read() ?? Promise.resolve({}),
     };

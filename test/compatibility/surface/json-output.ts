@@ -230,6 +230,7 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
   await cli.run('status');
   await cli.run('set objects.endpoint --default');
   for (const line of ['store compact --dry-run', 'store compact']) await cli.run(line);
+  await cli.run('store verify');
 }
 
 /** Expects a message in the queue. The webhook refuses connections. */
