@@ -16,6 +16,9 @@ import { systemRandom } from '../../../../runtime/base/random.ts';
 import { openObjectStore } from '../../../../runtime/objects/open.ts';
 import { openDataDirectory } from '../../../../runtime/store/data-directory.ts';
 import { lockDirectory } from '../../../../runtime/store/directory-lock.ts';
+import { below, keyspace, rowKey } from '../../../../runtime/store/keys.ts';
+import { openLmdbStore } from '../../../../runtime/store/lmdb-store.ts';
+import { keyIdOf } from '../../../../runtime/store/sealing/frame.ts';
 import { runInProcess } from '../../../compatibility/surface/command-line.ts';
 import { allRows, mailOf, originalWorld, readerOf } from '../../../runtime/backup/restore/restore-world.ts';
 
@@ -96,6 +99,21 @@ void test('restore writes a node of the next generation, and names the command t
   assert.equal(ordinalOf((await readIdentity(data))!.generation), 2);
   assert.equal((await restore(intact, data)).code, 'restoreDirectoryNotEmpty');
   assert.ok(existsSync(directory.storePath));
+});
+
+void test('restore with a store key writes no clear mail, and without the key file it writes nothing', async () => {
+  const [data, key] = [newPath(), newPath()];
+  assert.equal((await restore(intact, data, '--set', `store.keyFile=${key}`)).code, 'storeKeyUnreadable');
+  assert.ok(!existsSync(data));
+  await run('store', 'keygen', key);
+  assert.equal((await restore(intact, data, '--set', `store.keyFile=${key}`)).status, 0);
+  const tree = await openLmdbStore({ path: join(data, 'store.lmdb'), clock: systemClock, fatal: assert.ifError });
+  const chunks = tree.range({ ...below(rowKey([keyspace.body])), limit: 100 });
+  await tree.close();
+  assert.deepEqual(
+    chunks.map(({ value }) => keyIdOf(value)),
+    [1, 1, 1, 1, 1],
+  );
 });
 
 void test('an older backup is restored in a generation above all at the target', async () => {
