@@ -11,6 +11,7 @@ import { ownFeatures } from '../../cluster/membership/metadata/features.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { cutActors } from '../../runtime/actor/cut/protocol.ts';
 import type { WriteSet } from '../../runtime/actor/log.ts';
+import { tieringKind } from '../../runtime/store/body-locations.ts';
 import { keyParts, keyspace } from '../../runtime/store/keys.ts';
 import type { Machine } from './world/machine.ts';
 import type { SimWorld } from './world/sim-world.ts';
@@ -39,6 +40,9 @@ export function misread(
   if (earlier === undefined) return null;
   if (rows.some(({ key }) => key.startsWith(keyspace.state) && keyParts(key)[2] === cutActors.kind)) {
     return `a backup cuts the shard, and ${earlier.id} would keep no before-images`;
+  }
+  if (rows.some(({ key }) => key.startsWith(keyspace.state) && keyParts(key)[2] === tieringKind)) {
+    return `the shard is tiered, and ${earlier.id} would ignore its locations`;
   }
   const slotted = rows.find(({ key }) => key.startsWith(keyspace.dedup) && !Number.isInteger(keyParts(key).at(-1)));
   return slotted === undefined

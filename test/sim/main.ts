@@ -8,7 +8,7 @@ import { carryOut, catchRejections } from './seed-worker.ts';
 const failuresShownMax = 5;
 /** For this many seeds, one seed of each of these mixes is added. */
 const seedsPerAdded = 10;
-const addedProfiles = ['promotion', 'backup', 'sieve'] as const;
+const addedProfiles = ['promotion', 'backup', 'sieve', 'tiering'] as const;
 const progressMs = 5_000;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);

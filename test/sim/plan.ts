@@ -84,10 +84,14 @@ export interface Mix {
 /**
  * Some seeds are of one kind, for bugs that need much of the same: of `quiet` ones little is asked, and nodes are back before
  * anybody misses them; in `elections` leaders and voters fall one after another; `long` ones show that shards come back while
- * faults go on. `promotion`, `backup` and `sieve` are never drawn, and have their own folders.
+ * faults go on. `promotion`, `backup`, `sieve` and `tiering` are never drawn, and have their own folders.
  */
-export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion', 'backup', 'sieve'] as const;
+export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion', 'backup', 'sieve', 'tiering'] as const;
 export type Profile = (typeof profiles)[number];
+
+/** These mixes need the features of the cluster map. */
+export const needsMap = (profile: string | undefined): boolean =>
+  profile === 'backup' || profile === 'sieve' || profile === 'tiering';
 
 /**
  * `founded`: one node makes the cluster, the others join it. `configured`: those of the beginning vote from their first start
@@ -154,7 +158,7 @@ const manyNodesShare = 0.5;
 /** Of the seeds that have a map. */
 const upgradedPart = 0.2;
 /** How many times longer than usual the clients and faults of a mix run. */
-const lengths: Partial<Record<Profile, number>> = { long: 4, backup: 2 };
+const lengths: Partial<Record<Profile, number>> = { long: 4, backup: 2, tiering: 2 };
 
 export function drawPlan(seed: number, given: Given): Plan {
   const dice = new Dice(`seed ${seed}`).split('plan');
@@ -208,8 +212,7 @@ function hasWitness(dice: Dice, forming: Forming, nodes: number): boolean {
 function drawForming(dice: Dice, nodes: number, profile: Profile): Forming {
   const luck = dice.fraction();
   const isMapless = (nodes === 3 && luck < 0.2) || (nodes === 4 && luck < 0.35);
-  // Backups and scripts need the features of the cluster map.
-  if (isMapless && profile !== 'backup' && profile !== 'sieve') return 'mapless';
+  if (isMapless && !needsMap(profile)) return 'mapless';
   return dice.chance(0.5) ? 'founded' : 'configured';
 }
 
@@ -261,6 +264,7 @@ const slowdown: Readonly<Record<Profile, number>> = {
   promotion: 1,
   backup: 1,
   sieve: 1,
+  tiering: 2,
 };
 
 /** What there is in a seed of one kind, and how often at most; null: some of everything. */
@@ -269,6 +273,7 @@ const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | n
   long: null,
   backup: null,
   sieve: null,
+  tiering: null,
   quiet: { blink: 6 },
   elections: { lostVote: 4, nap: 3, powerLoss: 3, kill: 3, partial: 3, pause: 2 },
   promotion: { kill: 4, powerLoss: 3 },

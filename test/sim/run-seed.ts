@@ -25,6 +25,7 @@ import { runPhase } from './phase.ts';
 import type { Plan } from './plan.ts';
 import { PromotionRun } from './promotion/promotion-run.ts';
 import { SieveRun } from './sieve/sieve-run.ts';
+import { TieringRun } from './tiering/tiering-run.ts';
 import type { Machine } from './world/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
 
@@ -78,6 +79,7 @@ class SeedRun {
   readonly #remote: Remote;
   readonly #backups: BackupRun | null;
   readonly #sieve: SieveRun | null;
+  readonly #tiering: TieringRun | null;
   #isOver = false;
   /** Why it is not at rest yet. */
   #restless: string | null = null;
@@ -85,20 +87,26 @@ class SeedRun {
   constructor(world: SimWorld) {
     this.#world = world;
     this.#remote = new Remote(this.#world);
-    this.#backups = world.plan.profile === 'backup' ? new BackupRun(world) : null;
+    this.#tiering = world.plan.profile === 'tiering' ? new TieringRun(world) : null;
+    const isBackedUp = world.plan.profile === 'backup' || (this.#tiering !== null && world.plan.seed % 4 === 0);
+    this.#backups = isBackedUp ? new BackupRun(world) : null;
     this.#sieve = world.plan.profile === 'sieve' ? new SieveRun(world) : null;
   }
 
   async toTheEnd(): Promise<void> {
     const world = this.#world;
     const { plan } = world;
-    world.started = (machine) => this.#startCourier(machine);
+    world.started = (machine) => {
+      this.#startCourier(machine);
+      this.#tiering?.started(machine);
+    };
     world.turnedAway = (machine) => replace(world, machine);
     world.gone = (machine, isKnown) => hasGone(world, machine, isKnown);
     for (const machine of world.machines) world.start(machine);
     await this.#phase('forming', formCluster(world, world.newCore('form')), setUpMsMax);
     await this.#phase('setting up', setUp(world), setUpMsMax);
     if (this.#sieve !== null) await this.#phase('storing scripts', this.#sieve.setUp(), setUpMsMax);
+    if (this.#tiering !== null) await this.#phase('creating mailboxes', this.#tiering.setUp(), setUpMsMax);
     world.isSetUp = true;
     new Availability(world).watch();
     const clients = this.#startClients();
@@ -109,6 +117,8 @@ class SeedRun {
     this.#remote.isKind = true;
     await this.#phase('clients', clients, restMsMax);
     await this.#phase('rest', this.#rest(), restMsMax);
+    const tiering = this.#tiering;
+    if (tiering !== null) await runPhase(world, 'tiering', tiering.settle(), restMsMax, () => tiering.left);
     this.#isOver = true;
     await this.#phase('the last check', checkAtTheEnd(world, this.#newEdge('check')), checkMsMax);
     if (this.#sieve !== null)
@@ -144,6 +154,7 @@ class SeedRun {
     }
     if (this.#backups !== null) stories.push(this.#backups.client.run());
     if (this.#sieve !== null) stories.push(this.#sieve.run([this.#newEdge('sieve0'), this.#newEdge('sieve1')], isOver));
+    if (this.#tiering !== null) stories.push(this.#tiering.run(isOver));
     return Promise.all(stories);
   }
 

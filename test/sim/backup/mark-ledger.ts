@@ -65,7 +65,7 @@ function rowsOf({ store }: SimNode, shard: ShardId, uncommitted: readonly Append
   for (const { key, value } of [...stored, ...pending]) {
     const parts = keyParts(key);
     const [owner, kind] = parts.slice(parts[0] === 'r' ? 2 : 1);
-    if (owner !== shard || kind === 'cut' || parts[0] === 'd') continue;
+    if (owner !== shard || kind === 'cut' || kind === 'tiering' || parts[0] === 'd') continue;
     if (value === null) rows.delete(key);
     else rows.set(key, Uint8Array.from(value));
   }

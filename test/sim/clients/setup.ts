@@ -22,7 +22,7 @@ export const forwardTarget = 'me@beyond.example';
 export const asOperator: AskOptions = { principal: { kind: 'operator', id: 'sim' }, timeoutMs: 20_000 };
 
 export const mailboxIdOf = (index: number): string => `box${index}`;
-/** The mailboxes with scripts are checked by `sieve/`, not by the oracle. */
+/** These mailboxes are checked by `sieve/` or `tiering/`, not by the oracle. */
 export const filteredMailboxIdOf = (name: string): string => `filtered-${name}`;
 export const isFilteredMailbox = (mailboxId: string): boolean => mailboxId.startsWith(filteredMailboxIdOf(''));
 export const addressOf = (index: number): string => `user${index}@${hereDomain}`;

@@ -8,6 +8,7 @@ import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
+import { tieringMutants } from './tiering-mutants.ts';
 
 export interface Edit {
   readonly file: string;
@@ -392,4 +393,5 @@ export const mutants: readonly Mutant[] = [
   ...outboundMutants,
   ...backupMutants,
   ...sieveMutants,
+  ...tieringMutants,
 ];

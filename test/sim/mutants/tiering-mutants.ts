@@ -1,0 +1,67 @@
+/** Bugs that lose or leak a body in the object store. */
+import type { Given } from '../plan.ts';
+import type { Mutant } from './mutants.ts';
+
+const given: Given = { nodes: 3, profile: 'tiering' };
+const planner = 'runtime/tiering/planner.ts';
+const shardTiering = 'runtime/tiering/shard-tiering.ts';
+const unreadable = /has neither the bytes nor a location/;
+
+export const tieringMutants: readonly Mutant[] = [
+  {
+    name: 'tiering: freed before the upload is committed',
+    given,
+    seenAs: unreadable,
+    edits: [
+      {
+        file: 'runtime/store/body-locations.ts',
+        find: 'if (!isCovered(store, hash, owner)) return true;',
+        put: `if (!isCovered(store, hash, owner) && !(owner[1] === 'mailbox' &&
+          store.range({ ...below(tieringKey(owner[0], 'upload')), limit: 1 }).length > 0)) return true;`,
+      },
+    ],
+  },
+  {
+    name: 'tiering: deleted while referenced',
+    given,
+    seenAs: /which a location at .* names, was deleted/,
+    edits: [{ file: shardTiering, find: "change.delete(['upload', name]);", put: '' }],
+  },
+  {
+    name: 'tiering: retired while referenced',
+    given,
+    seenAs: unreadable,
+    edits: [{ file: planner, find: '!isReferenced && ', put: '' }],
+  },
+  {
+    name: 'tiering: retired under an uncommitted reference',
+    given,
+    seenAs: unreadable,
+    edits: [{ file: planner, find: "rows.isSettled(['check', hash])", put: 'true' }],
+  },
+  {
+    name: 'tiering: an expired upload is committed',
+    given,
+    seenAs: /which a location at .* names, was deleted/,
+    edits: [{ file: shardTiering, find: "if (!change.has(['upload', name])) return change", put: 'if (false) return change' }],
+  },
+  {
+    name: 'tiering: a reference that went during the upload is missed',
+    given,
+    seenAs: /the location of .* has no reference/,
+    edits: [{ file: shardTiering, find: "change.put(['check', hash]);\n    change.count(", put: 'change.count(' }],
+  },
+  {
+    name: 'tiering: a snapshot waits for freed bytes',
+    given,
+    seenAs: /a reference to .* is missing/,
+    edits: [
+      { file: 'cluster/replication/snapshot/snapshot-receiver.ts', find: ' || isCovered(store, hash, owner)', put: '' },
+      {
+        file: 'cluster/replication/snapshot/snapshot-receiver.ts',
+        find: 'isCovered(store, reference.hash, reference.owner)',
+        put: 'false',
+      },
+    ],
+  },
+];

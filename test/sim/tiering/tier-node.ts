@@ -1,0 +1,116 @@
+/** The production mover, sweep, recall and reader on one incarnation of a simulated node. Only their pace is the simulator's. */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
+import { ObjectJobs } from '../../../runtime/objects/tier/jobs.ts';
+import { Mover } from '../../../runtime/objects/tier/mover.ts';
+import { type ClusterKeys, type ObjectKey, Objects } from '../../../runtime/objects/tier/objects.ts';
+import { type Policy, tieredBodyOf, type TierParts } from '../../../runtime/objects/tier/parts.ts';
+import { ObjectReader } from '../../../runtime/objects/tier/reader.ts';
+import { sweepOrphans } from '../../../runtime/objects/tier/sweep.ts';
+import { directTransfers } from '../../../runtime/objects/tier/transfers.ts';
+import type { TieringCalls } from '../../../runtime/tiering/protocol.ts';
+import type { Life } from '../world/machine.ts';
+import type { Dice } from '../world/random.ts';
+import type { SimNode } from '../world/sim-node.ts';
+import { bucketUrl } from './sim-bucket.ts';
+
+const key: ObjectKey = { id: 'k1', secret: Buffer.alloc(32, 7).toString('base64url'), url: bucketUrl, generation: 1 };
+const keys: ClusterKeys = { byId: async () => key, current: async () => key, all: async () => [key] };
+/** Shorter than a slow upload, so that some commits come too late. */
+const uploadMsMax = 1_500;
+
+export type Call = keyof TieringCalls;
+
+export interface TierNodeOptions {
+  readonly node: SimNode;
+  readonly life: Life;
+  readonly dice: Dice;
+  readonly store: ObjectStore;
+  readonly policy: () => Policy | null;
+  /** True if this round is to recall a shard's bodies. */
+  readonly wantsRecall: () => boolean;
+  readonly calling: (call: Call) => void;
+  readonly called: (call: Call, shard: number) => void;
+  readonly count: (what: string, by?: number) => void;
+}
+
+export class TierNode {
+  readonly mover: Mover;
+  readonly #o: TierNodeOptions;
+  readonly #parts: TierParts;
+  readonly #jobs: ObjectJobs;
+  #rounds = 0;
+
+  constructor(options: TierNodeOptions) {
+    this.#o = options;
+    const { node, life, dice, store, policy, count } = options;
+    const { clock } = life;
+    const objects = new Objects({ transfers: directTransfers(() => store), keys, clock, url: () => bucketUrl });
+    const reader = new ObjectReader(objects, clock);
+    node.tiering.readWith((body, range) => {
+      count('reads of objects');
+      return reader.read(tieredBodyOf(body), range);
+    });
+    this.#parts = {
+      calls: this.#calls(),
+      objects,
+      keys,
+      clock,
+      random: dice.split('names'),
+      policy,
+      ledShards: () => node.tiering.ledShards(),
+      readBody: (hash) => node.readBody(hash),
+      isLocated: () => false,
+      report: () => undefined,
+    };
+    this.mover = new Mover(this.#parts);
+    this.#jobs = new ObjectJobs(this.#parts);
+  }
+
+  async run(isOver: () => boolean): Promise<void> {
+    const { life, dice } = this.#o;
+    while (!isOver()) {
+      // Operating errors are the faults at work. The next round tries again.
+      for (const result of await Promise.allSettled([this.mover.round(), this.#operate()])) {
+        if (result.status === 'rejected' && !(result.reason instanceof OperationError)) throw result.reason;
+      }
+      await new Promise<void>((resolve) => life.clock.after(dice.spread(50, 1_000), resolve));
+    }
+  }
+
+  /** Sweeps or recalls one shard while the mover works on it. */
+  async #operate(): Promise<void> {
+    const { dice, policy, wantsRecall, count } = this.#o;
+    const current = policy();
+    const shards = this.#parts.ledShards();
+    if (current === null || shards.length === 0) return;
+    const shard = shards[this.#rounds++ % shards.length]!;
+    await new Promise<void>((resolve) => this.#parts.clock.after(dice.spread(1, 200), resolve));
+    if (wantsRecall()) await this.#jobs.step({ run: String(this.#rounds), job: 'recall', shard, after: null });
+    const orphans = await sweepOrphans(this.#parts, current, [key], shard);
+    if (orphans > 0) count('orphans deleted', orphans);
+  }
+
+  #calls(): TieringCalls {
+    const { node, calling, called } = this.#o;
+    const { tiering } = node;
+    const watched = async <T>(call: Call, shard: number, start: () => Promise<T>): Promise<T> => {
+      calling(call);
+      const answer = await start();
+      called(call, shard);
+      return answer;
+    };
+    return {
+      configure: (shard, minBytes) => tiering.configure(shard, minBytes),
+      plan: (shard, request) => watched('plan', shard, () => tiering.plan(shard, { ...request, uploadMsMax })),
+      beginUpload: (shard, name) => watched('beginUpload', shard, () => tiering.beginUpload(shard, name)),
+      commitUpload: (shard, body) => watched('commitUpload', shard, () => tiering.commitUpload(shard, body)),
+      abandonUpload: (shard, name) => watched('abandonUpload', shard, () => tiering.abandonUpload(shard, name)),
+      deleted: (shard, names) => watched('deleted', shard, () => tiering.deleted(shard, names)),
+      recall: (shard, hash, bytes) => watched('recall', shard, () => tiering.recall(shard, hash, bytes)),
+      unknownNames: (shard, names) => watched('unknownNames', shard, () => tiering.unknownNames(shard, names)),
+      locations: (shard, after) => tiering.locations(shard, after),
+      totals: (shard) => tiering.totals(shard),
+    };
+  }
+}
