@@ -32,7 +32,16 @@ import { adoptUidNext, adoptUids } from './kept-uids.ts';
 import { leaps } from './messages.ts';
 import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
 import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
-import { bodyOutline, folders, message, messages, messagesIn, recentMail, summary } from './queries.ts';
+import {
+  bodyHeldSinceMs,
+  bodyOutline,
+  folders,
+  message,
+  messages,
+  messagesIn,
+  recentMail,
+  summary,
+} from './queries.ts';
 import { claimRecent, recentBoundary } from './recent.ts';
 import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
 import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
@@ -125,6 +134,7 @@ export const mailbox: ActorKind<MailboxProtocol> = {
   kind: 'mailbox',
   rowVersion: 1,
   leaps,
+  bodyHeldSinceMs,
   command(turn, command) {
     requireIds(command);
     return runCommand(commands, turn, command);

@@ -13,6 +13,7 @@ import {
   inboxId,
   type MessageRow,
   messageKey,
+  messageKeyOfTag,
   messageOf,
   rootId,
 } from './rows.ts';
@@ -118,4 +119,10 @@ export function recentMail(view: View, { limit }: Query<'recentMail'>): MailboxA
     return row === undefined ? [] : [{ mailId: row.mailId, uid, folderId }];
   });
   return mail.sort((a, b) => (a.mailId < b.mailId ? 1 : -1));
+}
+
+/** A message does not record when it was stored, so its INTERNALDATE stands in for that. */
+export function bodyHeldSinceMs(view: View, tag: string): number | undefined {
+  const key = messageKeyOfTag(tag);
+  return key === null ? undefined : view.get<MessageRow>(key)?.internalDateMs;
 }

@@ -57,6 +57,11 @@ export const grantKey = (accountId: string): Key => ['acl', accountId];
 export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
 
 export const bodyTag = (folderId: FolderId, uid: Uid): string => `${folderId}:${uid}`;
+/** Returns the key of the message row for a `bodyTag`, or null for another tag. */
+export function messageKeyOfTag(tag: string): Key | null {
+  const match = /^(\d+):(\d+)$/.exec(tag);
+  return match === null ? null : messageKey(Number(match[1]), Number(match[2]));
+}
 export const keptTag = ([, folderId, uid]: KeptId): string => `kept ${folderId}:${uid}`;
 
 /** One a mailbox; its being there is the mailbox's. */
