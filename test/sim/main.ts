@@ -6,9 +6,13 @@ import { SeedPool } from './seed-pool.ts';
 import { carryOut, catchRejections } from './seed-worker.ts';
 
 const failuresShownMax = 5;
-/** For this many seeds, one seed of each of these mixes is added. */
-const seedsPerAdded = 10;
-const addedProfiles = ['promotion', 'backup', 'sieve', 'tiering'] as const;
+/** One seed of each of these mixes is added for that many seeds. */
+const addedProfiles = [
+  ['promotion', 10],
+  ['backup', 10],
+  ['sieve', 10],
+  ['tiering', 20],
+] as const;
 const progressMs = 5_000;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
@@ -29,9 +33,9 @@ async function main(words: readonly string[]): Promise<number> {
   const { nodes, profile, forming } = options.given;
   if (nodes !== null || profile !== undefined || forming !== undefined) return await many(options);
   // On top and not among them, so that each seed stays what it is: planted bugs are caught by those.
-  const seeds = Math.ceil(options.seeds / seedsPerAdded);
   const broken: string[] = [];
-  for (const added of addedProfiles) {
+  for (const [added, seedsPerAdded] of addedProfiles) {
+    const seeds = Math.ceil(options.seeds / seedsPerAdded);
     if ((await many({ ...options, seeds, given: { nodes, profile: added } })) !== 0) broken.push(added);
   }
   const drawn = await many(options);

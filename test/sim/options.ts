@@ -20,7 +20,7 @@ SEED=k npm run sim -- [--verbose]   replay one seed; the last line is "trace <ha
 Runs the real code over virtual time, network and disks, with faults drawn from a seed, and compares the result with a
 ledger of all replies. Exit status: 0 if all seeds pass; 1 on a failure or if a kind of fault was too rare; 2 on a usage error.
 
-  --seeds N      number of seeds (default 100); without --nodes, --mix and --forming, adds one of each special mix per ten seeds
+  --seeds N      number of seeds (default 100); without --nodes, --mix and --forming, adds some seeds of each special mix
   --from K       first seed (default 1)
   --fresh        start at a random seed, and print it
   --nodes N      nodes of each cluster, 1 to 7 (default: drawn per seed)

@@ -287,10 +287,12 @@ function drawFaults(dice: Dice, { profile, forming, nodes, activeMs, isUpgraded 
   const kinds = (Object.keys(faultKinds) as FaultKind[]).filter(
     (kind) => needs[kind] <= nodes && (often === null || kind in often) && (kind !== 'upgrade' || isUpgraded),
   );
+  // Taking the disk's copy drains a node, which then reclaims no space until it restarts.
+  const excluded = profile === 'tiering' ? 'oldDisk' : null;
   const faults: Fault[] = [];
   // Mail survives one bad disk, not two.
   const badDisk = dice.split('bad disk').whole(0, nodes - 1);
-  for (const kind of kinds) {
+  for (const kind of kinds.filter((each) => each !== excluded)) {
     const own = dice.split(kind);
     // Few seeds have nodes enough for it, or come to it.
     if (often === null && !own.chance((forming === 'mapless' ? byHand[kind] : chances[kind]) ?? 0.3)) continue;

@@ -43,7 +43,9 @@ export const tieringMutants: readonly Mutant[] = [
     name: 'tiering: an expired upload is committed',
     given,
     seenAs: /which a location at .* names, was deleted/,
-    edits: [{ file: shardTiering, find: "if (!change.has(['upload', name])) return change", put: 'if (false) return change' }],
+    edits: [
+      { file: shardTiering, find: "if (!change.has(['upload', name])) return change", put: 'if (false) return change' },
+    ],
   },
   {
     name: 'tiering: a reference that went during the upload is missed',
