@@ -1,4 +1,4 @@
-/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions, 8 backups and 4 with Sieve scripts. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts and 3 with object storage. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -14,6 +14,7 @@ const freshSeeds = 20;
 const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
 const backupSeeds = 8;
 const sieveSeeds = 4;
+const tieringSeeds = [1, 2, 4];
 const storiesMax = 2;
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
@@ -69,4 +70,13 @@ void test('redirects and vacation replies happen exactly once on three nodes, wi
   await batch.run(range(1, sieveSeeds));
   assert.equal(await stories(batch), '');
   assert.ok(batch.summary.lines().join('\n').includes('filtered resends'));
+});
+
+void test('tiered bodies stay readable and no object leaks, with faults of three nodes and of the object store', async () => {
+  const batch = new Batch(pool, { nodes: 3, profile: 'tiering' });
+  await batch.run(tieringSeeds);
+  assert.equal(await stories(batch), '');
+  const happened = batch.summary.lines().join('\n');
+  for (const what of ['tiering: commitUpload', 'tiering: deleted', 'tiering: recall', 'reads of objects', 'store: '])
+    assert.ok(happened.includes(what), `in none of these seeds: ${what}`);
 });

@@ -2,7 +2,7 @@
 import { ScatterGather } from '../../../cluster/rpc/scatter-gather.ts';
 import { PeerCalls } from '../../../cluster/rpc/peer-calls.ts';
 import { RemoteBodies } from '../../../cluster/rpc/remote-bodies.ts';
-import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { nodeId, type NodeId, type ShardId } from '../../../runtime/base/ids.ts';
 import { limits } from '../../../runtime/base/limits.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -24,6 +24,7 @@ export class ReadingNode {
   /** What is known here, by topic. */
   readonly answers = new Map<string, (argument: unknown) => unknown>();
   reads = 0;
+  isObjectStoreDown = false;
 
   constructor(world: ReadingWorld, name: string, names: readonly string[]) {
     this.id = nodeId(name);
@@ -64,6 +65,7 @@ export class ReadingNode {
     const bytes = this.bodies.get(hash);
     if (bytes === undefined) throw refused('bodyMissing', 'there is no such body');
     if (this.rotten.has(hash)) throw refused('bodyDamaged', 'it fails its checksum');
+    if (this.isObjectStoreDown) throw tryLater('objectStoreDown', 'The object store does not answer.');
     return bytes.slice(offset, offset + length);
   }
 

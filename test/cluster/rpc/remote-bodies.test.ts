@@ -109,3 +109,15 @@ void test('a node that fell suspect before its turn is asked behind all others',
   await world.until(world.nodes[0]!.remote.read(bodyHash(bytes), undefined));
   assert.ok(world.clock.monotonicMs() - begunMs < 600);
 });
+
+void test("a peer's object store error reaches the reader, unless another node has the bytes", async () => {
+  const world = new ReadingWorld(['n1', 'n2', 'n3']);
+  const bytes = bytesOf(100);
+  const hash = bodyHash(bytes);
+  world.nodes[1]!.bodies.set(hash, bytes);
+  world.nodes[1]!.isObjectStoreDown = true;
+  const read = () => world.until(world.nodes[0]!.remote.read(hash, undefined));
+  await assert.rejects(read(), { code: 'objectStoreDown', transient: true });
+  world.nodes[2]!.bodies.set(hash, bytes);
+  assert.equal(bodyHash(await read()), hash);
+});

@@ -64,6 +64,11 @@ export const tieringMutants: readonly Mutant[] = [
         find: 'isCovered(store, reference.hash, reference.owner)',
         put: 'false',
       },
+      {
+        file: 'cluster/replication/snapshot/snapshot-receiver.ts',
+        find: 'mayBecomeCovered(store, reference.owner)',
+        put: 'false',
+      },
     ],
   },
 ];
