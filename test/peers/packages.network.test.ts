@@ -158,6 +158,8 @@ async function keepsMailWhenRemoved(system: Container): Promise<void> {
 async function takesCredential(system: Container): Promise<void> {
   await system.run(`mv ${storeKey} /etc/ringpost/root.key; chown root /etc/ringpost/root.key; systemctl stop ringpost`);
   await assertRefused(system, 'ringpost start', /\[storeKeyUnreadable\]/);
+  // systemd mounts credentials from a child namespace. It makes /run shared for that on a real machine, but not in a container.
+  await system.run('mount --make-shared /run');
   await system.run(`printf 'store.keyFile = ""\\nstore.keyCredential = "store"\\n' >>/etc/ringpost/ringpost.toml
     mkdir /etc/systemd/system/ringpost.service.d
     printf '[Service]\\nLoadCredential=store:/etc/ringpost/root.key\\n' >/etc/systemd/system/ringpost.service.d/key.conf
