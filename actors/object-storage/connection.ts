@@ -34,7 +34,7 @@ export class Connection {
     const known = this.#latest ?? (await reading);
     const unset = Object.entries(required).filter(([field]) => !known[field as keyof typeof required]);
     if (unset.length === 0) return known;
-    throw storeNotConfigured(`${unset.map(([, name]) => `objects.${name}`).join(' and ')} must be set`);
+    throw storeNotConfigured(`${unset.map(([, name]) => `objects.${name}`).join(', ')} must be set`);
   }
 
   #current(): Promise<S3Options> {

@@ -15,6 +15,7 @@ import { CorruptRowError } from '../../runtime/codec/row.ts';
 import { locationsOf } from '../../runtime/store/body-locations.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { ReadObject } from '../../runtime/tiering/protocol.ts';
+import { withoutDetails } from './codes.ts';
 import { Connection } from './connection.ts';
 import { KeyRing } from './key-ring.ts';
 import type { objectMetrics } from './metrics.ts';
@@ -72,7 +73,10 @@ export class NodeTier {
     void this.#mover.run();
   }
 
-  readonly read: ReadObject = (body, range) => this.#reader.read(tieredBodyOf(body), range);
+  readonly read: ReadObject = (body, range) =>
+    this.#reader.read(tieredBodyOf(body), range).catch((error: unknown) => {
+      throw error instanceof OperationError ? withoutDetails(error) : error;
+    });
 
   settingsChanged(): void {
     this.#reader.setCapacity(Number(this.#o.setting('cacheBytes')));
@@ -179,7 +183,7 @@ export class NodeTier {
     if (!(err instanceof OperationError)) return log.error({ err }, 'the object mover failed');
     const failure = `${err.code} ${Math.floor(clock.monotonicMs() / logEveryMs)}`;
     if (failure !== this.#lastFailure)
-      log.warn({ code: err.code, reason: err.message }, 'object storage failed; it will be retried');
+      log.warn({ code: err.code, reason: err.message, err: err.cause }, 'object storage failed; it will be retried');
     this.#lastFailure = failure;
   }
 }

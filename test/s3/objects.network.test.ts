@@ -141,7 +141,7 @@ void test('mail moves to a bucket, survives its faults, and comes back', async (
         await send(30_000);
         const answer = await fetch('2 BODY.PEEK[]');
         match(answer, /^t NO \[UNAVAILABLE\]/m);
-        doesNotMatch(answer, /canary/);
+        doesNotMatch(answer, /canary|s3:|127\.0\.0\.1/);
         await waitFor(`${code} is shown`, () => hasProblem(code));
         proxy.fault = 'none';
         await world.untilStored();
@@ -192,6 +192,7 @@ void test('mail moves to a bucket, survives its faults, and comes back', async (
     for (const name of foreign) await bucket.put(name, Buffer.from('foreign'));
     await node.kill();
     await node.start();
+    await assertReadable(world);
     equal((await node.ask<{ objects: number }>(['objects', 'recall'])).objects, world.sent.length);
     await waitFor('the objects are deleted', async () => (await status()).totals?.retired === 0);
     deepEqual((await world.names()).sort(), foreign.sort());

@@ -107,7 +107,7 @@ const step = async ({ core }: AdminContext, request: ObjectStepRequest) => ({
 
 export const verifyStep = adminRow({
   name: 'objects-verify-step',
-  permission: 'store.read',
+  permission: 'store.write',
   summary: 'Read and check the next objects of a shard',
   args: stepArgs,
   access: clusterWide,

@@ -26,6 +26,7 @@ export const settingsSet = adminRow({
     if (key.trim() === 'inbound.enforce' && value?.trim().toLowerCase() === 'true') {
       await requireFeature(context, 'inboundChecks');
     }
+    if (key.trim().startsWith('objects.') && value !== null) await requireFeature(context, 'objectStorage');
     const answer = await ask(context, clusterSettings, { kind: 'set', key, value });
     // Also when the value is unchanged, so that repeating an interrupted command finishes it.
     if (answer.key === keepDeletedKey) await applyRetention(context);

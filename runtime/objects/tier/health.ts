@@ -19,6 +19,9 @@ export interface TieredBody {
 export interface DamagedObject {
   readonly body: TieredBody;
   readonly error: ErrorData;
+  /** When the damage was first and last seen, by the monotonic clock. */
+  readonly firstMs: number;
+  readonly lastMs: number;
 }
 
 /** Providers fail single requests routinely, so one failure or one slow request is not a problem. */
@@ -74,7 +77,17 @@ export class StoreHealth {
   }
 
   markDamaged(body: TieredBody, error: ErrorData): void {
-    if (this.#damaged.size < damagedMax || this.#damaged.has(body.name)) this.#damaged.set(body.name, { body, error });
+    const known = this.#damaged.get(body.name);
+    if (known === undefined && this.#damaged.size >= damagedMax) return;
+    const lastMs = this.#clock.monotonicMs();
+    this.#damaged.set(body.name, { body, error, firstMs: known?.firstMs ?? lastMs, lastMs });
+  }
+
+  /** Call this when the settings have changed, because the failures may concern a store that is no longer used. */
+  forgetFailures(): void {
+    this.#failures.clear();
+    this.#failuresInRow = 0;
+    this.#slow = null;
   }
 
   /** Call this when the object was found intact, or is no longer needed. */

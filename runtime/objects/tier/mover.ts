@@ -17,6 +17,8 @@ import { Uploader } from './uploader.ts';
 const uploadsAtOnce = 4;
 /** What one shard may move or delete before the others have their turn. */
 const planLimit = 32;
+/** The backlog of one shard must not keep the others from being planned again. */
+const roundMsMax = 5 * minuteMs;
 const uploadMsMax = 2 * hourMs;
 const probeEveryMs = minuteMs;
 const backOffMs = { first: 1_000, max: 30_000 } as const;
@@ -25,7 +27,8 @@ const rechecksPerRoundMax = 4;
 
 const clamp = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
 /** The other operating errors come from a shard, such as one that has just lost its leader. */
-const isOfShard = (error: unknown): boolean => error instanceof OperationError && !/^object[A-Z]/.test(error.code);
+const isOfShard = (error: unknown): boolean =>
+  error instanceof OperationError && !/^(?:object[A-Z]|workerLost$)/.test(error.code);
 
 export class Mover {
   readonly #p: TierParts;
@@ -35,7 +38,7 @@ export class Mover {
   /** Each ends one pause. */
   readonly #wakers = new Set<() => void>();
   #probedAtMs = -Infinity;
-  #rechecks = 0;
+  #hasBacklog = false;
   #isStopped = false;
   #hasNewSettings = false;
   orphansDeleted = 0;
@@ -72,6 +75,7 @@ export class Mover {
   settingsChanged(): void {
     this.#hasNewSettings = true;
     this.#probedAtMs = -Infinity;
+    this.#p.objects.health.forgetFailures();
     this.#uploader.settingsChanged();
     for (const wake of this.#wakers) wake();
   }
@@ -80,7 +84,7 @@ export class Mover {
     return this.#uploader.problems();
   }
 
-  /** Does all the work that is due. @throws {OperationError} the failure of the store that ended it */
+  /** Does the work that is due. @throws {OperationError} the failure of the store that ended it */
   async round(): Promise<void> {
     this.#hasNewSettings = false;
     const { calls, clock, ledShards } = this.#p;
@@ -95,9 +99,11 @@ export class Mover {
         cursors.set(shard, null);
       }),
     );
-    while (cursors.size > 0 && !this.#isInterrupted) cursors = await this.#step(policy, cursors);
+    do cursors = await this.#step(policy, cursors);
+    while (cursors.size > 0 && !this.#isInterrupted && clock.monotonicMs() < startedMs + roundMsMax);
     if (this.#isInterrupted) return;
-    this.#uploader.forgetDueBefore(startedMs);
+    this.#hasBacklog = cursors.size > 0;
+    if (!this.#hasBacklog) this.#uploader.forgetDueBefore(startedMs);
     await this.#recheckDamaged();
     await this.#sweep(policy);
   }
@@ -154,11 +160,14 @@ export class Mover {
 
   /** Ends the problem of an object that was put back, or whose message was deleted. */
   async #recheckDamaged(): Promise<void> {
-    const { objects, isLocated } = this.#p;
+    const { objects, isLocated, clock } = this.#p;
     for (const { body } of objects.health.damaged) if (!isLocated(body)) objects.health.forgetDamage(body.name);
-    const { damaged } = objects.health;
-    for (let left = Math.min(rechecksPerRoundMax, damaged.length); left > 0; left--) {
-      await objects.download(damaged[this.#rechecks++ % damaged.length]!.body).catch((error: unknown) => {
+    // Each check downloads the object, so the checks become rarer while the damage lasts.
+    const due = objects.health.damaged.filter(
+      ({ firstMs, lastMs }) => clock.monotonicMs() >= lastMs + Math.min(hourMs, (lastMs - firstMs) / 2),
+    );
+    for (const { body } of due.sort((a, b) => a.lastMs - b.lastMs).slice(0, rechecksPerRoundMax)) {
+      await objects.download(body).catch((error: unknown) => {
         if (!isDamage(error)) throw error;
       });
     }
@@ -185,6 +194,7 @@ export class Mover {
     if (policy === null) return backOffMs.first;
     const [jitter = 0] = random.bytes(1);
     if (failures > 0) return Math.min(backOffMs.max, backOffMs.first * 2 ** (failures - 1)) * (1 - jitter / 512);
+    if (this.#hasBacklog) return 0;
     const restMs = clamp(Math.min(policy.afterMs, policy.graceMs) / 2, 2_000, 30_000);
     return objects.health.isSuspect ? Math.min(restMs, 5_000) : restMs;
   }

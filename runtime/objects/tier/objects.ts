@@ -123,12 +123,14 @@ export class Objects {
     return current === '' || current === key.url ? [key.url] : [key.url, current];
   }
 
-  /** An operator may remove a former bucket. */
+  /** An operator may remove a former bucket. At a new provider, its name may belong to someone else. */
   async #unlessRemoved<T>(url: string, request: Promise<T>, otherwise: T): Promise<T> {
     try {
       return await request;
     } catch (error) {
-      if (url !== this.#o.url() && hasCode(error, 'objectStoreNoBucket')) return otherwise;
+      const current = this.#o.url();
+      if (url !== current && hasCode(error, 'objectStoreNoBucket')) return otherwise;
+      if (url !== current && current !== '' && hasCode(error, 'objectStoreRefused')) return otherwise;
       throw error;
     }
   }

@@ -31,6 +31,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin observer',
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-filters
      certificate-list spam-status dead-letters-list store-compact-state backup-status cluster-report cluster-status drain-status
+     objects-status objects-shards
      store-verify-progress operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,
   ],
   [
@@ -44,7 +45,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-kept mailbox-identities mailbox-undelete mailbox-purge-deleted
      spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
-     backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply
+     backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply objects-verify-step objects-recall-step
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change
      operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove
      operator-session-revoke operator-second-factor-reset`,

@@ -1,7 +1,13 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';
-import { badCredentials, unexpectedReply, unreachable } from '../../../../runtime/objects/s3/codes.ts';
+import {
+  accessDenied,
+  badCredentials,
+  noBucket,
+  unexpectedReply,
+  unreachable,
+} from '../../../../runtime/objects/s3/codes.ts';
 import { TierWorld } from './world.ts';
 
 const isProbe = (name: string): boolean => name.includes('/probe/');
@@ -139,4 +145,38 @@ void test('recall needs objects.url unset, goes on past a lost object, and lets 
   deepEqual([step?.objects, step?.failures.map(({ name }) => name), gets], [1, [lost.body.name], 2]);
   deepEqual([...world.bodies], [[intact.body.hash, intact.bytes]]);
   equal((await world.jobs.step({ ...request, after: step!.next }))?.next, null);
+});
+
+void test('a corrupt object is downloaded less and less often', async () => {
+  const world = new TierWorld();
+  const { body } = await world.addMoved(100);
+  world.store.objects.get(body.name)![50]! ^= 1;
+  await rejects(world.objects.download(body), { code: 'objectCorrupt' });
+  let downloads = 0;
+  world.store.before = (_, name) => void (downloads += Number(name === body.name));
+  void world.mover.run();
+  await world.pass(600_000, 2_000);
+  world.mover.stop();
+  ok(downloads > 3 && downloads < 20, `${downloads} downloads`);
+});
+
+void test('the problem of a mistyped objects.url ends when it is unset', async () => {
+  const world = new TierWorld();
+  world.store.before = () => Promise.reject(noBucket('endpoint', 'bucket'));
+  for (let times = 0; times < 2; times++) await rejects(world.mover.round());
+  deepEqual(world.problemCodes, ['objectStoreNoBucket']);
+  world.policy = { ...world.policy, url: '' };
+  world.mover.settingsChanged();
+  await world.mover.round();
+  deepEqual(world.problemCodes, []);
+});
+
+void test('a former bucket that denies access does not stop the mover', async () => {
+  const world = new TierWorld();
+  world.retire((await world.addMoved(100)).body.hash);
+  world.store.before = () => Promise.reject(accessDenied('s3://bucket', 'DELETE', 'HTTP 403'));
+  world.policy = { ...world.policy, url: 's3://new' };
+  world.clock.advance(61_000);
+  await world.addMoved(100);
+  deepEqual([world.storeAt('s3://new').objects.size, world.retired.size, world.problemCodes], [1, 0, []]);
 });

@@ -47,6 +47,7 @@ void test('wrong bytes are neither returned nor cached, and are a problem until 
   deepEqual(world.problemCodes, ['objectCorrupt']);
   world.store.objects.set(body.name, intact);
   deepEqual(await world.reader.read(body), bytes);
+  world.clock.advance(2_000);
   await world.mover.round();
   deepEqual(world.problemCodes, []);
 });
