@@ -7,7 +7,7 @@ import { keyspace, type RowKey } from '../keys.ts';
 import type { ReadableStore } from '../layered-store.ts';
 import type { StoredRow } from '../store.ts';
 import type { Damage } from './damage.ts';
-import type { Pace } from './pace.ts';
+import { type Pace, ScanStoppedError } from './pace.ts';
 
 /** Hashing this much takes less than a millisecond. */
 const pieceBytes = 4 * chunkBytesMax;
@@ -36,6 +36,16 @@ export interface BodyCheck {
 
 /** A body whose bytes this node does not need has no problem: it is in the object store, or about to be deleted. */
 export async function checkBody(store: ReadableStore, hash: string, pace: Pace): Promise<BodyCheck> {
+  try {
+    return await checkReadableBody(store, hash, pace);
+  } catch (error) {
+    if (error instanceof ScanStoppedError) throw error;
+    // LMDB throws if the header of a page is corrupt. That must not keep the scan from the other bodies.
+    return { problem: `it cannot be read (${String(error)})`, bytes: 0 };
+  }
+}
+
+async function checkReadableBody(store: ReadableStore, hash: string, pace: Pace): Promise<BodyCheck> {
   const head = store.get(bodyHeadKey(hash));
   const headCopy = head === undefined ? undefined : Buffer.from(head);
   const info = orCorrupt(() => bodyInfo(store, hash));
@@ -58,7 +68,7 @@ async function contentProblem(store: ReadableStore, hash: string, info: BodyInfo
     await new Promise<void>((done) => store.warm(bodyKeysOf(info, offset, length), done));
     await pace.spend(length);
     const piece = orCorrupt(() => readBody(store, hash, { offset, length }, info));
-    if (piece instanceof CorruptRowError) return piece.message;
+    if (piece instanceof CorruptRowError) return 'a chunk is missing or fails its checksum';
     if (piece !== undefined) digest.update(piece);
   }
   return digest.digest('base64url') === hash ? null : 'its bytes do not match its hash';

@@ -185,13 +185,17 @@ export class Scrubber {
   }
 
   async #attempt({ damage, owners }: Finding, pace: Pace): Promise<RepairOutcome> {
-    const { store, repairer } = this.#o;
+    const { store, repairer, log } = this.#o;
     if ((await problemOf(store, damage, pace)) === null) {
       // A rebuild removes the row long before the replica is complete again.
       const shard = damage.kind === 'row' ? owners[0]?.shard : undefined;
       return shard !== undefined && (await repairer.isRebuilding(shard)) ? 'rebuilding' : 'repaired';
     }
-    const outcome = await repairer.repair(damage);
+    const outcome = await repairer.repair(damage).catch((error: unknown): RepairOutcome => {
+      // One failed repair must not end the pass.
+      if (!this.#isStopped) log.error({ err: error, owners }, `the repair of a damaged ${damage.kind} failed`);
+      return 'localOnly';
+    });
     return outcome === 'repaired' && (await problemOf(store, damage, pace)) !== null ? 'localOnly' : outcome;
   }
 

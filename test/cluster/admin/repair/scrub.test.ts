@@ -6,6 +6,7 @@ import { bodyDeletes, bodyHeadKey, bodyInfo, bodyOps, referenceKey } from '../..
 import { encodeRow } from '../../../../runtime/codec/row.ts';
 import { below, keyspace, type RowKey, rowKey } from '../../../../runtime/store/keys.ts';
 import { isPassDue, readState, type ScrubState } from '../../../../runtime/store/scrub/state.ts';
+import type { RangeOptions } from '../../../../runtime/store/store.ts';
 import { row, zero } from '../../replication/copied-world.ts';
 import { bodyOf, hashOf, ownerOf, rowCount, ScrubWorld, stateRow } from './scrub-world.ts';
 
@@ -198,4 +199,19 @@ void test('scrub: a background pass keeps to its rate, and resumes after a resta
     [dueAfter(999, 1000), dueAfter(1000, 1000), dueAfter(-1, 1000), dueAfter(1e9, 0)],
     [false, true, true, false],
   );
+});
+
+void test('scrub: rows that the database cannot read are reported, and the pass goes on', async (t) => {
+  const world = await ScrubWorld.withMail(['n1']);
+  const { tree } = world.groups.node('n1');
+  const [range, get] = [tree.range.bind(tree), tree.get.bind(tree)];
+  const badChunk = world.chunkKey('n1', 0, 0);
+  const fail = (): never => {
+    throw new Error('MDB_CORRUPTED');
+  };
+  t.mock.method(tree, 'range', (options: RangeOptions) => (options.start === keyspace.event ? fail() : range(options)));
+  t.mock.method(tree, 'get', (key: RowKey) => (key === badChunk ? fail() : get(key)));
+  const [state] = await world.verify('n1');
+  assert.deepEqual(outcomes(state!), ['body noReplica', 'range localOnly']);
+  assert.equal(state!.pass!.bodies, rowCount - 1);
 });
