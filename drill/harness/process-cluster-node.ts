@@ -37,6 +37,8 @@ export class ClusterNode {
   #isStopped = false;
   /** From the next start on. */
   program: string;
+  /** Further node keys, as `key=value`, from the next start on. */
+  moreSets: readonly string[] = [];
 
   constructor(facts: ClusterNodeFacts) {
     this.#o = facts;
@@ -102,7 +104,8 @@ export class ClusterNode {
 
   /** Starts the process without waiting until it serves. */
   async spawn(): Promise<void> {
-    const { dir: dataDir, sets, smtpPort, httpPort, spec } = this.#o;
+    const { dir: dataDir, smtpPort, httpPort, spec } = this.#o;
+    const sets = [...this.#o.sets, ...this.moreSets];
     this.#isStopped = false;
     const { program } = this;
     this.#life = await RingpostNode.spawn({ ...spec, program, dataDir, sets, smtpPort, httpPort, words: ['start'] });

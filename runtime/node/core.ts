@@ -15,6 +15,7 @@ import type { Random } from '../base/random.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
 import { keepFirstSettings } from '../config/first-settings.ts';
 import { BodyTracker } from '../store/bodies.ts';
+import { StoreConverter } from '../store/conversion/store-converter.ts';
 import { type DataDirectory, openDataDirectory } from '../store/data-directory.ts';
 import type { StoreCompactor } from '../store/store-compactor.ts';
 import { keyspace, rowKey } from '../store/keys.ts';
@@ -46,6 +47,8 @@ export interface CoreCluster {
   mayReuseSlots?(): boolean;
   /** All nodes support bodies in an object store. */
   mayTier?(): boolean;
+  /** True once all nodes can open a store with frames, so that none of them is downgraded any more. */
+  mayConvertStore?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
   /** The engine is there, and does not run yet. */
@@ -87,6 +90,8 @@ export interface Core {
   /** The wrapper that compresses and encrypts the values of the tree. */
   readonly framed: FramedStore;
   readonly ring: KeyRing;
+  /** Converts existing rows to frames, or to a new key. The caller starts it, and `close` stops it. */
+  readonly converter: StoreConverter;
   readonly engine: Engine;
   readonly log: NodeLog;
   readonly cluster: CoreCluster;
@@ -169,8 +174,10 @@ export async function openCore(options: CoreOptions): Promise<Core> {
     });
     cluster.connect?.(engine);
     engine.start();
+    const isAllowed = (): boolean => cluster.mayConvertStore?.() ?? true;
+    const converter = new StoreConverter({ directory, lmdb, framed, ring, tree, guard, compactor, isAllowed, clock });
     const close = async (): Promise<void> => {
-      await (await loaded)?.stop();
+      await Promise.all([converter.stop(), loaded?.then((each) => each.stop())]);
       await cluster.handOver?.();
       engine.stop();
       await drained(engine, log, clock);
@@ -180,7 +187,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       keepSpare(directory.path, directory.journalPath);
       reserving.refill();
     };
-    return { directory, store, framed, ring, engine, log, cluster, guard, refillReserves, compactor, close };
+    return { directory, store, framed, ring, converter, engine, log, cluster, guard, refillReserves, compactor, close };
   } catch (error) {
     await closeAll();
     throw error;

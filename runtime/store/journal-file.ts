@@ -17,6 +17,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import type { Clock } from '../base/clock.ts';
 import { isOutOfSpace } from './file-system.ts';
 import { firstRecordAt } from './journal-record.ts';
@@ -57,6 +58,16 @@ export class JournalFiles {
   /** Writes the file header. It survives a process crash immediately, and a power loss only after the next append to this file. */
   writeFront(part: JournalPart, bytes: Buffer): void {
     writeSync(this.#files[part], bytes, 0, bytes.length, 0);
+  }
+
+  /** Overwrites all records of a file with zeros, durably. None of them may be needed, and no append to it may be running. */
+  async erase(part: JournalPart): Promise<void> {
+    const file = this.#files[part];
+    const { size } = fstatSync(file);
+    for (let at = firstRecordAt; at < size; at += zeros.length) {
+      await promisify(writeFully)(file, zeros.subarray(0, size - at), at);
+    }
+    await promisify(fdatasync)(file);
   }
 
   close(): void {

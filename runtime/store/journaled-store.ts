@@ -175,6 +175,9 @@ export class JournaledStore implements Store {
   #committing: PendingWrite[] = [];
   #lastWrite: Promise<void> = Promise.resolve();
   #checkpoint: Promise<void> | undefined;
+  /** The files that `eraseOldRecords` waits for. Each is erased at the end of its next checkpoint. */
+  readonly #partsToErase = new Set<JournalPart>();
+  readonly #eraseErrors: unknown[] = [];
   #cancelIdle: (() => void) | undefined;
   #state: 'open' | 'failed' | 'closed' = 'open';
 
@@ -255,6 +258,22 @@ export class JournaledStore implements Store {
     }
   }
 
+  /**
+   * Removes every record that was started before the call from both files, after checkpointing it. Writes continue.
+   * @throws {OperationError} `storeClosed`, `storeFailed`; or an error of the disk, which leaves the store usable
+   */
+  async eraseOldRecords(): Promise<void> {
+    this.#partsToErase.add(0).add(1);
+    while (this.#partsToErase.size > 0) {
+      if (this.#state !== 'open') throw this.#state === 'closed' ? storeClosed() : storeFailed(undefined);
+      this.#checkpointIfDue();
+      // The writer receives any failure.
+      await (this.#checkpoint ?? this.#lastWrite.catch(() => undefined));
+    }
+    const errors = this.#eraseErrors.splice(0);
+    if (errors.length > 0) throw errors[0];
+  }
+
   stats(): StoreStats {
     const stats = this.#o.tree.stats();
     // Include the bytes that checkpoints will add.
@@ -314,6 +333,7 @@ export class JournaledStore implements Store {
   }
 
   get #isCheckpointDue(): boolean {
+    if (this.#partsToErase.size > 0 && this.#state === 'open') return true;
     if (this.#waitingBytes >= this.#checkpointBytes || this.#requestedSequence > this.#appliedSequence) return true;
     return this.#waitingBytes > 0 && this.#o.clock.monotonicMs() - this.#waitingSinceMs >= waitingMsMax;
   }
@@ -370,9 +390,20 @@ export class JournaledStore implements Store {
     const rowsMax = this.#o.transactionRows ?? (this.#o.isTight?.() ? tightTransactionRows : transactionRowsDefault);
     for (;;) {
       const { ops, isLast } = this.#layers.nextSlice(rowsMax);
-      if (isLast) return this.#o.tree.write([...ops, markRow(mark)]);
-      await this.#o.tree.write(ops);
+      await this.#o.tree.write(isLast ? [...ops, markRow(mark)] : ops);
+      if (isLast) return this.#eraseIfDue(otherPart(this.#part));
     }
+  }
+
+  /** Runs as the last step of a checkpoint: the tree has all records of the file, and appends cannot switch to it yet. */
+  async #eraseIfDue(part: JournalPart): Promise<void> {
+    if (!this.#partsToErase.has(part)) return;
+    try {
+      await this.#files.erase(part);
+    } catch (error) {
+      this.#eraseErrors.push(error);
+    }
+    this.#partsToErase.delete(part);
   }
 
   #fail(cause: unknown, tell = this.#o.fatal): void {

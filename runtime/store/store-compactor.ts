@@ -79,12 +79,12 @@ export class StoreCompactor {
   async plan(): Promise<CompactionPlan> {
     this.#requireIdle();
     await this.#o.reclaim?.();
-    return this.#measure();
+    return this.measure();
   }
 
   /** Starts a compaction of the file as it is now. @throws {OperationError} `compactionNeedsSpace`, and those of `plan` */
   start(): CompactionState {
-    const plan = this.#measure();
+    const plan = this.measure();
     if (!plan.hasEnoughSpace) throw compactionNeedsSpace(this.#o.path, plan.neededBytes, plan.freeBytes);
     const state = { plan, copiedBytes: 0, result: null, error: null };
     this.#state = state;
@@ -104,8 +104,13 @@ export class StoreCompactor {
       if (error instanceof OperationError) return null;
       throw error;
     }
+    return (await this.ended())?.result?.freedBytes ?? null;
+  }
+
+  /** Waits for the running compaction, if there is one, and returns the latest state. */
+  async ended(): Promise<CompactionState | null> {
     await this.#running;
-    return this.#state?.result?.freedBytes ?? null;
+    return this.#state;
   }
 
   /** Abandons a running compaction and refuses new ones. Call it before closing the store. */
@@ -119,7 +124,8 @@ export class StoreCompactor {
     if (this.#running !== undefined) throw compactionRunning(this.#o.path);
   }
 
-  #measure(): CompactionPlan {
+  /** Plans for the file as it is now, without applying pending deletions. @throws {OperationError} those of `plan` */
+  measure(): CompactionPlan {
     const { store, path } = this.#o;
     this.#requireIdle();
     if (isLink(path)) throw storeIsLink(path);

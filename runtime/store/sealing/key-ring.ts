@@ -30,6 +30,8 @@ export class KeyRing implements DataKeys {
   readonly #random: Random;
   #storeKeys: readonly StoreKey[];
   #keys: ReadonlyMap<string, KeyObject>;
+  /** The content of the file. During a rotation it includes a wrapping whose key this process may not have. */
+  #wrappings: Wrappings;
   #sealers: (Sealer | undefined)[] = [];
   readonly #awaitingFilesKey: (() => void)[] = [];
 
@@ -41,7 +43,7 @@ export class KeyRing implements DataKeys {
     this.#dataPath = dataPath;
     this.#random = random;
     this.#storeKeys = storeKey === undefined ? [] : [storeKey];
-    this.#keys = unwrap(dataPath, storeKey, random);
+    ({ keys: this.#keys, wrappings: this.#wrappings } = unwrap(dataPath, storeKey, random));
     setFilesKey(dataPath, undefined);
     this.whenFilesKey(() => setFilesKey(dataPath, this.filesKey));
   }
@@ -49,6 +51,11 @@ export class KeyRing implements DataKeys {
   /** The operator's key, if one is configured. */
   get storeKey(): StoreKey | undefined {
     return this.#storeKeys[0];
+  }
+
+  /** The fingerprints of the keys that open the ring, in the order given to `wrapWith`. */
+  get fingerprints(): string[] {
+    return Object.keys(this.#wrappings);
   }
 
   get keyIds(): number[] {
@@ -79,6 +86,7 @@ export class KeyRing implements DataKeys {
     const used = this.keyIds;
     let keyId = Math.max(0, ...used);
     invariant(used.length < keyIdMax, 'old data keys are removed before all IDs are used');
+    invariant(this.fingerprints.length <= 1, 'no data key is added during a rotation');
     do keyId = (keyId % keyIdMax) + 1;
     while (used.includes(keyId));
     const keys = new Map(this.#keys);
@@ -93,8 +101,12 @@ export class KeyRing implements DataKeys {
   /** Destroys all other data keys. No row and no journal record that awaits a checkpoint may still use them. */
   keepOnly(keyId: number): void {
     invariant(this.keyIds.includes(keyId), 'the key that stays is in the ring');
-    const kept = [...this.#keys].filter(([name]) => name === filesKeyName || name === String(keyId));
-    this.#save(new Map(kept), this.#storeKeys);
+    const isKept = ([name]: readonly [string, unknown]): boolean => name === filesKeyName || name === String(keyId);
+    const wrappings = Object.entries(this.#wrappings).map(([fingerprint, wrapped]) => [
+      fingerprint,
+      Object.fromEntries(Object.entries(wrapped).filter(isKept)),
+    ]);
+    this.#write(new Map([...this.#keys].filter(isKept)), Object.fromEntries(wrappings));
     this.#sealers = this.#sealers.map((sealer, id) => (id === keyId ? sealer : undefined));
   }
 
@@ -110,13 +122,18 @@ export class KeyRing implements DataKeys {
       const wrap = (name: string, key: KeyObject) => sealer.seal(key.export(), contextOf(name)).toString('base64');
       return [fingerprint, Object.fromEntries(Array.from(keys, ([name, key]) => [name, wrap(name, key)]))];
     });
+    this.#write(keys, Object.fromEntries(wrappings));
+    this.#storeKeys = storeKeys;
+  }
+
+  #write(keys: ReadonlyMap<string, KeyObject>, wrappings: Wrappings): void {
     const path = join(this.#dataPath, keyRingName);
-    const text = `${JSON.stringify({ wrappings: Object.fromEntries(wrappings) }, null, 2)}\n`;
+    const text = `${JSON.stringify({ wrappings }, null, 2)}\n`;
     writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
     renameSync(`${path}.new`, path);
     syncDirectory(this.#dataPath);
     this.#keys = keys;
-    this.#storeKeys = storeKeys;
+    this.#wrappings = wrappings;
   }
 }
 
@@ -130,10 +147,14 @@ export function requireKeyOpens(dataPath: string, storeKey: StoreKey | undefined
 
 const contextOf = (name: string): Buffer => Buffer.from(`ringpost data key ${name}`);
 
-function unwrap(dataPath: string, storeKey: StoreKey | undefined, random: Random): Map<string, KeyObject> {
+function unwrap(
+  dataPath: string,
+  storeKey: StoreKey | undefined,
+  random: Random,
+): { keys: Map<string, KeyObject>; wrappings: Wrappings } {
   const path = join(dataPath, keyRingName);
   const keys = new Map<string, KeyObject>();
-  if (!existsSync(path)) return keys;
+  if (!existsSync(path)) return { keys, wrappings: {} };
   const wrappings = readWrappings(dataPath, path);
   if (storeKey === undefined) throw storeKeyMissing(dataPath, Object.keys(wrappings));
   const wrapped = wrappings[storeKey.fingerprint];
@@ -144,7 +165,7 @@ function unwrap(dataPath: string, storeKey: StoreKey | undefined, random: Random
     if (bytes === undefined) throw dataFileDamaged(path, `data key ${name} fails authentication`);
     keys.set(name, createSecretKey(bytes));
   }
-  return keys;
+  return { keys, wrappings };
 }
 
 function readWrappings(dataPath: string, path: string): Wrappings {
