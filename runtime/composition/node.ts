@@ -12,7 +12,7 @@ import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
 import { feature, isOn } from '../../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../../cluster/mesh/advertised-address.ts';
 import { leadersFound, watchCutOff } from '../../cluster/node/leaders-found.ts';
-import { NodeCluster } from '../../cluster/node/node-cluster.ts';
+import { NodeCluster, type NodeClusterOptions } from '../../cluster/node/node-cluster.ts';
 import { systemClock } from '../base/clock.ts';
 import { assertLimits } from '../base/limits.ts';
 import type { LoadedConfig } from '../config/load.ts';
@@ -60,40 +60,15 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     currentMap: () => opened!.currentMap,
   });
   const node: Node = new Node({
-    config,
-    storeKey: given.storeKey,
-    version,
-    newClusterSettings,
-    kinds,
-    metrics,
-    kpisOf,
-    log,
-    edges,
+    ...plainOptionsOf(given),
     async setUp(core) {
       await setUp(core);
-      await services.start(core);
+      services.start(core);
       scrub!.start();
     },
-    listeners: clientListeners(config),
-    traffic: readTraffic,
-    warnings: httpWarnings(config),
     async openLog(parts) {
       scrub = new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! });
-      opened = await NodeCluster.open(
-        {
-          config,
-          isDefaultListen: isDefaultMeshListen(loaded),
-          log,
-          version,
-          features,
-          kinds: [...kinds.values()],
-          hintedKinds,
-          closeFor: (reason) => node.closeFor(reason),
-          restart: () => shutdown.restart(),
-          movedOff: () => shutdown.stop(),
-        },
-        parts,
-      );
+      opened = await NodeCluster.open(clusterOptionsOf(given, node, shutdown), parts);
       return opened.cluster;
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
@@ -139,8 +114,6 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       ...opened!.readings(),
       ...scrub!.readings(),
     })),
-    ...(isWitness ? { heap: witnessHeap } : {}),
-    fatal: (error) => exitOnFatalError(log, error),
   });
   return {
     node,
@@ -156,5 +129,44 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       void scrub?.stop();
       services.close();
     },
+  };
+}
+
+/** Returns the options of the node that need none of its running parts. */
+function plainOptionsOf({ loaded: { config }, storeKey, version, log, edges, isWitness }: NodeParts) {
+  return {
+    config,
+    storeKey,
+    version,
+    newClusterSettings,
+    kinds,
+    metrics,
+    kpisOf,
+    log,
+    edges,
+    listeners: clientListeners(config),
+    traffic: readTraffic,
+    warnings: httpWarnings(config),
+    ...(isWitness ? { heap: witnessHeap } : {}),
+    fatal: (error) => exitOnFatalError(log, error),
+  } satisfies Partial<NodeOptions>;
+}
+
+function clusterOptionsOf(
+  { loaded, log, version }: NodeParts,
+  node: Node,
+  shutdown: ShutdownRequest,
+): NodeClusterOptions {
+  return {
+    config: loaded.config,
+    isDefaultListen: isDefaultMeshListen(loaded),
+    log,
+    version,
+    features,
+    kinds: [...kinds.values()],
+    hintedKinds,
+    closeFor: (reason) => node.closeFor(reason),
+    restart: () => shutdown.restart(),
+    movedOff: () => shutdown.stop(),
   };
 }
