@@ -18,8 +18,9 @@ export const permissionCatalogue = {
   'cluster.read': { summary: 'See nodes, shards and leaders' },
   'cluster.write': { summary: 'Drain, remove and rebuild nodes, move shards, recover the quorum' },
   'join.write': { summary: 'Create join tokens; a new node receives all data', exposes: 'content' },
-  'store.read': { summary: 'See the progress of a compaction' },
+  'store.read': { summary: 'See the state of the store and the progress of its maintenance' },
   'store.write': { summary: 'Compact the store' },
+  'storeKey.write': { summary: 'Rotate the key of the encrypted store; a new key opens its disk', exposes: 'content' },
   'settings.read': { summary: 'See the cluster settings, without secrets' },
   'settings.write': { summary: 'Change cluster settings, including relays, filters and backups', exposes: 'content' },
   'signIn.write': {

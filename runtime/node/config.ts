@@ -167,6 +167,14 @@ export const storeConfig = configPart({
           'Maximum size of the store file. New mail is rejected at 90% of it. It reserves only address space, so ' +
           'lower it only to limit disk use where the file system has no quota.',
       }),
+      conversionBytesPerSecond: sizeBytes({
+        default: 32 * mebibyte,
+        min: 16 * 1024,
+        max: 16 * gibibyte,
+        does:
+          'Rate limit for rewriting existing rows after an upgrade, when encryption is turned on, and for "ringpost ' +
+          'store rotate-key --reencrypt". Whatever the limit, the conversion pauses for half of the time.',
+      }),
       keyFile: text({
         default: '',
         form: 'a path, or empty',

@@ -10,6 +10,7 @@ import type { NodeCounts, Readings, ReadingsOf } from '../observe/metric-table.t
 import { readMetrics } from '../observe/metrics.ts';
 import { type SpanBatch, spansTopic, tracer } from '../observe/tracing/tracer.ts';
 import { storeApi } from './store-api.ts';
+import { conversionFacts, storeProblems, storeStatusOf, storeWarnings } from '../store/conversion/store-status.ts';
 import { inMemoryWarning } from '../store/file-system.ts';
 import { clusterPort, type NodeProblem } from './cluster-port.ts';
 import type { Core } from './core.ts';
@@ -90,6 +91,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
   const { core, node, version } = facts;
   const traffic = await facts.traffic(facts.edges);
   const { sizeBytes, freeBytes } = core.store.stats();
+  const stored = storeStatusOf(core);
   const deadLetters = listDeadLetters(core.store, deadLettersCountedMax).length;
   return {
     node,
@@ -97,13 +99,13 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     dataDirectory: core.directory.path,
     startedAtMs,
     shards: core.directory.header.shardCount,
-    store: { sizeBytes, freeBytes },
+    store: { sizeBytes, freeBytes, ...conversionFacts(stored) },
     certificate: facts.certificate()?.summary ?? null,
     ...traffic,
     pending: core.engine.stats.backlogCommands + core.engine.stats.noticesUnderWay,
     deadLetters,
     problems: problems(facts),
-    warnings: facts.warnings,
+    warnings: [...facts.warnings, ...storeWarnings(stored)],
   };
 }
 
@@ -115,6 +117,7 @@ function problems({ core, edges, certificate, problems: others }: NodeFacts): No
   if (guard.isFull()) found.push({ code: 'diskFull', what: full.effect, cure: full.fix });
   const inMemory = inMemoryWarning(core.directory.path);
   if (inMemory !== null) found.push({ code: 'dataInMemory', what: inMemory.problem, cure: inMemory.fix });
+  found.push(...storeProblems(storeStatusOf(core)));
   found.push(...(certificate()?.problems() ?? []), ...(others?.() ?? []));
   // Without a crash, workers are down only before their start and after their stop.
   if (edges.down.length > 0 && edges.crashCount === 0) {

@@ -22,6 +22,7 @@ import { Health } from '../observe/health.ts';
 import type { Logger } from '../observe/logger.ts';
 import { NodeCounts, type Readings } from '../observe/metric-table.ts';
 import { inMemoryWarning } from '../store/file-system.ts';
+import { loadStoreKey } from '../store/sealing/key-source.ts';
 import type { StoreKey } from '../store/sealing/store-key.ts';
 import type { CertificateSet } from '../threads/control-channel.ts';
 import type { CoreApi } from '../threads/core-api.ts';
@@ -38,6 +39,7 @@ import { requireFreeAddresses } from './listening.ts';
 import type { RuntimeMetrics } from './metrics.ts';
 import { type KpisOf, NodeKpis } from './node-kpis.ts';
 import { watchSpace } from './space-watch.ts';
+import { storeKeyInspections } from './store-keys.ts';
 
 /** What is read at each scrape by somebody who reads the store for it. */
 export interface ReadingSource {
@@ -244,6 +246,7 @@ export class Node {
     });
     const target = core.cluster.wholeTarget?.(local) ?? local;
     this.#target = this.#o.wrapTarget?.(target) ?? target;
+    void core.converter.run({ bytesPerSecond: config.store.conversionBytesPerSecond, log });
     // Last: its timer keeps the process alive, and a stage that failed is not stopped.
     this.#restingHeap = new RestingHeap(systemClock, { ...this.#o.heap, isCore: true });
     this.#health.met(conditions.core);
@@ -285,7 +288,12 @@ export class Node {
         kpisOf,
         read: (gauges) => nodeReadings(gauges === 'all' ? facts : { ...facts, readings: undefined }),
       });
-    return new Map([...nodeInspections(facts), ...(this.#kpis?.inspections ?? []), ...(inspections?.(core) ?? [])]);
+    return new Map([
+      ...nodeInspections(facts),
+      ...storeKeyInspections(core, () => loadStoreKey(config.store, { clock: systemClock, environment: process.env })),
+      ...(this.#kpis?.inspections ?? []),
+      ...(inspections?.(core) ?? []),
+    ]);
   }
 
   async #stopCore(): Promise<void> {

@@ -1,4 +1,7 @@
-/** Three nodes of each release are upgraded one at a time. At each step every node, old or new, serves every mailbox. */
+/**
+ * Three nodes of each release are upgraded one at a time, and get a store key. At each step every node, old or new, serves every
+ * mailbox. The stores are converted only after the last upgrade, and until then a node can go back.
+ */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
@@ -11,6 +14,15 @@ import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { addAccount } from '../../drill/harness/process-mailboxes.ts';
 import { ann } from '../support/process-place.ts';
 import { readMailbox } from './contents.ts';
+import {
+  assertReleaseRefuses,
+  createKey,
+  findCanaries,
+  storeStatusOf,
+  untilStore,
+  useCurrent,
+  useRelease,
+} from './encryption.ts';
 import { currentProgram, releases } from './releases.ts';
 import {
   messageOf,
@@ -115,6 +127,38 @@ async function addLedAccounts(cluster: ProcessCluster): Promise<Map<string, Acco
   return accounts;
 }
 
+/** In the body of each message that came by SMTP. */
+const canaries = { body: 'of body-smtp-' };
+
+/** Takes an upgraded node back to the release and forward again, while another node still runs the release. */
+async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, commit: string): Promise<void> {
+  for (const node of cluster.nodes.slice(0, -1)) {
+    const { dataFormat, encryption } = await storeStatusOf(node);
+    assert.deepEqual([dataFormat, encryption], [2, 'waiting']);
+    assert.notDeepEqual(findCanaries(node, canaries), []);
+  }
+  const node = cluster.node('n1');
+  assert.match((await node.cli(['status'])).stdout.toString(), /warning: the store is not encrypted yet/);
+  useRelease(node, commit);
+  await node.restart();
+  await cluster.waitServed();
+  await traffic.round('downgraded', [node]);
+  useCurrent(node, `${node.dir}.key`);
+  await node.restart();
+  await cluster.waitServed({ isAtGoal: true });
+}
+
+async function assertConverted({ nodes }: ProcessCluster, traffic: Traffic, commit: string): Promise<void> {
+  for (const node of nodes) {
+    await untilStore(node, 'the store is encrypted', ({ encryption }) => encryption === 'on');
+    assert.deepEqual(findCanaries(node, canaries), []);
+  }
+  const [stopped, ...others] = nodes;
+  await stopped!.terminate();
+  await assertReleaseRefuses(stopped!, commit);
+  await traffic.round('converted', others.slice(0, 1));
+}
+
 async function upgrade(t: TestContext, commit: string): Promise<void> {
   const site = await startSite(t, commit, 3);
   const { cluster } = site;
@@ -126,6 +170,7 @@ async function upgrade(t: TestContext, commit: string): Promise<void> {
   const traffic = new Traffic(site, users, token);
   await traffic.round('before', nodes);
   for (const node of nodes) {
+    if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, commit);
     const check = await runCommand(nodeProgram(), [currentProgram, 'upgrade', 'check', '--data', node.dir]);
     expectDone(check, `upgrade check on ${node.id}`);
     assert.equal((await node.terminate()).code, 0);
@@ -133,7 +178,7 @@ async function upgrade(t: TestContext, commit: string): Promise<void> {
       `without-${node.id}`,
       nodes.filter((other) => other !== node),
     );
-    node.program = currentProgram;
+    useCurrent(node, await createKey(`${node.dir}.key`));
     await node.start();
     await cluster.waitServed({ isAtGoal: true });
     // So the next round covers every pairing of an old or new listener with an old or new leader.
@@ -145,6 +190,7 @@ async function upgrade(t: TestContext, commit: string): Promise<void> {
   }
   const { value } = await cluster.node('n1').ask<{ value: string }>(['get', 'inbound.enforce']);
   assert.equal(value, 'false', 'an upgrade does not start to refuse mail');
+  await assertConverted(cluster, traffic, commit);
 }
 
 for (const commit of releases) {

@@ -10,6 +10,8 @@ import { startProgress } from '../../../runtime/cli/progress.ts';
 import { storeApi } from '../../../runtime/node/store-api.ts';
 import type { CompactionPlan, CompactionState } from '../../../runtime/store/store-compactor.ts';
 import { compactionInterrupted, compactionNeedsSpace } from '../../../runtime/store/store-errors.ts';
+import { rotateKeyAdmin, rotateKeyRow } from './rotate-key.ts';
+import { storeStatus, storeStatusRow } from './store-status.ts';
 
 const pollMs = 100;
 const mebibyte = 1024 * 1024;
@@ -38,9 +40,17 @@ const compactState = adminRow({
   run: async ({ core }) => ({ latest: await storeApi.compactionState.call(core) }),
 });
 
-export const storeAdmin: readonly AdminRow[] = [compactPlan, compactStart, compactState];
+export const storeAdmin: readonly AdminRow[] = [
+  compactPlan,
+  compactStart,
+  compactState,
+  storeStatus,
+  ...rotateKeyAdmin,
+];
 
 export const storeCli: readonly CliRow[] = [
+  storeStatusRow,
+  rotateKeyRow,
   {
     name: 'store compact',
     permission: 'store.write',

@@ -30,7 +30,8 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin observer',
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-filters
-     certificate-list spam-status dead-letters-list store-compact-state backup-status cluster-report cluster-status drain-status
+     certificate-list spam-status dead-letters-list store-compact-state store-status
+     backup-status cluster-report cluster-status drain-status
      objects-status objects-shards
      store-verify-progress operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,
   ],
@@ -44,6 +45,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
      mailbox-kept mailbox-identities mailbox-undelete mailbox-purge-deleted
      spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
+     store-key-add store-key-keep store-reencrypt
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply objects-verify-step objects-recall-step
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change
