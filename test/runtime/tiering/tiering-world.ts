@@ -40,6 +40,9 @@ export function actorIn(shard: number, kind = 'mailbox'): readonly [kind: string
   for (let key = 0; ; key++) if (shardOf(kind, String(key), shardCount) === shard) return [kind, String(key)];
 }
 
+/** Shared by all worlds, so that a command after a restart is not taken for a retry. */
+let lastSeq = 0;
+
 export class TieringWorld {
   readonly world: EngineWorld;
 
@@ -66,7 +69,12 @@ export class TieringWorld {
 
   /** Starts a change, and commits nothing. */
   start([kind, key]: readonly [string, string], change: Omit<Change, 'kind'>, bodies: readonly Body[] = []): Asked {
-    return this.world.ask(kind, key, { kind: 'change', ...change }, { bodies });
+    return this.world.ask(
+      kind,
+      key,
+      { kind: 'change', ...change },
+      { bodies, id: { caller: 'tiering', seq: ++lastSeq } },
+    );
   }
 
   /** Returns the error code, or 'ok'. */

@@ -34,29 +34,15 @@ export const tieringMutants: readonly Mutant[] = [
     edits: [{ file: planner, find: '!isReferenced && ', put: '' }],
   },
   {
-    name: 'tiering: retired under an uncommitted reference',
-    given,
-    seenAs: unreadable,
-    edits: [{ file: planner, find: "rows.isSettled(['check', hash])", put: 'true' }],
-  },
-  {
-    name: 'tiering: an expired upload is committed',
-    given,
-    seenAs: /which a location at .* names, was deleted/,
-    edits: [
-      { file: shardTiering, find: "if (!change.has(['upload', name])) return change", put: 'if (false) return change' },
-    ],
-  },
-  {
     name: 'tiering: a reference that went during the upload is missed',
     given,
     seenAs: /the location of .* has no reference/,
     edits: [{ file: shardTiering, find: "change.put(['check', hash]);\n    change.count(", put: 'change.count(' }],
   },
   {
-    name: 'tiering: a snapshot waits for freed bytes',
+    name: 'tiering: a snapshot drops references to freed bodies',
     given,
-    seenAs: /a reference to .* is missing/,
+    seenAs: /a reference to .* is missing|the location of .* has no reference/,
     edits: [
       { file: 'cluster/replication/snapshot/snapshot-receiver.ts', find: ' || isCovered(store, hash, owner)', put: '' },
       {

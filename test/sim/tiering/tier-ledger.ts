@@ -73,7 +73,6 @@ export class TierLedger {
    * @param minBytes the size from which every body of a mailbox must be tiered, or null if none may be
    */
   whatIsLeft(minBytes: number | null, isForeign: (name: string) => boolean): string | null {
-    if (this.#bucket.inFlight > 0) return 'a request is on its way to the object store';
     const replicas = this.#replicas();
     for (const replica of replicas) {
       const left = whatIsLeftIn(replica, minBytes) ?? whatDiffers(replica, replicas) ?? unfreed(replica, replicas);
@@ -81,7 +80,8 @@ export class TierLedger {
     }
     const named = new Set(replicas.flatMap(({ locations }) => [...locations.values()].map((each) => each?.name)));
     const leaked = [...this.#bucket.objects.keys()].find((name) => !named.has(name) && !isForeign(name));
-    return leaked === undefined ? null : `the object ${leaked} has leaked`;
+    if (leaked !== undefined) return `the object ${leaked} has leaked`;
+    return this.#bucket.inFlight > 0 ? 'a request is on its way to the object store' : null;
   }
 
   #replicas(): Replica[] {
