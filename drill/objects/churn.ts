@@ -1,7 +1,8 @@
 /**
- * An IMAP client that appends, reads and deletes large messages in a mailbox of its own while faults are injected.
+ * Two IMAP clients with a mailbox of their own. While faults are injected, one appends and deletes large messages, and the other
+ * reads them.
  *
- * Its messages have the bodies of those that SMTP delivers to other mailboxes, so a deletion here that freed too much would show
+ * The messages have the bodies of those that SMTP delivers to other mailboxes, so a deletion here that freed too much would show
  * there. A read must return the right bytes or a temporary error.
  */
 import { ImapClient, ImapRefusal } from '../harness/imap-client.ts';
@@ -24,7 +25,7 @@ const stepsPerSession = 12;
 /** A paused node is silent, and so is one that waits for the object store. */
 const silenceMsMax = 8_000;
 /** Deletions start at this many messages, so that a message is in an object before its turn comes. */
-const keptMin = 25;
+const keptMin = 60;
 const temporaryCodes: ReadonlySet<string | null> = new Set(['UNAVAILABLE', 'INUSE']);
 
 export class Churn {
@@ -32,7 +33,7 @@ export class Churn {
   /** Acknowledged messages by UID, oldest first. One whose deletion has an unknown outcome is in neither collection. */
   readonly #kept = new Map<number, Buffer>();
   readonly #deleted = new Set<number>();
-  readonly #running: Promise<void>;
+  readonly #running: Promise<unknown>;
   #isStopping = false;
   readonly faults: string[] = [];
   reads = 0;
@@ -40,16 +41,19 @@ export class Churn {
 
   constructor(options: ChurnOptions) {
     this.#o = options;
-    this.#running = this.#run();
+    this.#running = Promise.all([
+      this.#run((client) => this.#write(client)),
+      this.#run((client) => this.#read(client)),
+    ]);
   }
 
   get deleted(): number {
     return this.#deleted.size;
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopping = true;
-    return this.#running;
+    await this.#running;
   }
 
   /** Compares the mailbox with what was acknowledged. Returns the number of messages read. */
@@ -61,14 +65,17 @@ export class Churn {
     return this.#kept.size;
   }
 
-  async #run(): Promise<void> {
+  async #run(step: (client: ImapClient) => Promise<void>): Promise<void> {
     const { chance, nodes, address } = this.#o;
     while (!this.#isStopping) {
       let client: ImapClient | undefined;
       try {
         client = await ImapClient.logIn(chance.pick(nodes()).portOf('imap'), address, testPassword, silenceMsMax);
         await client.run('SELECT INBOX');
-        for (let step = 0; step < stepsPerSession && !this.#isStopping; step++) await this.#step(client);
+        for (let steps = 0; steps < stepsPerSession && !this.#isStopping; steps++) {
+          await step(client);
+          await pause(thinkMs);
+        }
       } catch (error) {
         // A lost connection is what the faults cause.
         if (error instanceof ImapRefusal && !temporaryCodes.has(error.code))
@@ -80,19 +87,25 @@ export class Churn {
     }
   }
 
-  async #step(client: ImapClient): Promise<void> {
+  async #write(client: ImapClient): Promise<void> {
     await this.#append(client);
     if (this.#kept.size > keptMin) await this.#deleteOldest(client);
-    // Brings this session's view of the folder up to date.
-    await client.run('SELECT INBOX');
+  }
+
+  /** Reads from the older half, whose local copies are the first to be freed. */
+  async #read(client: ImapClient): Promise<void> {
+    if (this.#kept.size === 0) return;
+    const uid = this.#o.chance.pick([...this.#kept.keys()].slice(0, Math.ceil(this.#kept.size / 2)));
     try {
-      await this.#compare(client, this.#o.chance.pick([...this.#kept.keys()]));
+      // Brings this session's view of the folder up to date.
+      await client.run('SELECT INBOX');
+      await this.#compare(client, uid);
       this.reads++;
     } catch (error) {
-      if (!(error instanceof ImapRefusal && temporaryCodes.has(error.code))) throw error;
-      this.deferredReads++;
+      if (!(error instanceof ImapRefusal)) throw error;
+      if (temporaryCodes.has(error.code)) this.deferredReads++;
+      else if (this.#kept.has(uid)) throw error;
     }
-    await pause(thinkMs);
   }
 
   async #append(client: ImapClient): Promise<void> {
@@ -110,8 +123,11 @@ export class Churn {
   }
 
   async #compare(client: ImapClient, uid: number): Promise<void> {
+    const expected = this.#kept.get(uid);
+    if (expected === undefined) return;
     const bytes = (await fetchMessages(client, [uid])).get(uid);
-    if (bytes?.equals(this.#kept.get(uid)!) === true) return;
+    // The other client may have deleted it meanwhile.
+    if (bytes === undefined ? !this.#kept.has(uid) : bytes.equals(expected)) return;
     this.faults.push(
       `objects: UID ${uid} of ${this.#o.address} ${bytes === undefined ? 'is missing' : 'has wrong bytes'}`,
     );
