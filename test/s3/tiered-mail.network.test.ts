@@ -3,7 +3,9 @@
  * recovery. Run it with `npm run test:s3`. The slow cases need `SLOW_S3_TESTS=1`.
  */
 import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -86,7 +88,8 @@ async function startOutage(node: ClusterNode, minio: Minio, client: ImapClient):
 
 async function assertReadable(client: ImapClient): Promise<void> {
   const answer = await client.ask('FETCH 1:* BODY.PEEK[]');
-  for (const message of messages) equal(answer.includes(`{${message.length}}\r\n${message})`), true);
+  const lines = answer.match(/^(\* |t ).*/gm)?.join('\n');
+  for (const message of messages) equal(answer.includes(`{${message.length}}\r\n${message})`), true, lines);
 }
 
 async function deleteAll(client: ImapClient): Promise<void> {
@@ -125,6 +128,15 @@ void test('mail in object storage, during an outage and after a restore', async 
     match(await client.ask('SEARCH SUBJECT intricate FROM eve LARGER 1000'), /^\* SEARCH 2\r\nt OK/);
     match(await client.ask('SORT (SUBJECT) UTF-8 ALL'), /^\* SORT 2 1\r\nt OK/);
     match(await client.ask('THREAD REFERENCES UTF-8 ALL'), /^\* THREAD \(1\)\(2\)\r\nt OK/);
+  });
+
+  await t.test('COPY, MOVE and EXPUNGE within the mailbox need no object', async () => {
+    const other = await logIn(t, node);
+    for (const command of ['COPY 1:2 Trash', 'SELECT Trash', 'MOVE 1:2 Junk', 'SELECT Junk']) {
+      match(await other.ask(command), /^t OK/m);
+    }
+    match(await other.ask('FETCH 2 ENVELOPE'), /"intricate"/);
+    await deleteAll(other);
   });
 
   await t.test('content fails with a temporary error, and nothing changes', async () => {
@@ -179,6 +191,29 @@ if (isSlowWanted) {
     const incomplete = await node.cli(['backup', 'create', '--to', target]);
     match(incomplete.stderr, /\[backupIncomplete\]/);
     equal(`${incomplete.stdout.toString()}${incomplete.stderr}`.match(/copy of the message body/g)?.length, 1);
+  });
+
+  void test('a backup contains tiered messages that are deleted while it runs', async (t) => {
+    const { directory, node, minio } = await tieredCluster(t, 1);
+    const client = await logIn(t, node);
+    for (let index = 0; index < 60; index++) await append(client, messageOf(`more ${index}`, 1));
+    await waitFor('all are moved', async () => (await movedCount(node)) === 62);
+    await node.life.admin('store-compact-plan');
+    const target = join(directory, 'backups');
+    const words = ['backup', 'create', '--to', target, '--rate', '1M', '--progress', '--data', node.dir];
+    const backup = spawn(process.execPath, [node.program, ...words], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const exited = once(backup, 'exit');
+    let progress = '';
+    backup.stderr.setEncoding('utf8').on('data', (text: string) => void (progress += text));
+    await waitFor('the backup has made its cut and is copying', () => /\d ?%/.test(progress));
+    await deleteAll(client);
+    equal(backup.exitCode, null);
+    deepEqual(await exited, [0, null]);
+    await waitFor('the objects are deleted', async () => (await objectNames(minio)).length === 0);
+    await node.ask(['mailbox', 'restore', ann, '--from', target]);
+    const reader = await logIn(t, node);
+    await assertReadable(reader);
+    match(await reader.ask('STATUS INBOX (MESSAGES)'), /MESSAGES 62/);
   });
 
   void test('a promoted survivor reads the objects of its predecessor, and never deletes them', async (t) => {
