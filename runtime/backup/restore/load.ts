@@ -1,8 +1,7 @@
-/** Copies the rows, body references and bodies of a backup into a store. Only the rows about object storage are left out. */
+/** Copies the rows, body references and bodies of a backup into a store, unchanged. */
 import type { ActorKind } from '../../actor/actor.ts';
 import { decodeActorRow } from '../../actor/reader.ts';
 import { referenceOps } from '../../store/bodies.ts';
-import { tieringKind } from '../../store/body-locations.ts';
 import { bodyOps } from '../../store/body-rows.ts';
 import { below, keyParts, keyspace, rowKey } from '../../store/keys.ts';
 import type { Store } from '../../store/store.ts';
@@ -38,8 +37,6 @@ export async function loadRows(loading: Loading): Promise<readonly number[]> {
 
 async function loadSection(loading: Loading, shard: number, section: Section): Promise<number> {
   const { reader, batches, damage, loaded } = loading;
-  // The backup has every body. The objects belong to the earlier cluster, which may delete them, or may still need them.
-  const tiering = below(rowKey([keyspace.state, shard, tieringKind]));
   let lastIndex = 0;
   for await (const page of reader.readRows(shard, section)) {
     if ('problem' in page) {
@@ -52,7 +49,7 @@ async function loadSection(loading: Loading, shard: number, section: Section): P
       const endsWithIndex = key.startsWith(keyspace.event) || key.startsWith(keyspace.deadLetter);
       if (endsWithIndex) lastIndex = Math.max(lastIndex, keyParts(key).at(-1) as number);
     }
-    batches.add(page.filter(({ key }) => key < tiering.start || key >= tiering.end));
+    batches.add(page);
     loaded(bytes);
     await batches.flushIfFull();
   }

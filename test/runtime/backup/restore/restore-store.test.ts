@@ -5,8 +5,6 @@ import type { FeedPage, Folder, Message } from '../../../../actors/mailbox/proto
 import { checkStore } from '../../../../runtime/backup/restore/check-store.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';
-import { encodeRow } from '../../../../runtime/codec/row.ts';
-import { locationKey, tieringKey } from '../../../../runtime/store/body-locations.ts';
 import { bodyKey, readBody } from '../../../../runtime/store/body-rows.ts';
 import { keyParts } from '../../../../runtime/store/keys.ts';
 import { MemoryStore } from '../../../../runtime/store/memory-store.ts';
@@ -81,21 +79,6 @@ void test('a restored node has the messages, flags, UIDs and UIDVALIDITY of the 
   assert.deepEqual([result.lost, result.damaged, result.bodies], [[], [], 5]);
   assert.deepEqual(structuredClone(messagesOf(result.world)), structuredClone(messagesOf(original)));
   assert.equal(inboxOf(result.world).uidValidity, inboxOf(original).uidValidity);
-  await assertConsistent(result);
-});
-
-void test('a restored store has no location and no pending deletion of the earlier cluster’s objects', async () => {
-  const store = new MemoryStore();
-  const rows = allRows((await originalWorld()).store);
-  const [, hash, shard] = rows.map(({ key }) => keyParts(key)).find((key) => key[0] === 'r' && key[3] === 'mailbox')!;
-  const value = encodeRow(1, { name: 'earlier/object', sizeBytes: 3, keyId: 'k' });
-  const keys = [locationKey(Number(shard), String(hash)), tieringKey(Number(shard), 'retired', 1, 'earlier/retired')];
-  await store.write([...rows, ...keys.map((key) => ({ key, value }))]);
-  const result = await restored(readerOf(store));
-  assert.deepEqual(
-    result.rows.filter(({ key }) => keys.includes(key)),
-    [],
-  );
   await assertConsistent(result);
 });
 
