@@ -6,15 +6,15 @@
  * there. A read must return the right bytes or a temporary error.
  */
 import { ImapClient, ImapRefusal } from '../harness/imap-client.ts';
-import type { ClusterNode } from '../harness/process-cluster-node.ts';
-import { testPassword } from '../harness/process-mailboxes.ts';
 import { pause } from '../harness/wait.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { fetchMessages, searchUids } from './fetch.ts';
 
 export interface ChurnOptions {
   readonly address: string;
-  readonly nodes: () => readonly ClusterNode[];
+  readonly password: string;
+  /** The IMAP ports of all nodes, also of those that are down. */
+  readonly ports: () => readonly number[];
   readonly chance: SeededRandom;
   /** Returns the next message to append. */
   readonly nextMessage: () => Buffer;
@@ -66,11 +66,11 @@ export class Churn {
   }
 
   async #run(step: (client: ImapClient) => Promise<void>): Promise<void> {
-    const { chance, nodes, address } = this.#o;
+    const { chance, ports, address, password } = this.#o;
     while (!this.#isStopping) {
       let client: ImapClient | undefined;
       try {
-        client = await ImapClient.logIn(chance.pick(nodes()).portOf('imap'), address, testPassword, silenceMsMax);
+        client = await ImapClient.logIn(chance.pick(ports()), address, password, silenceMsMax);
         await client.run('SELECT INBOX');
         for (let steps = 0; steps < stepsPerSession && !this.#isStopping; steps++) {
           await step(client);

@@ -54,7 +54,13 @@ export class ObjectSide {
     await addAccount(node, churnAddress);
     await useObjectStorage(node, minio, { minBytes: String(minBytes), grace: '5s' });
     const chance = new SeededRandom(options.seed + 4);
-    this.#churn = new Churn({ address: churnAddress, nodes: open, chance, nextMessage: () => this.#nextLarge() });
+    this.#churn = new Churn({
+      address: churnAddress,
+      password: testPassword,
+      ports: () => open().map((each) => each.portOf('imap')),
+      chance,
+      nextMessage: () => this.#nextLarge(),
+    });
     this.#outagesEnded = this.#injectOutages(minio, new SeededRandom(options.seed + 5)).catch((error: unknown) => {
       if (error !== this.#finished.signal.reason) this.#faults.push(`objects: ${(error as Error).message}`);
     });
