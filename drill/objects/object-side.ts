@@ -107,7 +107,11 @@ export class ObjectSide {
       await minio.kill();
       const holdMs = chance.between(...downMs);
       this.#progress(`outage ${++this.#outages} of S3, for ${(holdMs / 1000).toFixed(1)} s; ${length} objects`);
-      await pause(systemClock, holdMs, signal).finally(() => minio.start());
+      try {
+        await pause(systemClock, holdMs, signal);
+      } finally {
+        await minio.start();
+      }
     }
   }
 
