@@ -43,7 +43,17 @@ export async function untilStore(
 export function filesOf({ dir }: ClusterNode): Map<string, Buffer> {
   const files = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name));
-  return new Map(paths.map((path) => [relative(dir, path), readFileSync(path)]));
+  return new Map(paths.map((path) => [relative(dir, path), readIfPresent(path)]));
+}
+
+/** A running node renames its temporary files. */
+function readIfPresent(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Buffer.alloc(0);
+    throw error;
+  }
 }
 
 /** Returns `canary in file` for each canary, by its name, and each file that contains it. */

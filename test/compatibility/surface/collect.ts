@@ -64,7 +64,9 @@ async function namesOfNode(scratch: string): Promise<string[]> {
   ];
   // Nothing listens there either. At this level only the test record is sent, so the status does not depend on timing.
   const shipping = [`log.syslog.url=tcp://127.0.0.1:${await steadyPort()}`, 'log.syslog.level=fatal'];
-  const node = await RingpostNode.start({ dataDir, sets: [...sets, ...shipping] });
+  const keyFile = join(scratch, 'store.key');
+  await cli.spawn('store keygen', [keyFile]);
+  const node = await RingpostNode.start({ dataDir, sets: [...sets, ...shipping, `store.keyFile=${keyFile}`] });
   const relay = await startRemote({ RCPT: '451 4.7.1 try again later' });
   try {
     await recordDirectory(cli, scratch);

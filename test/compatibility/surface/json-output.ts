@@ -248,7 +248,10 @@ async function recordAlerts(cli: JsonRecorder): Promise<void> {
 export async function recordBackups(cli: JsonRecorder, scratch: string): Promise<void> {
   const [key, target] = [join(scratch, 'backup.key'), join(scratch, 'backups')];
   await cli.spawn('backup keygen', [key]);
-  await cli.spawn('store keygen', [join(scratch, 'store.key')]);
+  await cli.spawn('store keygen', [join(scratch, 'next-store.key')]);
+  await cli.run('store rotate-key', [join(scratch, 'next-store.key')]);
+  await cli.run('store status');
+  await cli.run('store rotate-key --cancel');
   await cli.run('backup create', ['--to', target, '--key-file', key]);
   await cli.run(`account remove ${ann} --yes`);
   await cli.run(`mailbox restore ${ann}`, ['--from', target, '--key-file', key]);
