@@ -32,7 +32,7 @@ export class KeyRing implements ClusterKeys {
       return key;
     });
     return await Promise.any(attempts).catch(({ errors }: AggregateError) => {
-      throw (errors as unknown[]).find((error) => !(error instanceof OperationError)) ?? keyMissing(id);
+      throw (errors as Error[]).find((error) => !(error instanceof OperationError)) ?? keyMissing(id);
     });
   }
 
