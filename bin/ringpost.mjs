@@ -2,7 +2,7 @@
 /**
  * The launcher of the `ringpost` command. It selects the Node binary and the runtime options, then loads `runtime/main.ts`.
  *
- * Ringpost needs Node 24 or newer. On an older Node the launcher runs the bundled one (an optional dependency) with the same
+ * Ringpost needs Node 24.6 or newer. On an older Node the launcher runs the bundled one (an optional dependency) with the same
  * arguments and standard streams, forwards signals, and ends with the same exit status or signal.
  * This file must stay plain JavaScript that Node 20 can parse.
  */
@@ -15,6 +15,8 @@ import { cLibraryProblem } from './c-library.mjs';
 import { cacheDirectory, isPackaged } from './cache-directory.mjs';
 
 const nodeMajorMin = 24;
+/** Earlier releases of Node 24 ignore the zstd dictionary, so they cannot read compressed mail. */
+const nodeMinorMin = 6;
 /** V8 options for the commands that run a node. The defaults suit long-lived data, but a message is garbage within milliseconds. */
 const v8Flags = [
   // A smaller initial heap triggers several full collections per second under load.
@@ -68,7 +70,8 @@ const flags = nodeCommands.includes(command) ? v8Flags : command === 'backup' ? 
 const problem = storageCommands.includes(command) ? await cLibraryProblem() : null;
 if (problem !== null) fail(problem);
 
-if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) await runHere();
+const [major, minor] = process.versions.node.split('.').map(Number);
+if (major > nodeMajorMin || (major === nodeMajorMin && minor >= nodeMinorMin)) await runHere();
 else runOn(bundledNode());
 
 async function runHere() {
@@ -103,7 +106,7 @@ function bundledNode() {
     return join(dirname(createRequire(here).resolve(`${name}/package.json`)), 'bin/node');
   } catch {
     return fail(
-      `it needs Node ${nodeMajorMin} or newer, this is ${process.version}, and the bundled Node ` +
+      `it needs Node ${nodeMajorMin}.${nodeMinorMin} or newer, this is ${process.version}, and the bundled Node ` +
         `(${name}, an optional dependency for Linux on x64 and arm64) is not installed. ` +
         `Fix: install Ringpost again with npm's --include=optional, or install Node ${nodeMajorMin}.`,
     );

@@ -18,6 +18,7 @@ import type { StoreKey } from './sealing/store-key.ts';
 export interface NodeStoreOptions {
   readonly storeKey?: StoreKey | undefined;
   readonly mapBytesMax?: number;
+  readonly compresses?: boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly fatal: (error: unknown) => void;
@@ -34,13 +35,13 @@ export interface NodeStore {
 
 /** @throws {OperationError} what keeps the store from being opened. Nothing stays open then. */
 export async function openNodeStore(directory: DataDirectory, options: NodeStoreOptions): Promise<NodeStore> {
-  const { clock, random, fatal, mapBytesMax } = options;
+  const { clock, random, fatal, mapBytesMax, compresses } = options;
   const { storePath: path } = directory;
   const ring = new KeyRing(directory.path, options.storeKey, random);
   const lmdb = await openLmdbStore({ path, clock, fatal, ...(mapBytesMax === undefined ? {} : { mapBytesMax }) });
   const reserving = new ReservingStore({ tree: lmdb, space: fileSpace(path), clock });
   try {
-    const framed = await openFramedStore({ tree: reserving, directory, ring, clock, fatal });
+    const framed = await openFramedStore({ tree: reserving, directory, ring, compresses, clock, fatal });
     const tree = await openJournaledStore({
       tree: framed,
       isTight: () => reserving.isTight,

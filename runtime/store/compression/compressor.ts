@@ -1,38 +1,65 @@
 /** Chooses the codec for each value that goes into the tree. */
 import type { Clock } from '../../base/clock.ts';
+import { isBodyBytes } from '../body-rows.ts';
 import { keyspace } from '../keys.ts';
 import type { FrameContent } from '../sealing/frame.ts';
 import type { Compressor } from '../sealing/framed-store.ts';
 import type { StoreOp } from '../store.ts';
+import { decompressChunk, isWorthCompressing, savesSpace } from './chunk-codec.ts';
+import { compressChunks } from './chunk-compression.ts';
 import { compressRow, decompressRow } from './row-codec.ts';
 
 /** Codec IDs are stored in frames, and never change their meaning. */
+const chunkCodec = 1;
 const rowCodec = 4;
 /** Shorter rows consist of their checksum and a few numbers. */
 const rowBytesMin = 24;
 /** About 2 ms of work. */
 const turnBytesMax = 128 * 1024;
 
+type Contents = (FrameContent | undefined)[];
+
 /** Log rows are deleted soon, so compressing them would cost CPU and save nothing that lasts. */
 const isStateRow = ({ key }: StoreOp): boolean => !key.startsWith(keyspace.body) && !key.startsWith(keyspace.log);
 
-export function storeCompressor(clock: Clock): Compressor {
+/** @param isEnabled false stores new values as they are. Compressed ones stay readable. */
+export function storeCompressor(clock: Clock, isEnabled = true): Compressor {
   return {
     async compress(ops) {
-      const contents: (FrameContent | undefined)[] = [];
-      let turnBytes = 0;
-      for (const op of ops) {
-        const { key, value } = op;
-        const isCandidate = value !== null && value.byteLength >= rowBytesMin && isStateRow(op);
-        const bytes = isCandidate ? compressRow(key, value) : undefined;
-        contents.push(bytes && { codec: rowCodec, bytes });
-        if (isCandidate) turnBytes += value.byteLength;
-        if (turnBytes < turnBytesMax) continue;
-        turnBytes = 0;
-        await new Promise<void>((resolve) => clock.soon(resolve));
-      }
+      const contents: Contents = ops.map(() => undefined);
+      if (isEnabled) await Promise.all([fillChunks(contents, ops, clock), fillRows(contents, ops, clock)]);
       return contents;
     },
-    decompress: ({ codec, bytes }, key) => (codec === rowCodec ? decompressRow(key, bytes) : undefined),
+    decompress({ codec, bytes }, key) {
+      if (codec === chunkCodec) return decompressChunk(bytes);
+      return codec === rowCodec ? decompressRow(key, bytes) : undefined;
+    },
   };
+}
+
+async function fillChunks(contents: Contents, ops: readonly StoreOp[], clock: Clock): Promise<void> {
+  const places: number[] = [];
+  const chunks: Uint8Array[] = [];
+  for (const [at, { key, value }] of ops.entries()) {
+    if (value === null || !isBodyBytes(key) || !isWorthCompressing(value)) continue;
+    places.push(at);
+    chunks.push(value);
+  }
+  for (const [at, bytes] of (await compressChunks(chunks, clock)).entries()) {
+    if (savesSpace(chunks[at]!, bytes)) contents[places[at]!] = { codec: chunkCodec, bytes };
+  }
+}
+
+async function fillRows(contents: Contents, ops: readonly StoreOp[], clock: Clock): Promise<void> {
+  let turnBytes = 0;
+  for (const [at, op] of ops.entries()) {
+    const { key, value } = op;
+    if (value === null || value.byteLength < rowBytesMin || !isStateRow(op)) continue;
+    const bytes = compressRow(key, value);
+    contents[at] = bytes && { codec: rowCodec, bytes };
+    turnBytes += value.byteLength;
+    if (turnBytes < turnBytesMax) continue;
+    turnBytes = 0;
+    await new Promise<void>((resolve) => clock.soon(resolve));
+  }
 }

@@ -13,6 +13,8 @@ import { type KeyRing, keyRingName } from './key-ring.ts';
 export interface OpenFramedOptions extends Omit<FramedStoreOptions, 'state' | 'keys'> {
   readonly directory: Pick<DataDirectory, 'path' | 'storePath' | 'header'>;
   readonly ring: KeyRing;
+  /** Whether new values are compressed. Default: true. */
+  readonly compresses?: boolean | undefined;
 }
 
 /**
@@ -28,7 +30,7 @@ export async function openFramedStore(options: OpenFramedOptions): Promise<Frame
     await tree.write([frameStateRow({ isFramed: true, cursor: null, keyId, isEncrypted: keyId !== clearKeyId }, ring)]);
   }
   return new FramedStore({
-    compressor: storeCompressor(options.clock),
+    compressor: storeCompressor(options.clock, options.compresses),
     ...options,
     keys: ring,
     state: stateOf(options),

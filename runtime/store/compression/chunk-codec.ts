@@ -1,0 +1,83 @@
+/**
+ * zstd for one chunk of a body. Each chunk is a zstd frame of its own, so a partial read decompresses only what it needs.
+ *
+ * `chunk-compression.ts` decides on which thread a chunk is compressed.
+ */
+import { promisify } from 'node:util';
+import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { chunkBytesMax } from '../body-rows.ts';
+import { chunkDictionary as dictionary } from './chunk-dictionary.ts';
+
+/** docs/performance.md has the disk space and CPU that other levels cost. */
+const level = 3;
+/** Shorter chunks save less than zstd's own header and setup cost. */
+const chunkBytesMin = 128;
+const pageBytes = 4096;
+const pageHeaderBytes = 24;
+/** The most that a frame adds: its flags, nonce and tag. */
+const frameBytes = 29;
+/** LMDB keeps a value in its leaf page up to about this size. A larger one gets whole overflow pages. */
+const inlineBytesMax = 2_000;
+const sampleCount = 512;
+/** Random bytes show about 221 distinct values in the sample, base64 shows 66, and text up to about 150. */
+const distinctBytesMax = 200;
+const windowLogMax = Math.ceil(Math.log2(chunkBytesMax));
+
+/** Estimates the disk space of a value in the tree. */
+function diskBytesOf({ byteLength }: Uint8Array): number {
+  const bytes = byteLength + frameBytes;
+  return bytes <= inlineBytesMax ? bytes : Math.ceil((bytes + pageHeaderBytes) / pageBytes) * pageBytes;
+}
+
+/** Rules out short chunks and random-looking ones, from a sample. Base64 passes, because it shrinks by a fifth. */
+export function isWorthCompressing(chunk: Uint8Array): boolean {
+  const { byteLength } = chunk;
+  // A longer value could not be decompressed within the bound.
+  if (byteLength < chunkBytesMin || byteLength > chunkBytesMax) return false;
+  if (byteLength < sampleCount) return true;
+  const isSeen = new Uint8Array(256);
+  let distinct = 0;
+  for (let sample = 0; sample < sampleCount; sample++) {
+    const byte = chunk[Math.floor((sample * byteLength) / sampleCount)]!;
+    distinct += 1 - isSeen[byte]!;
+    isSeen[byte] = 1;
+  }
+  return distinct <= distinctBytesMax;
+}
+
+/** A result that fills as many pages as the chunk would only slow down reads. */
+export const savesSpace = (chunk: Uint8Array, compressed: Uint8Array): boolean =>
+  diskBytesOf(compressed) < diskBytesOf(chunk);
+
+/** Without the size, zstd prepares tables for megabytes of input, which doubles the CPU of a small message. */
+const optionsFor = ({ byteLength }: Uint8Array) => ({
+  dictionary,
+  pledgedSrcSize: byteLength,
+  params: { [constants.ZSTD_c_compressionLevel]: level },
+});
+
+/** Blocks its thread. */
+export const compressChunk = (chunk: Uint8Array): Uint8Array => zstdCompressSync(chunk, optionsFor(chunk));
+
+/** Occupies one thread of libuv's pool. */
+export const compressChunkInPool = (chunk: Uint8Array): Promise<Uint8Array> =>
+  promisify(zstdCompress)(chunk, optionsFor(chunk));
+
+const readOptions = {
+  dictionary,
+  maxOutputLength: chunkBytesMax,
+  params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
+};
+
+/**
+ * Returns undefined if the bytes are not a zstd frame of at most one chunk. zstd does not notice every damage, so the reader
+ * still checks the length and the CRC from the body's head.
+ */
+export function decompressChunk(bytes: Uint8Array): Uint8Array | undefined {
+  try {
+    return zstdDecompressSync(bytes, readOptions);
+  } catch {
+    // The caller reports a corrupt row.
+    return undefined;
+  }
+}

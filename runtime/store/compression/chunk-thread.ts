@@ -1,0 +1,16 @@
+/** The entry of the thread that compresses chunks under load. It exits when idle, which returns its memory. */
+import { systemClock } from '../../base/clock.ts';
+import { serveCalls } from '../../threads/call-thread.ts';
+import { compressChunk } from './chunk-codec.ts';
+import { packChunks, type PackedChunks, unpackChunks } from './packed-chunks.ts';
+
+/** Longer than the interval between the checkpoints of a busy node. */
+const idleMs = 30_000;
+let cancelExit: (() => void) | undefined;
+
+serveCalls((packed: PackedChunks) => {
+  cancelExit?.();
+  const compressed = packChunks(unpackChunks(packed).map(compressChunk));
+  cancelExit = systemClock.after(idleMs, () => process.exit());
+  return Promise.resolve(compressed);
+});
