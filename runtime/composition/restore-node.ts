@@ -45,6 +45,7 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
     storeKey: order.storeKey ?? (await loadStoreKey(config.store, { clock, environment: order.sources.env ?? {} })),
     neededBytes: storeBytesOf(reader.summary) + limits.freeBytesMin,
     mapBytesMax: limits.mapBytesMax,
+    compresses: limits.compression,
   };
   return await restoreDirectory(directory, async (store, requireSpace) => {
     const restored = await restoreMailStore({

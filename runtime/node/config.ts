@@ -175,6 +175,12 @@ export const storeConfig = configPart({
           'Rate limit for rewriting existing rows after an upgrade, when encryption is turned on, and for "ringpost ' +
           'store rotate-key --reencrypt". Whatever the limit, the conversion pauses for half of the time.',
       }),
+      compression: flag({
+        default: 'true',
+        does:
+          'Whether this node compresses the mail and rows that it stores. A change affects only new data, and ' +
+          'compressed data stays readable.',
+      }),
       keyFile: text({
         default: '',
         form: 'a path, or empty',

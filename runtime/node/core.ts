@@ -74,6 +74,7 @@ export interface CoreOptions {
   /** The key for encryption at rest, if one is configured. */
   readonly storeKey?: StoreKey | undefined;
   readonly mapBytesMax?: number;
+  readonly compresses?: boolean;
   readonly freeBytesMin?: number;
   readonly clock: Clock;
   readonly random: Random;

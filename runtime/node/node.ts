@@ -212,6 +212,7 @@ export class Node {
       openLog,
       storeKey: this.#o.storeKey,
       mapBytesMax: config.store.mapBytesMax,
+      compresses: config.store.compression,
       freeBytesMin: config.store.freeBytesMin,
       clock: systemClock,
       random: systemRandom,

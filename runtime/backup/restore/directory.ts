@@ -47,6 +47,7 @@ export interface DirectoryRestore {
   /** The estimated size of the store, plus the space that must stay free. */
   readonly neededBytes: number;
   readonly mapBytesMax?: number | undefined;
+  readonly compresses?: boolean;
 }
 
 /** B-tree pages are not full, and each body ends in a partly used page. */
@@ -97,7 +98,7 @@ export async function restoreDirectory<Result>(
 
 async function fillStore<Result>(
   directory: DataDirectory,
-  { clock, random, storeKey, mapBytesMax }: DirectoryRestore,
+  { clock, random, storeKey, mapBytesMax, compresses }: DirectoryRestore,
   fill: (store: Store, requireSpace: () => void) => Promise<Result>,
 ): Promise<Result> {
   const { path, storePath } = directory;
@@ -106,7 +107,7 @@ async function fillStore<Result>(
   const tree = await openLmdbStore({ path: storePath, clock, fatal, ...(mapBytesMax ? { mapBytesMax } : {}) });
   try {
     const ring = new KeyRing(path, storeKey, random);
-    const store = await openFramedStore({ tree, directory, ring, clock, fatal });
+    const store = await openFramedStore({ tree, directory, ring, compresses, clock, fatal });
     const result = await fill(store, () => requireSpace(path, transactionBytesMax));
     await confirmStore(directory, store);
     removeMarker(path);
