@@ -31,6 +31,8 @@ export interface Settings {
   readonly deadMails: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
+  /** storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
+  readonly corpus: string;
   /** smtp-out: ours signs with DKIM what is submitted. */
   readonly signs: boolean;
   /** smtp-out: how Postfix's queue is held while it fills. */
@@ -61,6 +63,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --domains 10              smtp-out, queue-scale: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
   --gigabytes 0.5           backup, object-storage: size of the stored mail
+  --corpus DIR              storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
   --signed                  smtp-out: Ringpost signs with DKIM (the peer does not)
   --without-ringpost        load only the peers
@@ -93,6 +96,7 @@ const flags = {
   domains: { type: 'string' },
   'dead-mails': { type: 'string', default: '50000' },
   gigabytes: { type: 'string', default: '0.5' },
+  corpus: { type: 'string', default: '' },
   signed: { type: 'boolean', default: false },
   'postfix-hold': { type: 'string', default: 'defer' },
   'without-ringpost': { type: 'boolean', default: false },
@@ -153,6 +157,7 @@ export function parseSettings(
     domains: number('--domains', values.domains ?? String(defaults.domains ?? 10), 1, 1_000_000),
     deadMails: number('--dead-mails', values['dead-mails'], 0, 10_000_000),
     gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
+    corpus: values.corpus,
     signs: values.signed,
     postfixHold: oneOf('--postfix-hold', values['postfix-hold'], ['defer', 'stop'] as const),
     json: values.json,

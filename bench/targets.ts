@@ -77,6 +77,8 @@ export const targets = {
   backup: { speedRatioMin: 0.5, extraMibMax: 190, p99RatioMax: 2, addedShareMax: 0.05 },
   /** object-storage: the compacted store over the size of the mail that was moved; 100 MB for 1 GB. */
   objectStorage: { storeShareMax: 0.1 },
+  /** storage-disk: the compacted store over the size of the mail. storage-cpu: the cost of encryption and compression. */
+  storage: { diskRatioMax: 0.8, moreCpuPercentMax: 25 },
   /** cluster-idle: of each node, 150 MB; application bytes of both directions together. */
   clusterIdle: { cpuShareMax: 0.03, rssAnonMibMax: 143, bytesPerSecondMax: 10_000 },
   /** idle-groups: of each node at rest, 150 MB; of each survivor of a takeover, until all groups are served again. */

@@ -20,6 +20,7 @@ import type { Scenario } from './scenario.ts';
 import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
 import { smtpOut } from './smtp-out.ts';
+import { storageCpu, storageDisk } from './storage.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['smtp-in', smtpIn],
@@ -43,4 +44,6 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['rebalance', rebalance],
   ['backup', backup],
   ['object-storage', objectStorage],
+  ['storage-disk', storageDisk],
+  ['storage-cpu', storageCpu],
 ]);

@@ -4,14 +4,12 @@
  * CORPUS has one message per file, in subdirectories with "spam" or "ham" in their names. Every fifth message, in the order of
  * the paths, is held out. Choose features and constants by the cross-validation lines, which never see those messages.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { withCrlf } from '../../actors/admin/mailbox/mail-files/file-message.ts';
 import { BayesModel } from '../../actors/inspect/bayes/model.ts';
 import { packTokens } from '../../actors/inspect/bayes/samples.ts';
 import { tokensOf } from '../../actors/inspect/bayes/tokens.ts';
 import type { Label } from '../../actors/spam-lessons/protocol.ts';
 import { operator, samplesPerLabelMax, type StoredSample } from '../../actors/spam-model/protocol.ts';
+import { readCorpusFiles } from '../load/corpus-files.ts';
 
 interface Message extends StoredSample {
   readonly bytes: Uint8Array;
@@ -23,11 +21,7 @@ type Selection = (spam: readonly Message[], ham: readonly Message[]) => readonly
 const folds = 5;
 
 function readCorpus(root: string): Message[] {
-  const paths = readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter((path) => /^[^/]*(spam|ham)[^/]*\/[^/]+$/.test(path) && !/(\.json|\/cmds)$/.test(path))
-    .sort();
-  return paths.map((path, serial) => {
-    const bytes = withCrlf(Buffer.from(readFileSync(join(root, path), 'latin1').replace(/^From .*\n/, ''), 'latin1'));
+  return readCorpusFiles(root).map(({ path, bytes }, serial) => {
     const label = /^[^/]*spam/.test(path) ? 'spam' : 'ham';
     return { serial, label, teacher: operator, bytes, ...packTokens(tokensOf(bytes)) };
   });

@@ -1,0 +1,22 @@
+/** Reads real mail: one message per file, in subdirectories with "spam" or "ham" in their names. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { withCrlf } from '../../actors/admin/mailbox/mail-files/file-message.ts';
+
+export interface CorpusFile {
+  /** Relative to the corpus. */
+  readonly path: string;
+  /** With CRLF line ends, and without the "From " line of an mbox. */
+  readonly bytes: Uint8Array;
+}
+
+/** Returns the messages in the order of their paths. */
+export function readCorpusFiles(root: string): CorpusFile[] {
+  return readdirSync(root, { recursive: true, encoding: 'utf8' })
+    .filter((path) => /^[^/]*(spam|ham)[^/]*\/[^/]+$/.test(path) && !/(\.json|\/cmds)$/.test(path))
+    .sort()
+    .map((path) => {
+      const text = readFileSync(join(root, path), 'latin1').replace(/^From .*\n/, '');
+      return { path, bytes: withCrlf(Buffer.from(text, 'latin1')) };
+    });
+}
