@@ -52,7 +52,13 @@ export async function compactFile(options: FileCompactionOptions): Promise<numbe
     await discardCopy(path);
     const mapBytesMax = store.stats().sizeBytesMax;
     // A failed write to the copy rejects, and is no reason to stop the node.
-    copy = await openLmdbStore({ path: copyPathOf(path), mapBytesMax, clock, fatal: () => undefined });
+    copy = await openLmdbStore({
+      path: copyPathOf(path),
+      mapBytesMax,
+      fillsPages: true,
+      clock,
+      fatal: () => undefined,
+    });
     inheritOwner(path);
     await syncCopy(path);
     return await new FileCompaction(options, copy).run();

@@ -29,6 +29,8 @@ export interface LmdbStoreOptions {
    * has less address space. Default: 1 TiB.
    */
   readonly mapBytesMax?: number;
+  /** For a new file that is written mostly in key order: fills each page before it starts the next, and splits none. */
+  readonly fillsPages?: boolean;
   readonly clock: Clock;
   /** Called once, with the cause, when a commit has failed: the node must stop. It must not throw. */
   readonly fatal: (error: unknown) => void;
@@ -107,6 +109,8 @@ export class LmdbStore implements Store {
   #hasFailed = false;
   #isReleased = false;
   #isPaused = false;
+  /** The highest key that was ever put, if `fillsPages` is set. */
+  #highestKey = '';
   /** Settles when the running transaction has ended. */
   #transaction: Promise<void> = Promise.resolve();
   #watcher: ((ops: readonly StoreOp[]) => void) | undefined;
@@ -246,7 +250,7 @@ export class LmdbStore implements Store {
     const writes = this.#waiting.splice(0);
     this.#committing = writes;
     const committed = this.#db.batch(() => {
-      for (const { ops } of writes) putAll(this.#db, ops);
+      for (const { ops } of writes) this.#putAll(ops);
     });
     // lmdb would start the transaction in the next event loop turn, after all pending input. A second call starts it
     // immediately. This call is empty, and returns either the same promise or that of an empty transaction.
@@ -265,6 +269,18 @@ export class LmdbStore implements Store {
     );
   }
 
+  /** Inside `batch`, lmdb's calls return a shared resolved promise, so there is nothing to await. */
+  #putAll(ops: readonly StoreOp[]): void {
+    for (const { key, value } of ops) {
+      if (value === null) void this.#db.remove(key);
+      else if (this.#options.fillsPages === true && key > this.#highestKey) {
+        // LMDB silently skips an append whose key is not the highest.
+        this.#highestKey = key;
+        void (this.#db as unknown as Appending).put(key, value, { append: true });
+      } else void this.#db.put(key, value);
+    }
+  }
+
   /** Called for each failed commit. The first call reports to `fatal` and rejects all pending writes. */
   #fail(error: unknown): void {
     this.#state = 'failed';
@@ -281,6 +297,11 @@ export class LmdbStore implements Store {
   #refusal(): Error {
     return this.#state === 'closed' ? storeClosed() : storeFailed(undefined);
   }
+}
+
+/** lmdb declares these options only for `putSync`, which passes them to `put`. */
+interface Appending {
+  put(key: RowKey, value: Uint8Array, options: { readonly append: true }): Promise<boolean>;
 }
 
 interface PageCounts {
@@ -317,14 +338,6 @@ function writeKey(key: string, target: Buffer, start: number): number {
 
 function readKey(source: Buffer, start: number, end: number): string {
   return source.toString('latin1', start, end);
-}
-
-function putAll(db: RootDatabase<Uint8Array, RowKey>, ops: readonly StoreOp[]): void {
-  for (const { key, value } of ops) {
-    // Inside `batch`, both calls return a shared resolved promise, so there is nothing to await.
-    if (value === null) void db.remove(key);
-    else void db.put(key, value);
-  }
 }
 
 /**

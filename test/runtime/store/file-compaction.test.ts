@@ -177,3 +177,22 @@ void test('compaction: the pause waits for the running transaction, and holds ba
   await Promise.all(writes);
   await fixture.expectIntact();
 });
+
+void test('a store that fills its pages is smaller, and keeps rows that arrive out of order', async (t) => {
+  const { path, remove } = temporaryDirectory();
+  t.after(remove);
+  const rows = Array.from({ length: rowCount }, (_, n) => ({ key: keyOf(2 * n), value: Buffer.alloc(700, n) }));
+  const late = [1, 2 * rowCount - 3, 2 * rowCount - 2].map((n) => ({ key: keyOf(n), value: Buffer.from('late') }));
+  const sizes: number[] = [];
+  for (const fillsPages of [false, true]) {
+    const fatal = (error: unknown): void => assert.fail(String(error));
+    const store = await openLmdbStore({ path: join(path, `${fillsPages}.lmdb`), fillsPages, clock, fatal });
+    await store.write([...rows, ...late]);
+    for (const [key, value] of new Map([...rows, ...late].map((op) => [op.key, op.value]))) {
+      assert.deepEqual(store.get(key), value);
+    }
+    sizes.push(store.stats().sizeBytes);
+    await store.close();
+  }
+  assert.ok(sizes[1]! < 0.9 * sizes[0]!, String(sizes));
+});
