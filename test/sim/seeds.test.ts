@@ -14,7 +14,7 @@ const freshSeeds = 20;
 const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
 const backupSeeds = 8;
 const sieveSeeds = 4;
-const tieringSeeds = [1, 4];
+const tieringSeeds = [5, 9];
 const storiesMax = 2;
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);

@@ -64,28 +64,33 @@ export class TierNode {
       report: () => undefined,
     };
     this.mover = new Mover(this.#parts);
-    this.#jobs = new ObjectJobs(this.#parts);
+    // A recall requires that `objects.url` is unset. Here it runs as if the operator had unset it only for a moment.
+    const unset = (current: Policy | null): Policy | null => current && { ...current, url: '' };
+    this.#jobs = new ObjectJobs({ ...this.#parts, policy: () => unset(policy()) });
   }
 
   async run(isOver: () => boolean): Promise<void> {
+    await Promise.all([this.#repeat(() => this.mover.round(), isOver), this.#repeat(() => this.#operate(), isOver)]);
+  }
+
+  async #repeat(work: () => Promise<void>, isOver: () => boolean): Promise<void> {
     const { life, dice } = this.#o;
     while (!isOver()) {
-      // Operating errors are the faults at work. The next round tries again.
-      for (const result of await Promise.allSettled([this.mover.round(), this.#operate()])) {
-        if (result.status === 'rejected' && !(result.reason instanceof OperationError)) throw result.reason;
-      }
+      await work().catch((error: unknown) => {
+        // Operating errors are the faults at work. The next round tries again.
+        if (!(error instanceof OperationError)) throw error;
+      });
       await new Promise<void>((resolve) => life.clock.after(dice.spread(50, 1_000), resolve));
     }
   }
 
   /** Sweeps or recalls one shard while the mover works on it. */
   async #operate(): Promise<void> {
-    const { dice, policy, wantsRecall, count } = this.#o;
+    const { policy, wantsRecall, count } = this.#o;
     const current = policy();
     const shards = this.#parts.ledShards();
     if (current === null || shards.length === 0) return;
     const shard = shards[this.#rounds++ % shards.length]!;
-    await new Promise<void>((resolve) => this.#parts.clock.after(dice.spread(1, 200), resolve));
     if (wantsRecall()) await this.#jobs.step({ run: String(this.#rounds), job: 'recall', shard, after: null });
     const orphans = await sweepOrphans(this.#parts, current, [key], shard);
     if (orphans > 0) count('orphans deleted', orphans);

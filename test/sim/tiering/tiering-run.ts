@@ -66,7 +66,7 @@ export class TieringRun {
       dice,
       store,
       policy: () => (this.#isOver || life.isOver ? null : this.#policy),
-      wantsRecall: () => this.#policy?.url === '' || (!world.isClosing && dice.chance(0.15)),
+      wantsRecall: () => this.#policy?.url === '' || (!world.isClosing && dice.chance(0.25)),
       calling: (call) => this.#reached(machine, call),
       called: (call, shard) => {
         this.#ledger.noteApplied(node, shard);
@@ -147,7 +147,7 @@ export class TieringRun {
   #reached(machine: Machine, step: Step): void {
     const world = this.#world;
     const dice = this.#dice;
-    if (world.isClosing || !this.#aimed.has(step) || dice.chance(0.7)) return;
+    if (world.isClosing || !this.#aimed.has(step) || dice.chance(0.5)) return;
     this.#aimed.delete(step);
     const fault = {
       number: firstAimedNumber + this.#aimed.size,
