@@ -18,6 +18,8 @@ const waitMsMax = 120_000;
 const bob = 'bob@example.org';
 /** A pass then takes many seconds, so that kill -9 comes in its middle. */
 const slowly = 'store.conversionBytesPerSecond=64KB';
+/** Compression would hide the canaries too. */
+const uncompressed = 'store.compression=false';
 const randomWord = (): string => randomBytes(12).toString('hex');
 
 interface Canaries extends Record<string, string> {
@@ -86,7 +88,7 @@ async function rotateKey(node: ClusterNode, keyFile: string, message: Buffer): P
   copyFileSync(keyFile, oldCopy);
   await node.ask(['store', 'rotate-key', newFile]);
   await node.kill();
-  useCurrent(node, keyFile, slowly);
+  useCurrent(node, keyFile, uncompressed, slowly);
   await node.start();
   assert.match((await node.cli(['store', 'rotate-key', '--finish'])).stderr, /storeKeyNotInPlace/);
   renameSync(newFile, keyFile);
@@ -113,7 +115,7 @@ async function convert(t: TestContext, commit: string): Promise<void> {
   const keyFile = await createKey(`${node.dir}.key`);
   const sent = [messageWith(canaries, 11, 100), messageWith(canaries, 12, 100)] as const;
   const assertConverted = async (dataKeyId: number): Promise<void> => {
-    useCurrent(node, keyFile);
+    useCurrent(node, keyFile, uncompressed);
     await node.start();
     const status = await node.ask<StoreStatus>(['store', 'status', '--wait']);
     assert.deepEqual([status.dataFormat, status.encryption, status.dataKeyId], [3, 'on', dataKeyId]);
@@ -127,11 +129,11 @@ async function convert(t: TestContext, commit: string): Promise<void> {
     assert.deepEqual(tails, sent.slice(0, dataKeyId), 'mail that arrived during a pass');
   };
 
-  useCurrent(node, keyFile, slowly);
+  useCurrent(node, keyFile, uncompressed, slowly);
   await killAt(node, 'store-keys.json');
   await node.start();
   await killInPass(node, sent[0]);
-  useCurrent(node, keyFile);
+  useCurrent(node, keyFile, uncompressed);
   await killAt(node, 'store.lmdb.compacting');
   await assertConverted(1);
 
