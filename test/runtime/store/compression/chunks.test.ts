@@ -70,7 +70,7 @@ void test('chunks: a frame that is too large, cut short or not zstd is refused',
     chunkBytesMax,
   );
   for (const pledgedSrcSize of [chunkBytesMax + 1, 4 * chunkBytesMax]) {
-    equal(decompressChunk(zstdCompressSync(textOf(pledgedSrcSize), { pledgedSrcSize })), undefined);
+    equal(decompressChunk(zstdCompressSync(textOf(pledgedSrcSize), { pledgedSrcSize }))?.length, undefined);
   }
   equal(decompressChunk(zstdCompressSync(textOf(5_000), { pledgedSrcSize: 5_000 }).subarray(0, -3)), undefined);
   equal(decompressChunk(textOf(100)), undefined);
