@@ -5,7 +5,11 @@ import { test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { bodyKey, bodyOps, chunkBytesMax, readBody } from '../../../../runtime/store/body-rows.ts';
-import { decompressChunk, isWorthCompressing } from '../../../../runtime/store/compression/chunk-codec.ts';
+import {
+  compressChunkInPool,
+  decompressChunk,
+  isWorthCompressing,
+} from '../../../../runtime/store/compression/chunk-codec.ts';
 import { waitMsMax } from '../../../../runtime/store/compression/chunk-compression.ts';
 import { chunkDictionary } from '../../../../runtime/store/compression/chunk-dictionary.ts';
 import { storeCompressor } from '../../../../runtime/store/compression/compressor.ts';
@@ -94,8 +98,10 @@ void test('chunks: a write goes on uncompressed when logins hold every permit un
   };
   try {
     const late = storeCompressor(clock).compress(opsOf([textOf(9_000)]));
-    // The thread needs no permit. Its reply also gives a job that bypassed the permits the time to end.
+    // The thread needs no permit.
     ok((await compressor.compress(opsOf(Array.from({ length: 20 }, () => textOf(9_000))))).every(Boolean));
+    // A job that bypassed the permits would end before these do.
+    for (let job = 0; job < 5; job++) await compressChunkInPool(textOf(9_000));
     timers.get(waitMsMax)!();
     deepEqual(await late, [undefined]);
   } finally {
