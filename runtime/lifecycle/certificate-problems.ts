@@ -96,8 +96,8 @@ export const unusableCertificate = ({ certificate, key }: CertificatePaths, reas
 
 /** Returns undefined if the node has yet to generate its certificate. @throws the error of the file system */
 export async function readPair(use: CertificateUse, paths: CertificatePaths): Promise<CertificatePem | undefined> {
-  if (use.configured !== undefined) return readCertificate(paths);
-  const pem = await readCertificateIfThere(paths);
+  const pem = await (use.configured === undefined ? readCertificateIfThere(paths) : readCertificate(paths));
+  // A configured path may also lead to the key in the data directory, which the node encrypts.
   return pem && { ...pem, key: openTextIfUnlocked(use.dataPath, ownKeyName, pem.key) };
 }
 
@@ -121,8 +121,7 @@ async function checkFiles(
     const pem = await readPair(use, paths);
     if (pem === undefined) return { problems: [] };
     // A command has not opened the store, so it cannot decrypt the node's own key.
-    const isLocked = use.configured === undefined && isSealedText(pem.key);
-    const facts = isLocked ? checkCertificateAlone(pem.certificate) : checkCertificate(pem);
+    const facts = isSealedText(pem.key) ? checkCertificateAlone(pem.certificate) : checkCertificate(pem);
     return { facts, problems: certificateProblems(facts, use, nowMs) };
   } catch (error) {
     return { problems: [unusableCertificate(paths, error instanceof Error ? error.message : String(error))] };

@@ -5,7 +5,7 @@
  * atomically. The log store converts its own files (`../observe/logs/seal-segments.ts`).
  */
 import { lstatSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { acmeCopyName, sealAcmeCopy } from '../lifecycle/acme-certificates.ts';
 import { ownKeyName } from '../lifecycle/certificate-files.ts';
 import type { Logger } from '../observe/logger.ts';
@@ -22,6 +22,8 @@ export function sealSecretFiles(dataPath: string, log: Pick<Logger, 'error'>, is
   for (const name of secretFiles) {
     const path = join(dataPath, name);
     try {
+      // A linked directory belongs to the operator, and other programs may read the key in it.
+      if (name === ownKeyName && lstatSync(dirname(path), { throwIfNoEntry: false })?.isSymbolicLink()) continue;
       if (isStarting) eraseFile(`${path}.new`);
       sealFile(dataPath, name);
     } catch (err) {

@@ -16,6 +16,7 @@ import { systemClock as clock } from '../../../runtime/base/clock.ts';
 import { nodeId } from '../../../runtime/base/ids.ts';
 import { systemRandom as random } from '../../../runtime/base/random.ts';
 import { readAcmeCopy, writeAcmeCopy } from '../../../runtime/lifecycle/acme-certificates.ts';
+import { ownCertificatePaths } from '../../../runtime/lifecycle/certificate-files.ts';
 import { certificateFileProblems } from '../../../runtime/lifecycle/certificate-problems.ts';
 import { openCertificate } from '../../../runtime/lifecycle/certificate.ts';
 import { sealSecretFiles } from '../../../runtime/node/seal-files.ts';
@@ -113,3 +114,26 @@ for (const [kind, link] of [
     assert.equal(readFileSync(own, 'utf8'), 'PRIVATE');
   });
 }
+
+void test("secret files: the operator's key in a linked directory is left intact", async (t) => {
+  const [path, own] = [tempDir(t), tempDir(t)];
+  symlinkSync(own, join(path, 'tls'));
+  await writeSecrets(path);
+  writeFileSync(join(own, 'key.pem.new'), 'PRIVATE');
+  new KeyRing(path, keyOf(1), random).addKey();
+  sealSecretFiles(path, log, true);
+  assert.deepEqual(filesInClear(own), ['key.pem', 'key.pem.new']);
+});
+
+void test('secret files: tls.key may name the key in the data directory, which is converted', async (t) => {
+  const path = tempDir(t);
+  const before = await ownCertificate(path);
+  new KeyRing(path, keyOf(1), random).addKey();
+  sealSecretFiles(path, log, true);
+  const use = { ...useOf(path), configured: ownCertificatePaths(path) };
+  const certificate = await openCertificate({ ...use, clock, random, log, changed: ignore });
+  certificate.close();
+  assert.deepEqual(certificate.current, before);
+  setFilesKey(path, undefined);
+  assert.deepEqual(await certificateFileProblems(use, clock.nowMs()), []);
+});
