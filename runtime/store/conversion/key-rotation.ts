@@ -7,6 +7,7 @@
  * starts with either key, and a wrapping is removed only after the configured source has returned the key that stays.
  */
 import type { KeyRing } from '../sealing/key-ring.ts';
+import { flushKeyFile } from '../sealing/key-source.ts';
 import type { StoreKey } from '../sealing/store-key.ts';
 import {
   keyRotationUnfinished,
@@ -52,6 +53,8 @@ export async function endRotation(
   if (pending === null) throw noKeyRotation(keyInUse(ring).fingerprint);
   const fingerprint = which === 'new' ? pending.newFingerprint : pending.oldFingerprint;
   if (configured.fingerprint !== fingerprint) throw storeKeyNotInPlace(configured, { which, fingerprint });
+  // Otherwise a power loss could bring back the file of a key that no longer opens the ring.
+  if (configured.file !== undefined) flushKeyFile(configured.file);
   ring.wrapWith([configured]);
 }
 

@@ -39,7 +39,7 @@ export interface PassStep {
   readonly rows: number;
   /** The size of the keys and values before the step. */
   readonly bytes: number;
-  /** Rows that did not open, and were left as they are. */
+  /** Rows that did not open. Those whose frame is intact are moved to the new key, and the others are left as they are. */
   readonly damaged: readonly RowKey[];
   readonly isLast: boolean;
 }
@@ -140,11 +140,16 @@ export class FramedStore implements Store {
       const { rows, bytes, isLast } = await this.#rowsAfter(cursor as RowKey, limits.rowsMax, limits.bytesMax);
       const values = new Map<RowKey, Uint8Array>();
       const damaged: RowKey[] = [];
+      const reframed: StoreOp[] = [];
       for (const { key, value: stored } of rows) {
         if (key === frameStateKey || stored.byteLength === 0) continue;
         const value = this.#decode(key, stored);
-        if (value === undefined) damaged.push(key);
-        else if (!isFramed || keyId === clearKeyId || keyIdOf(stored) !== keyId) values.set(key, value);
+        if (value === undefined) {
+          damaged.push(key);
+          // Content that does not decompress must neither stay in clear nor be lost with the old key.
+          const content = this.#contentOf(key, stored);
+          if (content !== undefined) reframed.push({ key, value: encodeFrame(key, content, keyId, this.#o.keys) });
+        } else if (!isFramed || keyId === clearKeyId || keyIdOf(stored) !== keyId) values.set(key, value);
       }
       const next: FrameState = isLast
         ? { isFramed: true, cursor: null, keyId, isEncrypted: keyId !== clearKeyId }
@@ -153,7 +158,7 @@ export class FramedStore implements Store {
       const encoded = await this.#encode(ops, next);
       // After a failed commit the values stay, because it is unknown which form the tree shows.
       this.#stepValues = values;
-      await this.#commit(encoded, next);
+      await this.#commit([...encoded, ...reframed], next);
       this.#stepValues = undefined;
       return { rows: rows.length, bytes, damaged, isLast };
     });
@@ -228,10 +233,14 @@ export class FramedStore implements Store {
     const stepValue = this.#stepValues?.get(key);
     if (stepValue !== undefined) return Buffer.from(stepValue);
     if (stored.byteLength === 0 || !holdsFrame(this.#state, key)) return stored;
-    if (this.#state.isEncrypted && keyIdOf(stored) === clearKeyId) return undefined;
-    const content = decodeFrame(key, stored, this.#o.keys);
+    const content = this.#contentOf(key, stored);
     if (content === undefined) return undefined;
     return content.codec === 0 ? content.bytes : this.#o.compressor?.decompress(content, key);
+  }
+
+  #contentOf(key: RowKey, frame: Uint8Array): FrameContent | undefined {
+    if (this.#state.isEncrypted && keyIdOf(frame) === clearKeyId) return undefined;
+    return decodeFrame(key, frame, this.#o.keys);
   }
 
   #nextTurn(): Promise<void> {

@@ -1,9 +1,10 @@
 /** Fetches the operator's key from the configured source: a file, a systemd credential or a command. */
-import { createReadStream } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { createReadStream, realpathSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { Environment } from '../../config/schema.ts';
+import { syncDirectory } from '../data-directory.ts';
 import { storeCredentialMissing, storeKeyUnreadable } from './errors.ts';
 import { requireKeyOpens } from './key-ring.ts';
 import { keySourceBytesMax, parseStoreKey, type StoreKey } from './store-key.ts';
@@ -62,7 +63,19 @@ export async function readStoreKeyFile(file: string): Promise<StoreKey> {
   const bytes = await readStart(path).catch((error: NodeJS.ErrnoException) => {
     throw storeKeyUnreadable(path, error);
   });
-  return parseStoreKey(bytes, path);
+  return { ...parseStoreKey(bytes, path), file: path };
+}
+
+/** Makes the content and the name of a key file durable, which `cp` and `mv` do not. @throws an error of the disk */
+export function flushKeyFile(file: string): void {
+  for (const path of new Set([file, dirname(realpathSync(file)), dirname(file)])) {
+    try {
+      syncDirectory(path);
+    } catch (error) {
+      // The node may not list the directory, or its file system has nothing to flush.
+      if (!['EACCES', 'EINVAL', 'EROFS'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    }
+  }
 }
 
 /** Reads one byte more than a key source may have, so that a large file is recognized without loading it. */

@@ -10,6 +10,8 @@ export interface StoreKey {
   readonly fingerprint: string;
   /** Where the key came from, for messages: a path, a credential or a command. */
   readonly source: string;
+  /** The absolute path, if the source is a key file. */
+  readonly file?: string;
 }
 
 /** The most that is read from a file or a command. */

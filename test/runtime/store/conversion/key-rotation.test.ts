@@ -1,11 +1,14 @@
 /** Which keys open a store before, during and after a rotation. Each step replaces one file, so a crash leaves one of these states. */
 import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { beginRotation, endRotation } from '../../../../runtime/store/conversion/key-rotation.ts';
 import { storeWarnings } from '../../../../runtime/store/conversion/store-status.ts';
-import type { StoreKey } from '../../../../runtime/store/sealing/store-key.ts';
+import { readStoreKeyFile } from '../../../../runtime/store/sealing/key-source.ts';
+import { formatStoreKey, type StoreKey } from '../../../../runtime/store/sealing/store-key.ts';
 import { directoryOf } from '../temporary-directory.ts';
 import { ConvertingStore, newKey, writeFormat2 } from './converting-store.ts';
 
@@ -89,4 +92,28 @@ void test('key rotation: a re-encryption that ends after a restart keeps both ke
   assert.deepEqual(store.parts.ring.keyIds, [2]);
   assert.deepEqual(await keysThatOpen(store), ['old', 'new']);
   await store.close();
+});
+
+void test('key rotation: the key file is durable before the other key stops opening the store', async (context) => {
+  const store = await encrypted(context);
+  const { ring } = store.parts;
+  const directory = directoryOf(context);
+  const file = join(directory, 'store.key');
+  fs.writeFileSync(file, formatStoreKey(nextKey));
+  beginRotation(ring, nextKey);
+  const flushed: number[] = [];
+  const { fsyncSync } = fs;
+  const flush = context.mock.method(fs, 'fsyncSync', (descriptor: number) => {
+    if (ring.fingerprints.length === 2) flushed.push(fs.fstatSync(descriptor).ino);
+    fsyncSync(descriptor);
+  });
+  syncBuiltinESMExports();
+  try {
+    await endRotation(ring, 'new', () => readStoreKeyFile(file));
+  } finally {
+    flush.mock.restore();
+    syncBuiltinESMExports();
+    await store.close();
+  }
+  assert.deepEqual(flushed.slice(0, 2), [fs.statSync(file).ino, fs.statSync(directory).ino]);
 });

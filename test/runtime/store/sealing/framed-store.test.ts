@@ -131,3 +131,15 @@ void test('after a write that cannot be encoded, the node is stopped and nothing
   assert.equal(failures.length, 1);
   assert.equal(tree.has(keyOf(2)), false);
 });
+
+void test('a pass encrypts a row that does not decompress, and keeps it for a later read', async () => {
+  const disk = diskIn({ isFramed: true, cursor: null, keyId: 0, isEncrypted: false });
+  const store = over(new MemoryStore({ disk }), { ...deflating, decompress: () => undefined });
+  await store.write([put(1)]);
+  for (const keyId of [1, 2]) {
+    await store.beginPass(keyId);
+    assert.deepEqual((await store.stepPass({ rowsMax: 10, bytesMax: 1_000 })).damaged, [keyOf(1)]);
+    assert.equal(keyIdOf(disk.get(keyOf(1))!), keyId);
+  }
+  assert.deepEqual(textsOf(over(new MemoryStore({ disk }))), ['canary 1']);
+});
