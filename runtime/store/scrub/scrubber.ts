@@ -8,7 +8,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Logger } from '../../observe/logger.ts';
-import { bodyHash } from '../body-rows.ts';
+import { bodyHash, bodyHeadKey } from '../body-rows.ts';
 import type { ReadableStore } from '../layered-store.ts';
 import type { Store } from '../store.ts';
 import { problemOf } from './checks.ts';
@@ -171,13 +171,21 @@ export class Scrubber {
     const { store, clock, log } = this.#o;
     // The end of the pass retries it.
     if (this.#listed(damage) !== undefined) return;
+    const owners = ownersOf(store, damage);
+    if (await this.#isAwaitedBySnapshot(damage, owners)) return;
     const problem = await problemOf(store, damage, pace);
     if (problem === null) return;
-    const owners = ownersOf(store, damage);
     const { totals } = this.#state;
     this.#state = { ...this.#state, totals: { ...totals, found: totals.found + 1 } };
     log.warn({ problem, owners }, `the scrub found a damaged ${damage.kind}`);
     await this.#repair({ damage, problem, owners, foundMs: clock.nowMs(), outcome: 'noIntactCopy' }, pace);
+  }
+
+  /** A replica that installs a snapshot can have a reference to a tiered body before it has the location. */
+  async #isAwaitedBySnapshot(damage: Damage, owners: Finding['owners']): Promise<boolean> {
+    const { store, repairer } = this.#o;
+    if (damage.kind !== 'body' || store.has(bodyHeadKey(damage.hash))) return false;
+    return (await Promise.all(owners.map(({ shard }) => repairer.isRebuilding(shard)))).includes(true);
   }
 
   async #repair(finding: Finding, pace: Pace): Promise<void> {

@@ -173,6 +173,16 @@ void test('scrub: a body in the object store is not damage', async () => {
   );
 });
 
+void test('scrub: a reference without its body is not damage while a snapshot replaces its shard', async () => {
+  const world = await ScrubWorld.withMail(three);
+  const { disk, store, host } = world.groups.node('n2');
+  for (const other of ['n1', 'n3']) world.groups.cut('n2', other);
+  host.discard([zero]);
+  // A tiered body looks like this until the snapshot has deleted its references, or has brought its location.
+  disk.apply(bodyDeletes(store, hashOf(0)));
+  assert.deepEqual(outcomes((await world.verify('n2'))[0]!), []);
+});
+
 void test('scrub: a background pass keeps to its rate, and resumes after a restart', async () => {
   const world = await ScrubWorld.withMail(['n1']);
   const { groups } = world;
