@@ -34,6 +34,7 @@ export class Mover {
   readonly #p: TierParts;
   readonly #uploader: Uploader;
   readonly #probeName: string;
+  readonly #createdMs: number;
   readonly #sweptAtMs = new Map<number, number>();
   /** Each ends one pause. */
   readonly #wakers = new Set<() => void>();
@@ -47,6 +48,7 @@ export class Mover {
     this.#p = { ...parts, policy: () => (this.#isStopped ? null : parts.policy()) };
     this.#uploader = new Uploader(this.#p, (delayMs) => this.#pause(delayMs));
     this.#probeName = newName('probe/', parts.random);
+    this.#createdMs = parts.clock.monotonicMs();
   }
 
   /** Repeats `round` until `stop`. Never rejects. */
@@ -129,7 +131,8 @@ export class Mover {
         if (plan.hasMore || plan.deletions.length === planLimit) next.set(shard, plan.next ?? after);
       }),
     );
-    if (url === '' || work.length === 0) return next;
+    if (url === '') return next;
+    // Also without work: the key records the URL, to which an operator may have copied older objects.
     const key = await keys.current(url, generation);
     await inParallel(work, uploadsAtOnce, ({ shard, candidate }) =>
       this.#inShard(async () => {
@@ -175,6 +178,8 @@ export class Mover {
 
   async #sweep(policy: Policy): Promise<void> {
     const { clock, keys, ledShards } = this.#p;
+    // To an old copy of a data directory, all newer objects of the original look like orphans. A brief start must not delete them.
+    if (clock.monotonicMs() < this.#createdMs + policy.graceMs) return;
     const dueBeforeMs = clock.monotonicMs() - clamp(policy.graceMs, minuteMs, dayMs);
     const sweptAtMs = (shard: number): number => this.#sweptAtMs.get(shard) ?? -Number.MAX_SAFE_INTEGER;
     const due = ledShards().filter((shard) => sweptAtMs(shard) <= dueBeforeMs);

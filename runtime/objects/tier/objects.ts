@@ -2,7 +2,7 @@
  * The stored objects of a cluster: finds the key and the store of each, and records the outcome of every request.
  *
  * A key remembers the `objects.url` that it was made for, so changing that setting strands nothing. An object that is no longer at
- * that URL is looked for at the current one, which is where an operator who moved the bucket has put it.
+ * that URL is looked for at the current one and at those of the other keys, because an operator may have moved the bucket there.
  */
 import type { Clock } from '../../base/clock.ts';
 import { OperationError } from '../../base/errors.ts';
@@ -41,6 +41,10 @@ export interface ObjectsOptions {
 const hasCode = (error: unknown, ...codes: readonly string[]): error is OperationError =>
   error instanceof OperationError && codes.includes(error.code);
 export const isDamage = (error: unknown): error is OperationError => hasCode(error, 'objectMissing', 'objectCorrupt');
+
+const isAbsence = (error: unknown): boolean => hasCode(error, 'objectMissing', 'objectStoreNoBucket');
+/** At a new provider, the name of a former bucket may belong to someone else. */
+const isRefusal = (error: unknown): boolean => hasCode(error, 'objectStoreRefused');
 
 const identityOf = (
   { name, hash, sizeBytes }: Omit<TieredBody, 'keyId'>,
@@ -86,18 +90,24 @@ export class Objects {
   }
 
   async delete(key: ObjectKey, name: string): Promise<void> {
-    for (const url of this.#urlsOf(key)) await this.#deleteAt(url, name);
+    const urls = await this.#allUrls(key.url);
+    let refusals = 0;
+    // Without a current URL, any of them may be the bucket in use, so only a refusal by all is a failure.
+    for (const url of urls) await this.#deleteAt(url, name, () => ++refusals < urls.length);
     this.health.forgetDamage(name);
   }
 
-  #deleteAt(url: string, name: string): Promise<void> {
+  #deleteAt(url: string, name: string, hasAlternative = (): boolean => false): Promise<void> {
     return this.#recorded('delete', url, 0, () =>
-      this.#unlessRemoved(url, this.#o.transfers.delete(url, name), undefined),
+      this.#unlessRemoved(url, this.#o.transfers.delete(url, name), undefined, hasAlternative),
     );
   }
 
   list(url: string, prefix: string): Promise<ObjectInfo[]> {
-    return this.#recorded('list', url, 0, () => this.#unlessRemoved(url, this.#o.transfers.list(url, prefix), []));
+    const hasAlternative = async (): Promise<boolean> => (await this.#allUrls(url)).length > 1;
+    return this.#recorded('list', url, 0, () =>
+      this.#unlessRemoved(url, this.#o.transfers.list(url, prefix), [], hasAlternative),
+    );
   }
 
   /** Writes, reads, lists and deletes a small object, so that a fault and its end are noticed while no mail moves. */
@@ -118,21 +128,54 @@ export class Objects {
     await this.#deleteAt(url, name);
   }
 
-  #urlsOf(key: ObjectKey): string[] {
-    const current = this.#o.url();
-    return current === '' || current === key.url ? [key.url] : [key.url, current];
+  /** Returns `first`, the current URL, and every other value that `objects.url` has had. */
+  async #allUrls(first: string): Promise<string[]> {
+    const keys = await this.#o.keys.all();
+    return [...new Set([first, this.#o.url() || first, ...keys.map(({ url }) => url)])];
   }
 
-  /** An operator may remove a former bucket. At a new provider, its name may belong to someone else. */
-  async #unlessRemoved<T>(url: string, request: Promise<T>, otherwise: T): Promise<T> {
+  /**
+   * An operator may remove a former bucket.
+   * @param hasAlternative decides whether a refusal is ignored while `objects.url` is not set
+   */
+  async #unlessRemoved<T>(
+    url: string,
+    request: Promise<T>,
+    otherwise: T,
+    hasAlternative: () => boolean | Promise<boolean>,
+  ): Promise<T> {
     try {
       return await request;
     } catch (error) {
       const current = this.#o.url();
-      if (url !== current && hasCode(error, 'objectStoreNoBucket')) return otherwise;
-      if (url !== current && current !== '' && hasCode(error, 'objectStoreRefused')) return otherwise;
+      if (url === current) throw error;
+      if (hasCode(error, 'objectStoreNoBucket')) return otherwise;
+      if (isRefusal(error) && (current !== '' || (await hasAlternative()))) return otherwise;
       throw error;
     }
+  }
+
+  /** The keys are read only if needed, so an outage costs no calls, and a usual read does not depend on their shards. */
+  async #getAnywhere(first: string, get: (url: string) => Promise<Uint8Array>): Promise<Uint8Array> {
+    const failures = new Map<string, OperationError>();
+    async function getAt(urls: readonly string[]): Promise<Uint8Array | null> {
+      for (const url of urls) {
+        try {
+          if (!failures.has(url)) return await get(url);
+        } catch (error) {
+          if (!(error instanceof OperationError)) throw error;
+          failures.set(url, error);
+        }
+      }
+      return null;
+    }
+    let bytes = await getAt([first, this.#o.url() || first]);
+    if (bytes === null && [...failures.values()].every((error) => isAbsence(error) || isRefusal(error)))
+      bytes = await getAt(await this.#allUrls(first));
+    if (bytes !== null) return bytes;
+    const errors = [...failures.values()];
+    // Its absence from one store says nothing while another cannot be asked.
+    throw errors.findLast((error) => !isAbsence(error)) ?? errors.find(isDamage) ?? errors[0]!;
   }
 
   async #fetch(
@@ -141,17 +184,9 @@ export class Objects {
     get: (url: string, object: ObjectIdentity) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
     const key = await this.#o.keys.byId(body.keyId);
-    const [first = key.url, second] = this.#urlsOf(key);
-    const getAnywhere = (): Promise<Uint8Array> =>
-      get(first, identityOf(body, key)).catch(async (error: unknown) => {
-        if (second === undefined || !(error instanceof OperationError)) throw error;
-        return await get(second, identityOf(body, key)).catch((other: unknown) => {
-          // Its absence from the new store says nothing while the old one cannot be asked.
-          throw hasCode(other, 'objectMissing') && !hasCode(error, 'objectStoreNoBucket') ? error : other;
-        });
-      });
+    const getAnywhere = (): Promise<Uint8Array> => this.#getAnywhere(key.url, (url) => get(url, identityOf(body, key)));
     try {
-      return await this.#recorded('read', first, bytes, getAnywhere);
+      return await this.#recorded('read', key.url, bytes, getAnywhere);
     } catch (error) {
       if (isDamage(error)) this.health.markDamaged(body, error.data);
       throw error;

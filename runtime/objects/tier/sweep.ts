@@ -46,10 +46,22 @@ export async function sweepOrphans(
     );
     for (let at = 0; at < old.length; at += pageMax) {
       const names = old.slice(at, at + pageMax).map(({ name }) => name);
-      const orphans = await calls.unknownNames(shard, names);
+      const orphans = await withoutLocated(parts, shard, await calls.unknownNames(shard, names));
       await inParallel(orphans, deletionsAtOnce, (name) => objects.delete(key, name));
       deleted += orphans.length;
     }
   }
   return deleted;
+}
+
+/** A name is unknown if one row is absent, which a corrupt key on the leader can cause. The object is the only copy of its mail. */
+async function withoutLocated({ calls }: TierParts, shard: number, names: readonly string[]): Promise<string[]> {
+  const rest = new Set(names);
+  for (let after: string | null = null; rest.size > 0; ) {
+    const page = await calls.locations(shard, after);
+    for (const { location } of page) rest.delete(location.name);
+    after = page.at(-1)?.hash ?? null;
+    if (after === null) break;
+  }
+  return [...rest];
 }

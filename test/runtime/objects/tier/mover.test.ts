@@ -8,6 +8,7 @@ import {
   unexpectedReply,
   unreachable,
 } from '../../../../runtime/objects/s3/codes.ts';
+import { Mover } from '../../../../runtime/objects/tier/mover.ts';
 import { TierWorld } from './world.ts';
 
 const isProbe = (name: string): boolean => name.includes('/probe/');
@@ -116,6 +117,66 @@ void test('the sweep deletes an old orphan, and nothing that is foreign, in use 
   await world.mover.round();
   deepEqual([...world.store.objects.keys()], [body.name, ...foreign, uploading, young]);
   equal(world.mover.orphansDeleted, 1);
+});
+
+void test('an old copy of a data directory that is started briefly keeps the newer objects of the original', async () => {
+  const world = new TierWorld();
+  const { body } = await world.addMoved(100);
+  const newer = `c1/1-k0/7/${'a'.repeat(26)}`;
+  await world.store.put(newer, Buffer.from('x'));
+  world.clock.advance(3_600_000);
+  const copy = new Mover(world.parts);
+  await copy.round();
+  world.clock.advance(world.policy.graceMs - 1);
+  await copy.round();
+  deepEqual([...world.store.objects.keys()], [body.name, newer]);
+});
+
+void test('the sweep keeps a located object whose name the leader has lost to corruption', async () => {
+  const world = new TierWorld();
+  const moved = [await world.addMoved(100), await world.addMoved(100)];
+  const locations = world.calls.locations.bind(world.calls);
+  world.calls.locations = async (...args) => (await locations(...args)).slice(0, 1);
+  world.calls.unknownNames = async (_, names) => names;
+  world.clock.advance(61_000);
+  await world.mover.round();
+  for (const { body, bytes } of moved) deepEqual(await world.reader.read(body), bytes);
+});
+
+void test('objects that were copied to another bucket are recalled from there, and deleted there', async () => {
+  for (const error of [noBucket('endpoint', 'bucket'), accessDenied('s3://bucket', 'GET', 'HTTP 403')]) {
+    const world = new TierWorld();
+    const { body, bytes } = await world.addMoved(100);
+    const moved = world.storeAt('s3://new');
+    await moved.put(body.name, world.store.objects.get(body.name)!);
+    world.store.before = () => Promise.reject(error);
+    for (const url of ['s3://new', 's3://third', '']) {
+      world.policy = { ...world.policy, url };
+      await world.mover.round();
+      deepEqual(await world.reader.read(body), bytes);
+    }
+    await world.jobs.step({ run: 'r', job: 'recall', shard: 7, after: null });
+    world.clock.advance(61_000);
+    await world.mover.round();
+    deepEqual([world.bodies.get(body.hash), moved.objects.size, world.retired.size], [bytes, 0, 0]);
+    deepEqual(world.problemCodes, []);
+  }
+});
+
+void test('an object is not missing while one bucket is down, and not deleted while all refuse', async () => {
+  const world = new TierWorld();
+  const { body } = await world.addMoved(100);
+  for (const url of ['s3://new', '']) {
+    world.policy = { ...world.policy, url };
+    await world.mover.round();
+  }
+  world.store.objects.delete(body.name);
+  await rejects(world.objects.download(body), { code: 'objectMissing' });
+  world.storeAt('s3://new').before = () => Promise.reject(unreachable('endpoint', 'refused'));
+  await rejects(world.objects.download(body), { code: 'objectStoreDown' });
+  for (const store of [world.store, world.storeAt('s3://new')])
+    store.before = () => Promise.reject(accessDenied('s3://bucket', 'DELETE', 'HTTP 403'));
+  await rejects(world.objects.delete(world.keys[0]!, body.name), { code: 'objectStoreRefused' });
 });
 
 void test('a later generation deletes its own objects, and never those of its predecessor', async () => {

@@ -74,7 +74,7 @@ export class TierWorld {
     url: () => this.policy.url,
   });
 
-  readonly #parts: TierParts = {
+  readonly parts: TierParts = {
     calls: this.calls,
     objects: this.objects,
     keys: this.#keyRing,
@@ -88,8 +88,8 @@ export class TierWorld {
   };
 
   readonly store = this.storeAt(url);
-  readonly mover = new Mover(this.#parts);
-  readonly jobs = new ObjectJobs(this.#parts);
+  readonly mover = new Mover(this.parts);
+  readonly jobs = new ObjectJobs(this.parts);
   readonly reader = new ObjectReader(this.objects, this.clock);
 
   storeAt(url: string): MemoryObjectStore {
