@@ -23,6 +23,8 @@ const rowTopic = /^row ([^ ]+) ([^ ]+) ([^ ]+)$/;
 
 /** After these errors, another node may still have an intact copy of the body. */
 const elsewhere = new Set(['bodyMissing', 'bodyDamaged']);
+/** This node's location may be out of date, or belong to another shard than the one that the reader needs. */
+const lostObject = new Set(['objectMissing', 'objectCorrupt']);
 
 export function clusterTarget(local: CoreTarget, { router, bodies, gathering, news }: ClusterTargetParts): CoreTarget {
   const counted =
@@ -39,9 +41,12 @@ export function clusterTarget(local: CoreTarget, { router, bodies, gathering, ne
       try {
         return await local.readBody(hash, range);
       } catch (error) {
-        if (!(error instanceof OperationError) || !elsewhere.has(error.code)) throw error;
+        if (!(error instanceof OperationError)) throw error;
+        const isObjectLost = lostObject.has(error.code);
+        if (!isObjectLost && !elsewhere.has(error.code)) throw error;
         // If no other node has the body, report the local corruption rather than `bodyMissing`.
         return await bodies.read(hash, range).catch((other: unknown) => {
+          if (isObjectLost && other instanceof OperationError) throw error;
           throw error.code === 'bodyDamaged' && isMissing(other) ? error : other;
         });
       }

@@ -40,11 +40,6 @@ export function isCovered(store: ReadableStore, hash: string, [shard, kind]: rea
   return isCoveredKind(kind) && store.has(locationKey(shard as number, hash));
 }
 
-/** True if the owner's shard tiers bodies, and a location would cover the reference. */
-export function mayBecomeCovered(store: ReadableStore, [shard, kind]: readonly KeyPart[]): boolean {
-  return isCoveredKind(kind) && store.has(tieringKey(shard as number, 'policy'));
-}
-
 /** Yields the shard and kind of a body's references, each pair once. The cost does not depend on the number of references. */
 export function* referrers(store: ReadableStore, hash: string, shard?: number): Iterable<readonly [number, KeyPart]> {
   const all = below(rowKey([keyspace.bodyReference, hash, ...(shard === undefined ? [] : [shard])]));

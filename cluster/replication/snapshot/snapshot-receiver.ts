@@ -13,7 +13,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
-import { isCovered, mayBecomeCovered } from '../../../runtime/store/body-locations.ts';
+import { isCovered, isCoveredKind } from '../../../runtime/store/body-locations.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
 import type { LayeredStore } from '../../../runtime/store/layered-store.ts';
 import type { EntryApplier } from '../log/entry-applier.ts';
@@ -256,8 +256,9 @@ export class SnapshotReceiver {
       } else if (!job.gone.has(reference.hash)) {
         gathering.add(staging.claim(reference.hash));
         gathering.add(bodies.hold(reference.hash, reference.owner));
-      } else if (mayBecomeCovered(store, reference.owner)) {
+      } else if (isCoveredKind(reference.owner[1])) {
         // The body may have been tiered instead of deleted. Without the reference, this replica would later retire its location.
+        // The copied rows cannot rule that out, because tiering may have been turned on since they were read.
         gathering.add(bodies.hold(reference.hash, reference.owner, true));
       }
     }

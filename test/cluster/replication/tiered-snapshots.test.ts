@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRow } from '../../../runtime/codec/row.ts';
-import { locationKey, tieringKey } from '../../../runtime/store/body-locations.ts';
+import { locationKey } from '../../../runtime/store/body-locations.ts';
 import { bodyHeadKey, referenceKey } from '../../../runtime/store/body-rows.ts';
 import { addLearner, grown, mail } from './copied-world.ts';
 
@@ -35,7 +35,8 @@ void test('snapshot: a reference is kept if its bytes are freed and its location
   const world = await grown(8);
   const { hash, holds } = mail('tiered during the snapshot');
   world.append('n1', 0, {
-    rows: [{ key: tieringKey(0, 'policy'), value: encodeRow(1, {}) }],
+    // The copied rows show no sign of tiering, as when it is turned on during the snapshot.
+    rows: [],
     holds: [
       { ...holds[0]!, isCovered: true },
       // Garbage makes the leader compact this entry.

@@ -52,7 +52,7 @@ export const tieringMutants: readonly Mutant[] = [
       },
       {
         file: 'cluster/replication/snapshot/snapshot-receiver.ts',
-        find: 'mayBecomeCovered(store, reference.owner)',
+        find: 'isCoveredKind(reference.owner[1])',
         put: 'false',
       },
     ],
