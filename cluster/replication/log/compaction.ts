@@ -208,7 +208,8 @@ function hasAway(group: HostedGroup): boolean {
   if (role === 'leader') {
     return others.some((other) => !other.isAlive || other.state === 'probe' || isFarBehind(raft, other));
   }
-  if (suspects.size === 0 || group.isPurged) return false;
+  // A node that was never a member still has the first configuration, which may name a node that was removed long ago.
+  if (suspects.size === 0 || group.isPurged || !group.hasMember(group.self)) return false;
   return [...configuration.voters, ...configuration.learners].some((node) => suspects.has(node));
 }
 

@@ -1,6 +1,7 @@
 /** The space of deleted messages is freed within a minute, however little is written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nodeId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { below, keyspace, rowKey } from '../../../runtime/store/keys.ts';
@@ -94,6 +95,18 @@ void test('reclaimer: the log keeps a few deleted bodies for a member that is do
   world.lives('n3');
   await world.pass(30_000, 500);
   for (const name of three) assert.equal(chunksAt(world, name), 0, name);
+});
+
+void test('reclaimer: a dead node holds no bodies through a shard of which this node is not a member', async () => {
+  const only = (name: string) => ({ voters: [nodeId(name)], learners: [], witness: null });
+  const configurations = new Map([[1, only('n2')]]);
+  const world = new GroupsWorld({ nodes: ['n1', 'n2'], configuration: only('n1'), configurations });
+  await world.settle();
+  world.crash('n2');
+  world.suspect('n2');
+  await expunge(world, await store(world, 10));
+  await world.pass(30_000, 500);
+  assert.equal(chunksAt(world, 'n1'), 0);
 });
 
 void test('reclaimer: a member that is down does not hold more than 64 MiB, and catches up by a snapshot', async () => {
