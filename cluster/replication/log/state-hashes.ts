@@ -45,6 +45,8 @@ export class StateHashes {
   applied(group: HostedGroup): void {
     const { index, hash } = group.applied;
     if (index % comparedEvery !== 0 || group.isAlone) return;
+    // During a snapshot the hash is provisional. A late request would get it, and the leader would order another snapshot.
+    if (group.mark.installing !== null) return;
     this.#marks.set(group, { index, hash });
     const { raft } = group;
     if (raft.role === 'leader') {
