@@ -156,7 +156,8 @@ void test('upkeep under mail: nothing is lost, nothing doubled, and nobody hears
       // It may say that it is ready before the others have answered.
       await n3.start().catch(() => undefined);
       assert.equal((await n3.life.ended(60_000)).code, 1);
-      assert.match(n3.life.lastWords, /featureMissing/);
+      // The store has been converted, so the program stops at the data format before it learns of the features.
+      assert.match(n3.life.lastWords, /dataTooNew/);
       n3.program = programPath;
       await n3.start();
     });

@@ -32,7 +32,8 @@ async function expectNotShown(node: RingpostNode, uid: number): Promise<void> {
 }
 
 void test('damage', async (t) => {
-  const node = await nodeFor(t);
+  // The test finds the bodies in the file by their text.
+  const node = await nodeFor(t, { sets: ['store.compression=false'] });
   const mails = Object.entries(sizes).flatMap(([size, lines]) => [
     mailWith(`whole-${size}`, lines),
     mailWith(`rotten-${size}`, lines),

@@ -1,5 +1,6 @@
 /** A disk that fills up: mail is refused for now before it is full, reads go on, and what was acknowledged is whole. */
 import { equal, match, ok } from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -28,8 +29,13 @@ const mebibyte = 1024 * 1024;
 const diskBytes = 162 * mebibyte;
 const mailsMax = 2000;
 
-const numbered = (n: number): Buffer =>
-  Buffer.from(`Subject: no. ${n}\r\nMessage-ID: <${n}@client.example>\r\n\r\n${`line of mail ${n}\r\n`.repeat(6000)}`);
+/** The text is pseudo-random, because compression would keep a repetitive one from filling the disk. */
+function numbered(n: number): Buffer {
+  const text = createHash('shake256', { outputLength: 78_000 }).update(String(n)).digest('base64');
+  return Buffer.from(
+    `Subject: no. ${n}\r\nMessage-ID: <${n}@client.example>\r\n\r\n${text.replace(/.{1,76}/g, '$&\r\n')}`,
+  );
+}
 
 interface Filling {
   readonly accepted: ReadonlyMap<string, Buffer>;
