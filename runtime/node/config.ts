@@ -195,7 +195,7 @@ export const storeConfig = configPart({
         tidy: trimmed,
         form: 'the name of a credential, or empty',
         does:
-          'systemd credential that holds the key, instead of store.keyFile. The unit supplies it with ' +
+          'Name of the systemd credential that holds the key, instead of store.keyFile. The unit supplies it with ' +
           'LoadCredential= or LoadCredentialEncrypted=.',
       }),
       keyCommand: text({

@@ -44,13 +44,18 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
   const bug = (what: string, error: unknown): void => log.error({ err: error }, what);
   let loaded: Services | undefined;
   const services = loadedLater(systemClock, async () => {
-    // The edge imports the second one itself, at a scrape, which may be much later.
-    const [{ makeServices }] = await Promise.all([
-      import('./services.ts'),
+    const { makeServices } = await import('./services.ts');
+    return (loaded = await makeServices(core, config, log));
+  });
+  const loadPages = async () => {
+    // The edge imports the third one itself, at a scrape, which may be much later.
+    const [{ commands }, { makePages }] = await Promise.all([
+      services(),
+      import('./pages.ts'),
       import('../../../runtime/observe/metrics-text.ts'),
     ]);
-    return (loaded = await makeServices(core, config, bug, log));
-  });
+    return makePages(commands, config, bug, log);
+  };
   const { metricsTokenFile } = config;
   const publicApps = config.listeners.some(({ role }) => role !== 'http')
     ? (await import('./public-apps.ts')).publicApps({ core, clock: systemClock, log, metricsTokenFile })
@@ -63,7 +68,8 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     tls: config.tls,
     clock: systemClock,
     bug,
-    api: async () => (await services()).pages,
+    // A witness has no listener, and no memory to spare.
+    api: config.listeners.length === 0 ? null : loadedLater(systemClock, loadPages),
   });
   const admin = await startAdminApi({
     socketPath: config.adminSocketPath,

@@ -1,0 +1,54 @@
+/** The routes of the HTTP listeners other than probes and metrics: the APIs, sign-in, the web pages and mail client setup. */
+import { Hono } from 'hono';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import { LoginThrottle } from '../../account/login-throttle.ts';
+import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
+import { mailEventLogOf } from '../../mail-log/edge-log.ts';
+import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
+import { SendLimiter } from '../../routing/send-limiter.ts';
+import { LoginLog } from '../listener/login-log.ts';
+import type { AdminCommands } from './admin-api.ts';
+import type { ReportBug } from './admin-call.ts';
+import { adminNetworkGuard } from './admin-networks.ts';
+import { adminApp } from './admin-v1/app.ts';
+import { authApp } from './auth/auth-app.ts';
+import { setupApp } from './client-setup/setup-app.ts';
+import { mtaStsApp } from './mta-sts-app.ts';
+import { selfServiceRoutes } from './self-service/routes.ts';
+import { apiApp } from './v1/api.ts';
+import { ByteBudget } from './v1/byte-budget.ts';
+import { webApp } from './web/web-app.ts';
+import type { HttpWorkerConfig } from './worker.ts';
+
+export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug: ReportBug, log: Logger): Hono<any> {
+  const { limits, version, clientServices, dnsServers } = config;
+  const { core, clock, random, hostname } = commands;
+  const common = { core, clock, random, hostname };
+  const throttle = new LoginThrottle(clock);
+  const logins = new LoginLog('http', log, clock);
+  const api = apiApp(
+    {
+      ...common,
+      messageBytesMax: limits.messageBytesMax,
+      throttle,
+      logins,
+      mailEvents: mailEventLogOf('http'),
+      sendLimiter: new SendLimiter(core, clock, log),
+      correspondents: new CorrespondentRecorder(core, clock, log),
+      budget: new ByteBudget(limits.requestBytesMax),
+      bug,
+    },
+    version,
+  );
+  const apps: readonly Hono<any>[] = [
+    adminNetworkGuard(config.adminNetworks),
+    setupApp({ core, services: clientServices, bug }),
+    mtaStsApp({ ...common, lookUp: (type, name) => dnsLookup(dnsServers)(type, name), bug }),
+    authApp({ ...common, throttle, logins, log, bug }),
+    adminApp({ commands, throttle, logins, bug }),
+    selfServiceRoutes({ node: commands, throttle, logins, bug }),
+    webApp(core),
+    api,
+  ];
+  return apps.reduce((all, app) => all.route('/', app), new Hono());
+}
