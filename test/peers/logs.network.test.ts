@@ -65,7 +65,8 @@ void test('logs of three nodes', async (t) => {
   const credentials = `${ann}:${testPassword}`;
   const mailEvents = async (): Promise<string[]> => {
     const { lines } = (await n1.life.admin<Found>('logs', { grep: '"event":', limit: 1_000 }))!;
-    return lines.map(({ event, to = '-' }) => `${event} ${to as string}`).sort();
+    const ofMail = lines.filter(({ event }) => event !== 'audit');
+    return ofMail.map(({ event, to = '-' }) => `${event} ${to as string}`).sort();
   };
 
   await t.test('each event of SMTP, HTTP and sendmail has one line in the cluster', async () => {
