@@ -55,7 +55,7 @@ export async function requireDomain(context: AdminContext, domain: string): Prom
   return policy;
 }
 
-/** Lists every hosted domain, whoever asks. It is for work that must cover them all, such as removing references. */
+/** Lists every hosted domain, regardless of the caller. It is for work that must cover them all, such as removing references. */
 export async function allDomains(context: AdminContext): Promise<readonly string[]> {
   return (await query(context, clusterSettings, { kind: 'domains' })).toSorted();
 }

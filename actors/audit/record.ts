@@ -1,7 +1,7 @@
 /**
  * Records who did what: in the replicated audit log, and once in the log of this node, from where it is shipped.
  *
- * A remote request is recorded before it runs, and does not run otherwise. The local socket is the way to repair a cluster, so its
+ * A remote request is recorded before it runs, and does not run otherwise. Operators repair a cluster over the local socket, so its
  * requests always run, and their records wait in memory while the cluster cannot take them.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
