@@ -55,6 +55,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
     'actors/alerts/',
     'actors/certificates/acme/',
     'actors/edge/http/self-service/',
+    'actors/edge/http/ses/',
     'actors/inspect/rspamd/',
     'cluster/admin/',
   ],

@@ -1,0 +1,35 @@
+/** The shape of an operation of the SES v2 API, and what it receives once its request is authenticated. */
+import type { z } from 'zod';
+import type { ApiContext, Caller } from '../v1/api-context.ts';
+
+/** An authenticated request of either version of the API. */
+export interface SesRequest {
+  readonly context: ApiContext;
+  readonly caller: Caller;
+  /** The region that the client signed for. Any region is accepted. */
+  readonly region: string;
+  readonly isEncrypted: boolean;
+  /** Equal for the attempts of one SDK call, and different for any other request. */
+  readonly callId: string;
+}
+
+export interface SesCall extends SesRequest {
+  /** The decoded parameters of the path, by the names in `SesOperation.path`. */
+  readonly params: Readonly<Record<string, string>>;
+  readonly query: URLSearchParams;
+  /**
+   * Parses the JSON body. An empty body counts as `{}`.
+   * @throws {OperationError} `badRequest`, `tooIntricate`
+   */
+  body<Schema extends z.ZodType>(schema: Schema): z.output<Schema>;
+}
+
+export interface SesOperation {
+  /** As AWS names it, such as `GetEmailTemplate`. */
+  readonly name: string;
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  /** Such as `/v2/email/templates/:TemplateName`. */
+  readonly path: string;
+  /** Returns the JSON body of the response. Timestamps are seconds since 1970. `errors.ts` formats what it throws. */
+  run(call: SesCall): Promise<object>;
+}
