@@ -25,6 +25,7 @@ import { spamLessonsKind } from './spam-lessons/spam-lessons.ts';
 import { spamModelKind } from './spam-model/spam-model.ts';
 import { spool } from './spool/spool.ts';
 import { stsCache } from './sts-cache/sts-cache.ts';
+import { suppressionKind } from './suppression/suppression.ts';
 
 export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
   [
@@ -52,5 +53,6 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     spamModelKind,
     spool,
     stsCache,
+    suppressionKind,
   ].map((kind) => [kind.kind, { ...(kind as ActorKind), runsOnFullDisk: fullDiskCommands.get(kind.kind) }]),
 );

@@ -25,6 +25,7 @@ import { spamLessons } from '../../actors/spam-lessons/protocol.ts';
 import { spamModel } from '../../actors/spam-model/protocol.ts';
 import { spools } from '../../actors/spool/protocol.ts';
 import { stsCaches } from '../../actors/sts-cache/protocol.ts';
+import { suppressions } from '../../actors/suppression/protocol.ts';
 
 void test('every kind that a protocol names is in the table, under that name', () => {
   const named = [
@@ -46,6 +47,7 @@ void test('every kind that a protocol names is in the table, under that name', (
     correspondents,
     spools,
     stsCaches,
+    suppressions,
     loginFailures,
     sendLimits,
     reportArchives,
