@@ -6,10 +6,12 @@
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { Span } from '../../runtime/observe/tracing/span.ts';
+import type { Acceptance } from '../event-log/protocol.ts';
 import type { DsnWishes } from './dsn-wishes.ts';
 import type { FilterPlans } from './filter-plan.ts';
 import type { InspectionRecord } from './inspection-record.ts';
 import type { PackedStructure } from './mime/packed.ts';
+import type { Tracking } from './tracking.ts';
 
 /** What travels beside the bytes. */
 export interface Envelope {
@@ -23,6 +25,8 @@ export interface Envelope {
   readonly tags: readonly string[];
   /** The root span of a traced message (W3C Trace Context). Nodes of earlier releases pass it on with the envelope. */
   readonly traceparent?: string;
+  /** Present for tracked mail, which needs the feature `sendingAtScale`. */
+  readonly tracking?: Tracking;
 }
 
 /** @param root the root span of the message, if it is traced */
@@ -50,6 +54,8 @@ export interface IncomingMessage {
   readonly structure?: PackedStructure | null;
   /** For the trace. Absent if the client was not inspected. Nodes of earlier releases ignore it. */
   readonly inspection?: InspectionRecord;
+  /** Of tracked mail, for the event log. The actor that accepts the message removes it. */
+  readonly acceptance?: Acceptance;
 }
 
 /** One recipient's share of a mail. With plans, which need the feature `sieve`, `folder` is only the default. */
@@ -71,4 +77,6 @@ export interface Recipient extends Partial<FilterPlans> {
   readonly isFiltered?: true;
   /** Digest that identifies a client's resend. Null if the message has no Message-ID. */
   readonly fingerprint: string | null;
+  /** As `RemoteRecipient.index`. Only one of the copies of an alias has it. */
+  readonly index?: number;
 }

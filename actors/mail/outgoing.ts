@@ -16,6 +16,11 @@ export interface RemoteRecipient {
    * It decides which domain admin sees the delivery, so it is never taken from a client, as `orcpt` can be.
    */
   readonly via?: string;
+  /**
+   * Position in the recipient list of a tracked message. With the mail id it identifies the recipient in the event log. Absent for
+   * untracked mail and for the target of a forward, which have no events.
+   */
+  readonly index?: number;
 }
 
 export interface OutgoingMessage extends IncomingMessage {

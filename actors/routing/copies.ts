@@ -21,6 +21,8 @@ export interface RoutedRecipient extends Destinations {
   /** As in `RemoteRecipient`. */
   readonly notify: readonly NotifyOn[] | null;
   readonly orcpt: string | null;
+  /** Set for tracked mail, as in `RemoteRecipient`. */
+  readonly index?: number;
 }
 
 export interface CopiedMail {
@@ -53,6 +55,7 @@ export function localCopies(
     const { given, normalised, mailboxIds, filteredMailboxIds } = recipient;
     if (mailboxIds.length === 0) continue;
     let wishes = wishesOf(mail, recipient);
+    let { index } = recipient;
     const prefix = headerLines(returnPath + linesOf(given));
     const fingerprint = fingerprintFor(mail, normalised);
     for (const mailboxId of mailboxIds) {
@@ -65,7 +68,10 @@ export function localCopies(
         folder,
         fingerprint,
         ...(isFiltered && { isFiltered }),
+        ...(index !== undefined && { index }),
       };
+      // Events for every copy would reveal how many members an alias has.
+      index = undefined;
       byMailbox.set(mailboxId, wishes === null ? copy : { ...copy, wishes });
       wishes &&= withoutSuccess(wishes);
     }
@@ -94,14 +100,22 @@ export function remoteShares(mail: CopiedMail, routed: readonly RoutedRecipient[
       let share = byDomain.get(domain);
       if (share === undefined) byDomain.set(domain, (share = new Map<string, RemoteRecipient>()));
       const known = share.get(address);
+      const { index } = recipient;
+      const tracked = index !== undefined && via === undefined && normalised === recipient.normalised ? { index } : {};
       if (known !== undefined) {
         // An address that the sender named stays the sender's, even if a forward leads to it too.
         const { via: _dropped, ...direct } = known;
-        if (via === undefined) share.set(address, direct);
+        if (via === undefined) share.set(address, { ...tracked, ...direct });
         continue;
       }
       const orcpt = recipient.orcpt ?? (normalised === recipient.normalised ? null : originalOf(recipient.given));
-      const remote = { address, notify: recipient.notify, orcpt, fingerprint: fingerprintFor(mail, address) };
+      const remote = {
+        address,
+        notify: recipient.notify,
+        orcpt,
+        fingerprint: fingerprintFor(mail, address),
+        ...tracked,
+      };
       share.set(address, via === undefined ? remote : { ...remote, via });
     }
   }

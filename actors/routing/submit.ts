@@ -22,6 +22,7 @@ import { headerFacts } from '../mail/header-facts.ts';
 import { withShortLines } from '../mail/long-lines.ts';
 import { type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../mail/message.ts';
 import type { DsnRequest, NotifyOn } from '../mail/dsn-wishes.ts';
+import type { TrackingRequest } from '../mail/tracking.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient, sentCopyOf } from './copies.ts';
 import type { CorrespondentRecorder } from './correspondent-recorder.ts';
@@ -75,6 +76,8 @@ export interface Submission {
   /** Traffic class and labels of the sender's own, kept with the mail; none when left out. */
   readonly stream?: string | null;
   readonly tags?: readonly string[];
+  /** Asks for the message to be tracked. Without it, `tracker.ts` decides by the stream and the settings. */
+  readonly tracking?: TrackingRequest;
   readonly principal: Principal;
   /** The root span, or null if the edge did not sample the message. If it is absent, `submit` starts a trace of its own. */
   readonly span?: Span | null;

@@ -57,6 +57,8 @@ export const feature = {
   storeFrames: 'storeFrames',
   /** Bodies may be kept in an object store (`runtime/tiering/`). Older nodes could not read them, and would wait for their bytes. */
   objectStorage: 'objectStorage',
+  /** The mail of applications is tracked and shaped (`actors/mail/tracking.ts`), by actors and fields that older nodes lack. */
+  sendingAtScale: 'sendingAtScale',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

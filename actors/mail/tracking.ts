@@ -1,0 +1,35 @@
+/**
+ * Tracked mail is the mail of applications: it has events, a signed return path and suppression (docs/events.md).
+ *
+ * `routing/tracker.ts` decides what is tracked, and only once the feature `sendingAtScale` is on. Other mail has none of these fields.
+ */
+import type { Envelope } from './message.ts';
+
+/** What an edge knows about a submission. */
+export interface TrackingRequest {
+  /** `ses` includes SMTP with SES credentials. */
+  readonly origin: 'api' | 'ses' | 'smtp';
+  readonly configurationSet?: string;
+  /** Name-value tags, as SES has them. `Envelope.tags` has the plain labels of the HTTP API. */
+  readonly tags?: Readonly<Record<string, string>>;
+  /** Name of the IP pool to send from. */
+  readonly pool?: string;
+  /** No attempt is made before this time. */
+  readonly notBeforeMs?: number;
+}
+
+export interface Tracking extends TrackingRequest {
+  /** The account id. Without an account it is `Envelope.submitter`, such as `network:192.0.2.7`. */
+  readonly sender: string;
+  /** The address of the account at submission. Absent without an account. */
+  readonly account?: string;
+}
+
+const bulkStreams: ReadonlySet<string> = new Set(['bulk', 'marketing', 'newsletter', 'broadcast', 'campaign']);
+
+export const isBulk = ({ stream }: Pick<Envelope, 'stream'>): boolean =>
+  stream !== null && bulkStreams.has(stream.toLowerCase());
+
+/** False for untracked mail, and for personal mail that is tracked only because of the setting `events.track`. */
+export const isApplicationMail = (envelope: Envelope): boolean =>
+  envelope.tracking !== undefined && (envelope.tracking.origin !== 'smtp' || isBulk(envelope));

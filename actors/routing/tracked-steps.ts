@@ -1,0 +1,55 @@
+/** The steps that every tracked submission passes, in order. Untracked mail passes none. */
+import type { Clock } from '../../runtime/base/clock.ts';
+import type { Random } from '../../runtime/base/random.ts';
+import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import type { OutcomeDetail } from '../event-log/protocol.ts';
+import type { SettingReader } from '../live-settings.ts';
+import type { IncomingMessage } from '../mail/message.ts';
+import type { Tracking } from '../mail/tracking.ts';
+import type { RemoteShare } from '../spool/protocol.ts';
+import type { RoutedRecipient } from './copies.ts';
+
+export interface StepContext {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** The settings are loaded before a step runs. */
+  readonly setting: SettingReader;
+}
+
+export interface TrackedMail {
+  readonly message: IncomingMessage;
+  readonly tracking: Tracking;
+  /** The message without the trace and signature lines. A step must not keep or change it. */
+  readonly bytes: Uint8Array;
+}
+
+export interface TrackedRecipient extends RoutedRecipient {
+  readonly index: number;
+}
+
+/** A recipient that gets no copy, and the events that say why. */
+export interface LeftOut {
+  readonly index: number;
+  readonly outcomes: readonly OutcomeDetail[];
+}
+
+export interface TrackedStep {
+  /**
+   * Runs before the copies are built, for the recipients that earlier steps have kept.
+   * @throws {OperationError} to refuse the whole message
+   */
+  screen?(mail: TrackedMail, recipients: readonly TrackedRecipient[]): Promise<readonly LeftOut[]>;
+  /**
+   * Changes the remote recipients, such as by a header of their own. Those without `index` are the targets of forwards.
+   * @param sign returns the DKIM-Signature lines for a complete message, or '' if the submission is not signed
+   */
+  personalise?(
+    mail: TrackedMail,
+    remote: readonly RemoteShare[],
+    sign: (bytes: Uint8Array) => Promise<string>,
+  ): Promise<readonly RemoteShare[]>;
+}
+
+/** Each step is created once per thread, so it can keep a cache. */
+export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [];
