@@ -46,11 +46,10 @@ export function enqueue(
     recordAccepted(queue, message, recipients.length);
   }
   for (const { fingerprint } of fresh) rememberMail(queue, fingerprint, message.mailId);
-  for (let from = 0; from < fresh.length; from += itemRecipientsMax) {
-    const part = fresh.slice(from, from + itemRecipientsMax);
+  for (const { message: own, recipients: part } of itemsOf(message, fresh)) {
     const itemId = turn.newId();
-    if (!isHeld && isHandedOn(queue, itemId, message, part)) continue;
-    queue.add(itemId, { message, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
+    if (!isHeld && isHandedOn(queue, itemId, own, part)) continue;
+    queue.add(itemId, { message: own, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
     const [first] = part;
     const to = part.length === 1 && first !== undefined ? first.address : null;
     const detail = { domain: queue.domain, item: itemId, recipients: part.length, to, ...viaDetail(part) };
@@ -58,6 +57,19 @@ export function enqueue(
     turn.record({ subject: message.mailId, kind: 'queued', detail: withTraceId(detail, message.envelope), logLines });
   }
   return { mailId: message.mailId, resend: false };
+}
+
+/** Tracked mail gets one item per recipient, because each has its own return path and may have its own header lines. */
+function* itemsOf(message: OutgoingMessage, recipients: readonly RemoteRecipient[]): Generator<Arrival> {
+  if (message.envelope.tracking !== undefined) {
+    for (const { prefix = message.prefix, ...recipient } of recipients) {
+      yield { message: { ...message, prefix }, recipients: [recipient] };
+    }
+    return;
+  }
+  for (let from = 0; from < recipients.length; from += itemRecipientsMax) {
+    yield { message, recipients: recipients.slice(from, from + itemRecipientsMax) };
+  }
 }
 
 /** To another lane of the domain, if it has some and this item is for one. */

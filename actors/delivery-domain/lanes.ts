@@ -16,6 +16,17 @@ export function laneKey(domain: string, lane: number): string {
   return lane <= 1 ? domain : `${domain}/${lane}`;
 }
 
+const poolMark = '/pool-';
+
+/** Key of the sub-queue for a domain's mail that is sent from an IP pool. It shares the domain's limits, like a lane. */
+export const poolQueueKey = (domain: string, pool: string): string => `${domain}${poolMark}${pool}`;
+
+/** Returns the IP pool that a sub-queue is for, or null for any other queue. */
+export function poolOfQueue(queue: string): string | null {
+  const at = queue.indexOf(poolMark);
+  return at < 0 ? null : queue.slice(at + poolMark.length);
+}
+
 /** The domain that a queue is for. No domain has a slash. */
 export function domainOf(queue: string): string {
   const slash = queue.indexOf('/');

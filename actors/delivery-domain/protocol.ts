@@ -358,3 +358,8 @@ export const announceMsMax = 600_000;
 export const itemRecipientsMax = 100;
 /** Recipients that one `enqueue` brings: each costs its turn two reads. A spool brings more in several. */
 export const enqueueRecipientsMax = 1_000;
+/** Each recipient of tracked mail costs an item or a notice with a copy of the header lines, and all must fit into one turn. */
+const trackedEnqueueRecipientsMax = 100;
+
+export const enqueueRecipientsMaxOf = (envelope: Envelope): number =>
+  envelope.tracking === undefined ? enqueueRecipientsMax : trackedEnqueueRecipientsMax;

@@ -21,6 +21,8 @@ export interface RemoteRecipient {
    * untracked mail and for the target of a forward, which have no events.
    */
   readonly index?: number;
+  /** Replaces `OutgoingMessage.prefix` for this recipient. Only for tracked mail, which has one queue item per recipient. */
+  readonly prefix?: Uint8Array;
 }
 
 export interface OutgoingMessage extends IncomingMessage {

@@ -14,7 +14,7 @@ import type { Random } from '../../runtime/base/random.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { endAfter } from '../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../runtime/observe/tracing/tracer.ts';
-import { deliveryDomains, enqueueRecipientsMax } from '../delivery-domain/protocol.ts';
+import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import type * as Filtering from '../filter/filter-copies.ts';
 import type { FilteredMail } from '../filter/filtered-mail.ts';
 import { mailboxes } from '../mailbox/protocol.ts';
@@ -87,7 +87,11 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
   if (outgoing === null || share === undefined) {
     return core.ask(spoolFor(parcel), { kind: 'accept', message, recipients: local }, options);
   }
-  if (mailbox === undefined && remote.length === 1 && share.recipients.length <= enqueueRecipientsMax) {
+  if (
+    mailbox === undefined &&
+    remote.length === 1 &&
+    share.recipients.length <= enqueueRecipientsMaxOf(message.envelope)
+  ) {
     const { domain, recipients } = share;
     const leaving: OutgoingMessage = { ...message, ...outgoing };
     return core.ask(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients } as const, options);

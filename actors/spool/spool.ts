@@ -10,7 +10,7 @@ import { limits } from '../../runtime/base/limits.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
-import { deliveryDomains, enqueueRecipientsMax } from '../delivery-domain/protocol.ts';
+import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { recordInspection } from '../mail/inspection-record.ts';
 import { bodiesOfDelivery } from '../mail/filter-plan.ts';
 import type { IncomingMessage, Recipient } from '../mail/message.ts';
@@ -33,7 +33,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
   accept(turn, { message: { inspection, ...given }, recipients, remote = [], outgoing }) {
     const known = turn.get<AcceptedRow>(acceptedKey);
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
-    const parts = remote.flatMap(inParts);
+    const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
     checkRecipients(recipients, remote, parts.length);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     if (known === undefined && message.header.messageId !== null) {
@@ -87,10 +87,10 @@ function withoutRepeats(message: IncomingMessage, times: number): IncomingMessag
 }
 
 /** Splits a share into parts that each fit into one turn of the delivery domain. */
-function inParts({ domain, recipients }: RemoteShare): RemoteShare[] {
+function inParts({ domain, recipients }: RemoteShare, partMax: number): RemoteShare[] {
   const parts: RemoteShare[] = [];
-  for (let from = 0; from < recipients.length; from += enqueueRecipientsMax) {
-    parts.push({ domain, recipients: recipients.slice(from, from + enqueueRecipientsMax) });
+  for (let from = 0; from < recipients.length; from += partMax) {
+    parts.push({ domain, recipients: recipients.slice(from, from + partMax) });
   }
   return parts;
 }
