@@ -1,0 +1,64 @@
+/**
+ * Reads the recipients of a bounce that has only text for people, as qmail, Exim and many gateways send.
+ *
+ * There is no parser per product. Nearly all of them name a recipient and then explain its failure, until the next recipient.
+ */
+import { addressesIn, addressesOfFields, type ReportParts, subjectOf } from './report-parts.ts';
+import { recipientsMax, reportedReply } from './reported-reply.ts';
+import type { ReportedRecipient } from './report.ts';
+
+/** Lines that repeat the original header. Its subject is the sender's text, and must not decide the class. */
+const echoedField = /^\s{0,20}(?:subject|from|to|cc|sent|date|reply-to|message-id|sender):/i;
+/** Text that introduces an address other than a recipient's. */
+const otherAddress = /\b(?:from|sender|contact|hello|dear|mail to postmaster|message-id)\b[^@]{0,16}$/i;
+/** A line that has only decoration or a label before its address. */
+const listedAddress = /^[^\p{L}\d]{0,20}(?:(?:recipient|rcpt to|address) ?:[^\p{L}\d]{0,8})?$/iu;
+
+export function noticeRecipients(parts: ReportParts): ReportedRecipient[] {
+  const lines = parts.notice.split('\n').filter((line) => !echoedField.test(line));
+  const addresses = failedAddresses(parts, lines).slice(0, recipientsMax);
+  const sections = sectionsOf(lines, addresses);
+  // Sendmail puts the reason in its subject. Other servers repeat the original subject there.
+  const fromSubject = /^returned mail: (.*)/i.exec(subjectOf(parts))?.[1] ?? '';
+  return (addresses.length > 0 ? addresses : ['']).map((address) => {
+    const shared = addresses.length > 1 ? (sections.get('') ?? []) : lines;
+    const replies = [(sections.get(address) ?? []).join(' '), shared.join(' '), fromSubject]
+      .filter((text) => text.trim() !== '')
+      .map((text) => reportedReply(text));
+    const reply = replies.find(({ reason }) => reason !== 'other') ?? replies[0] ?? reportedReply('');
+    return { address, originalAddress: null, ...reply };
+  });
+}
+
+/** Tries the sources from the most to the least reliable. */
+function failedAddresses({ header, returned }: ReportParts, lines: readonly string[]): string[] {
+  const declared = addressesOfFields(header, 'x-failed-recipients');
+  if (declared.length > 0) return declared;
+  const parties = new Set([
+    ...addressesOfFields(header, 'from', 'to'),
+    ...addressesOfFields(returned, 'from', 'return-path'),
+  ]);
+  const mentions = lines.flatMap((line) => {
+    const [address] = addressesIn(line);
+    const before = address === undefined ? '' : line.slice(0, line.indexOf(address)).slice(-80);
+    if (address === undefined || otherAddress.test(before)) return [];
+    return [{ address: address.toLowerCase(), isListed: listedAddress.test(before) }];
+  });
+  const others = mentions.filter(({ address }) => !parties.has(address));
+  const listed = mentions.filter(({ isListed }) => isListed);
+  const best = [others.filter(({ isListed }) => isListed), others, listed].find((each) => each.length > 0);
+  if (best !== undefined) return [...new Set(best.map(({ address }) => address))];
+  const addressed = addressesOfFields(returned, 'to', 'cc');
+  return addressed.length === 1 ? addressed : [];
+}
+
+/** Assigns each line to the recipient that was named last. Lines before the first recipient have the key ''. */
+function sectionsOf(lines: readonly string[], addresses: readonly string[]): Map<string, string[]> {
+  const sections = new Map(['', ...addresses].map((address) => [address, [] as string[]]));
+  let current = '';
+  for (const line of lines) {
+    current = addressesIn(line.toLowerCase()).find((address) => sections.has(address)) ?? current;
+    sections.get(current)!.push(line);
+  }
+  return sections;
+}
