@@ -12,6 +12,7 @@ import { localDomains } from './local-domain/protocol.ts';
 import { mailboxes } from './mailbox/protocol.ts';
 import { objectKeys } from './object-storage/protocol.ts';
 import { clusterOperators } from './operators/protocol.ts';
+import { sesResources } from './ses-resources/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 import { sharedDirectory } from './shared-directory/protocol.ts';
 import { signIns } from './sign-in/protocol.ts';
@@ -55,6 +56,7 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   [clusterOperators.kind, only('update', 'remove', 'revokeTokens', 'removeRole')],
   // Its rows are few and small, and a full disk must not keep a session from being revoked or an operator from looking.
   [signIns.kind, () => true],
+  [sesResources.kind, (command) => command === 'erase' || command.startsWith('delete')],
   [sharedDirectory.kind, only('remove')],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
 ]);

@@ -18,6 +18,7 @@ import { refusalLog } from './refusal-log/refusal-log.ts';
 import { reportArchive } from './report-archive/report-archive.ts';
 import { reportOutboxKind } from './report-outbox/report-outbox.ts';
 import { sendLimit } from './send-limit/send-limit.ts';
+import { sesResourcesKind } from './ses-resources/ses-resources.ts';
 import { settings } from './settings/settings.ts';
 import { sharedDirectoryKind } from './shared-directory/shared-directory.ts';
 import { signInKind } from './sign-in/sign-in.ts';
@@ -46,6 +47,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     reportOutboxKind,
     schedule,
     sendLimit,
+    sesResourcesKind,
     settings,
     sharedDirectoryKind,
     signInKind,

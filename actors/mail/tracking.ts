@@ -14,6 +14,8 @@ export interface TrackingRequest {
   readonly tags?: Readonly<Record<string, string>>;
   /** Name of the IP pool to send from. */
   readonly pool?: string;
+  /** The SNS topics of the configuration set, each with the event types that its webhooks receive for this message. */
+  readonly topics?: readonly { readonly name: string; readonly events: readonly string[] }[];
   /** No attempt is made before this time. */
   readonly notBeforeMs?: number;
 }

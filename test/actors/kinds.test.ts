@@ -18,6 +18,7 @@ import { refusalLogs } from '../../actors/refusal-log/protocol.ts';
 import { reportArchives } from '../../actors/report-archive/protocol.ts';
 import { reportOutbox } from '../../actors/report-outbox/protocol.ts';
 import { sendLimits } from '../../actors/send-limit/protocol.ts';
+import { sesResources } from '../../actors/ses-resources/protocol.ts';
 import { clusterSettings } from '../../actors/settings/protocol.ts';
 import { sharedDirectory } from '../../actors/shared-directory/protocol.ts';
 import { signIns } from '../../actors/sign-in/protocol.ts';
@@ -50,6 +51,7 @@ void test('every kind that a protocol names is in the table, under that name', (
     suppressions,
     loginFailures,
     sendLimits,
+    sesResources,
     reportArchives,
     reportOutbox,
     backupSchedule,

@@ -34,6 +34,7 @@ const reviewed: Readonly<Record<string, string>> = {
   mailbox: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest',
   operators: 'id name operatorId',
   'report-archive': 'id',
+  'ses-resources': 'name prefix',
   settings: 'domain key',
   'shared-directory': 'accountId',
   'sign-in': 'linkHash secretHash',

@@ -1,0 +1,70 @@
+/** Applies a configuration set to a message. The SMTP edge uses this file too, so it must not import hono or zod. */
+import type { Actors } from '../../../../../runtime/actor/actor.ts';
+import { refused } from '../../../../../runtime/base/errors.ts';
+import type { TrackingRequest } from '../../../../mail/tracking.ts';
+import type { ConfigurationSet } from '../../../../ses-resources/protocol.ts';
+import { suppressedFormOrNull } from '../../../../suppression/protocol.ts';
+import { eventsOfSesType, topicOfArn } from './event-types.ts';
+import { configurationSetName } from './names.ts';
+import { type OwnedCall, type Owner, readResources } from './store.ts';
+
+export interface SendingOptions {
+  /** The fields to add to `Submission.tracking`. */
+  readonly tracking: Pick<TrackingRequest, 'configurationSet' | 'pool' | 'topics'>;
+  /** Null leaves the choice to the operation. */
+  readonly stream: string | null;
+  /** The automatic suppression entries that apply. Absent: both kinds. */
+  readonly suppressionReasons?: readonly ('bounce' | 'complaint')[];
+}
+
+/** The tag of a configuration set that chooses the stream of its messages. */
+export const streamTag = 'ringpost-stream';
+
+/**
+ * @param name the configuration set of the request; null selects the default of the sender's address or domain
+ * @throws {OperationError} `sesNotFound`, `sesSendingPaused`, `badRequest`
+ */
+export async function sendingOptionsFor(
+  core: Actors,
+  caller: Owner,
+  name: string | null,
+  fromAddress: string,
+): Promise<SendingOptions> {
+  const set = await configurationSetFor({ context: { core }, caller }, name, fromAddress);
+  if (set === null) return { tracking: {}, stream: null };
+  if (!set.isSendingEnabled) {
+    throw refused('sesSendingPaused', {
+      problem: `Sending is disabled for the configuration set ${set.name}.`,
+      fix: 'enable it with PutConfigurationSetSendingOptions.',
+    });
+  }
+  const topics = set.destinations
+    .filter(({ isEnabled }) => isEnabled)
+    .map(({ topicArn, eventTypes }) => ({
+      name: topicOfArn(topicArn)!,
+      events: eventTypes.flatMap((type) => eventsOfSesType[type] ?? []),
+    }));
+  const reasons = set.suppressedReasons?.map((reason) => (reason === 'BOUNCE' ? 'bounce' : 'complaint'));
+  return {
+    tracking: {
+      configurationSet: set.name,
+      ...(set.pool !== null && { pool: set.pool }),
+      ...(topics.length > 0 && { topics }),
+    },
+    stream: set.tags.find((tag) => tag.name === streamTag)?.value ?? null,
+    ...(reasons !== undefined && { suppressionReasons: reasons }),
+  };
+}
+
+async function configurationSetFor(
+  call: OwnedCall,
+  name: string | null,
+  fromAddress: string,
+): Promise<ConfigurationSet | null> {
+  if (name !== null) return readResources(call, { kind: 'configurationSet', name: configurationSetName(name) });
+  // An invalid sender is refused later, with an error that says why.
+  const address = suppressedFormOrNull(fromAddress);
+  if (address === null) return null;
+  const identities = [address, address.slice(address.lastIndexOf('@') + 1)];
+  return readResources(call, { kind: 'defaultConfigurationSet', identities });
+}

@@ -1,0 +1,32 @@
+/** Sends commands and queries to the resources of the calling account. */
+import type { Actors, AnswerTo } from '../../../../../runtime/actor/actor.ts';
+import {
+  sesResources,
+  type SesResourcesCommand,
+  type SesResourcesProtocol,
+  type SesResourcesQuery,
+} from '../../../../ses-resources/protocol.ts';
+import type { Caller } from '../../v1/api-context.ts';
+
+export type Owner = Pick<Caller, 'principal' | 'facts'>;
+
+/** The part of an `SesRequest` that is needed here. SMTP has no such request. */
+export interface OwnedCall {
+  readonly context: { readonly core: Actors };
+  readonly caller: Owner;
+}
+
+const timeoutMs = 20_000;
+
+export const askOptionsOf = ({ caller }: OwnedCall) => ({ principal: caller.principal, timeoutMs });
+
+export function changeResources(call: OwnedCall, command: SesResourcesCommand): Promise<object> {
+  return call.context.core.ask(sesResources.ref(call.caller.facts.accountId), command, askOptionsOf(call));
+}
+
+export function readResources<const Query extends SesResourcesQuery>(
+  call: OwnedCall,
+  query: Query,
+): Promise<AnswerTo<SesResourcesProtocol, Query>> {
+  return call.context.core.query(sesResources.ref(call.caller.facts.accountId), query, askOptionsOf(call));
+}

@@ -1,0 +1,85 @@
+/**
+ * Finds the template of a request. Each thread caches parsed templates.
+ *
+ * Every request checks the version with the actor, so an update applies at once on all nodes.
+ */
+import { LruCache } from '../../../../../runtime/base/lru-cache.ts';
+import type { TemplateContent } from '../../../../ses-resources/protocol.ts';
+import { invalidRequest, printable } from '../errors.ts';
+import { templateName } from './names.ts';
+import { type OwnedCall, readResources } from './store.ts';
+import {
+  compileTemplate,
+  type RenderedTemplate,
+  renderTemplate,
+  type Template,
+  type TemplateData,
+} from './template/template.ts';
+
+export interface AwsTemplateContent {
+  readonly Subject?: string | null | undefined;
+  readonly Text?: string | null | undefined;
+  readonly Html?: string | null | undefined;
+}
+
+export interface TemplateChoice {
+  readonly TemplateName?: string | null | undefined;
+  readonly TemplateArn?: string | null | undefined;
+  readonly TemplateContent?: AwsTemplateContent | null | undefined;
+}
+
+interface Cached {
+  readonly version: string;
+  readonly template: Template;
+}
+
+const cacheBytes = 4 * 1024 * 1024;
+const entryBytes = 1024;
+const cache = new LruCache<string, Cached>(cacheBytes, { weigh: ({ template }) => template.sizeBytes + entryBytes });
+
+export const contentOf = ({ Subject, Text, Html }: AwsTemplateContent): TemplateContent => ({
+  ...(Subject != null && { subject: Subject }),
+  ...(Text != null && { text: Text }),
+  ...(Html != null && { html: Html }),
+});
+
+/**
+ * Returns a function that renders the stored or inline template. That function throws `badTemplateData`.
+ * @throws {OperationError} `sesNotFound`, `badRequest`, `badTemplate`
+ */
+export async function templateFor(
+  call: OwnedCall,
+  { TemplateName, TemplateArn, TemplateContent }: TemplateChoice,
+): Promise<(data: TemplateData) => RenderedTemplate> {
+  const name = TemplateName ?? (TemplateArn == null ? null : nameInArn(TemplateArn));
+  if ((name === null) === (TemplateContent == null)) {
+    throw invalidRequest({
+      problem: `The request has ${name === null ? 'no template' : 'both a stored and an inline template'}.`,
+      fix: 'give one of TemplateName, TemplateArn and TemplateContent.',
+    });
+  }
+  const template =
+    name === null ? compileTemplate(contentOf(TemplateContent!)) : await storedTemplate(call, templateName(name));
+  return (data) => renderTemplate(template, data);
+}
+
+async function storedTemplate(call: OwnedCall, name: string): Promise<Template> {
+  const key = `${call.caller.facts.accountId} ${name}`;
+  const cached = cache.get(key);
+  const knownVersion = cached?.version ?? null;
+  const { version, content } = await readResources(call, { kind: 'template', name, knownVersion });
+  if (content === null) return cached!.template;
+  const template = compileTemplate(content);
+  cache.set(key, { version, template });
+  return template;
+}
+
+/** The region and the AWS account are ignored: a key reaches only the templates of its own account. */
+function nameInArn(arn: string): string {
+  const name = /^arn:[\w-]+:ses:[\w-]*:\d*:template\/(.+)$/.exec(arn)?.[1];
+  if (name !== undefined) return name;
+  throw invalidRequest({
+    problem: `"${printable(arn)}" is not the ARN of a template.`,
+    fix: 'use arn:aws:ses:REGION:ACCOUNT:template/NAME, or give TemplateName.',
+  });
+}

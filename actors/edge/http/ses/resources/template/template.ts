@@ -1,0 +1,95 @@
+/** Compiles and renders the subject, text and HTML of an SES template. Values stay text in the subject and in HTML. */
+import { sesQuotas, type TemplateContent } from '../../../../../ses-resources/protocol.ts';
+import { parseTemplate } from './parse.ts';
+import { newRenderBudget, renderProgram } from './render.ts';
+import { badTemplate, badTemplateData, type Program } from './syntax.ts';
+
+export interface Template {
+  readonly subject: Program;
+  readonly text: Program | undefined;
+  readonly html: Program | undefined;
+  /** The size of its source. */
+  readonly sizeBytes: number;
+}
+
+export interface RenderedTemplate {
+  /** One line without control characters. */
+  readonly subject: string;
+  readonly text: string | undefined;
+  readonly html: string | undefined;
+}
+
+export type TemplateData = Readonly<Record<string, unknown>>;
+
+const dataCharactersMax = 262_144;
+
+/** @throws {OperationError} `badTemplate` */
+export function compileTemplate({ subject = '', text, html }: TemplateContent): Template {
+  if (text === undefined && html === undefined) {
+    throw badTemplate('The template has no body.', 'give it Text, Html or both.');
+  }
+  const sizeBytes = [subject, text, html].reduce((sum, part) => sum + Buffer.byteLength(part ?? ''), 0);
+  if (sizeBytes > sesQuotas.templateBytes) {
+    throw badTemplate(
+      `The template has ${sizeBytes} bytes, and the limit is ${sesQuotas.templateBytes}.`,
+      'shorten it, for example by linking to images instead of embedding them.',
+    );
+  }
+  return {
+    subject: parseTemplate(subject, 'Subject'),
+    text: text === undefined ? undefined : parseTemplate(text, 'Text'),
+    html: html === undefined ? undefined : parseTemplate(html, 'Html'),
+    sizeBytes,
+  };
+}
+
+/**
+ * Parses the `TemplateData` of a request. Absent or empty data has no values.
+ * @param defaults the values of a bulk request, which those of an entry override
+ * @throws {OperationError} `badTemplateData`
+ */
+export function parseTemplateData(json: string | undefined, defaults: TemplateData = {}): TemplateData {
+  if (json === undefined || json === '') return defaults;
+  if (json.length > dataCharactersMax) {
+    throw badTemplateData(`The template data is longer than ${dataCharactersMax} characters.`, 'send fewer values.');
+  }
+  const fix = 'send a JSON object as a string, such as {"name":"Ann"}.';
+  let data: unknown;
+  try {
+    data = JSON.parse(json);
+  } catch {
+    // The parser's message would quote the data, which can be personal.
+    throw badTemplateData('The template data is not valid JSON.', fix);
+  }
+  if (typeof data !== 'object' || data === null || Array.isArray(data)) {
+    throw badTemplateData('The template data is not a JSON object.', fix);
+  }
+  return { ...defaults, ...data };
+}
+
+/** @throws {OperationError} `badTemplateData` */
+export function renderTemplate({ subject, text, html }: Template, data: TemplateData): RenderedTemplate {
+  const budget = newRenderBudget();
+  const render = (program: Program, escape = (value: string): string => value): string =>
+    renderProgram(program, data, escape, budget).toWellFormed();
+  return {
+    subject: render(subject)
+      .replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
+      .trim(),
+    text: text && render(text),
+    html: html && render(html, escapeHtml),
+  };
+}
+
+/** The characters that Handlebars escapes. With `=` and the backtick, a value cannot add an attribute either. */
+const entities: Readonly<Record<string, string>> = {
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '"': '&quot;',
+  "'": '&#x27;',
+  '`': '&#x60;',
+  '=': '&#x3D;',
+};
+
+const escapeHtml = (text: string): string => text.replace(/[&<>"'`=]/g, (character) => entities[character]!);
