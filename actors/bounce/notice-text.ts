@@ -11,18 +11,21 @@ import type { ReportedRecipient } from './report.ts';
 const echoedField = /^\s{0,20}(?:subject|from|to|cc|sent|date|reply-to|message-id|sender):/i;
 /** Text that introduces an address other than a recipient's. */
 const otherAddress = /\b(?:from|sender|contact|hello|dear|mail to postmaster|message-id)\b[^@]{0,16}$/i;
-/** A line that has only decoration or a label before its address. */
-const listedAddress = /^[^\p{L}\d]{0,20}(?:(?:recipient|rcpt to|address) ?:[^\p{L}\d]{0,8})?$/iu;
+/** A line that has only decoration, a label or a reply code before its address. */
+const listedAddress = /^[^\p{L}\d]{0,20}(?:(?:(?:recipient|rcpt to|address) ?:|[45]\d\d )[^\p{L}\d]{0,8})?$/iu;
+
+/** In a Sendmail transcript, the lines about one host come before they name its recipient. */
+const nextHost = /^(?:\.\.\. )?while talking to|^\d{3} [\w.-]{1,255} \(\w{1,10}\)\.\.\./i;
 
 export function noticeRecipients(parts: ReportParts): ReportedRecipient[] {
-  const lines = parts.notice.split('\n').filter((line) => !echoedField.test(line));
+  const lines = ownLines(parts.notice);
   const addresses = failedAddresses(parts, lines).slice(0, recipientsMax);
-  const sections = sectionsOf(lines, addresses);
+  const sections = noticeSections(parts.notice, addresses);
   // Sendmail puts the reason in its subject. Other servers repeat the original subject there.
   const fromSubject = /^returned mail: (.*)/i.exec(subjectOf(parts))?.[1] ?? '';
   return (addresses.length > 0 ? addresses : ['']).map((address) => {
-    const shared = addresses.length > 1 ? (sections.get('') ?? []) : lines;
-    const replies = [(sections.get(address) ?? []).join(' '), shared.join(' '), fromSubject]
+    const shared = addresses.length > 1 ? sections.get('')! : lines.join(' ');
+    const replies = [sections.get(address)!, shared, addresses.length > 1 ? '' : fromSubject]
       .filter((text) => text.trim() !== '')
       .map((text) => reportedReply(text));
     const reply = replies.find(({ reason }) => reason !== 'other') ?? replies[0] ?? reportedReply('');
@@ -52,13 +55,16 @@ function failedAddresses({ header, returned }: ReportParts, lines: readonly stri
   return addressed.length === 1 ? addressed : [];
 }
 
+const ownLines = (notice: string): string[] => notice.split('\n').filter((line) => !echoedField.test(line));
+
 /** Assigns each line to the recipient that was named last. Lines before the first recipient have the key ''. */
-function sectionsOf(lines: readonly string[], addresses: readonly string[]): Map<string, string[]> {
-  const sections = new Map(['', ...addresses].map((address) => [address, [] as string[]]));
-  let current = '';
-  for (const line of lines) {
+export function noticeSections(notice: string, addresses: readonly string[]): Map<string, string> {
+  const sections = new Map(['', ...addresses].map((address) => [address, '']));
+  let current: string | null = '';
+  for (const line of ownLines(notice)) {
+    if (addresses.length > 1 && nextHost.test(line)) current = null;
     current = addressesIn(line.toLowerCase()).find((address) => sections.has(address)) ?? current;
-    sections.get(current)!.push(line);
+    if (current !== null) sections.set(current, `${sections.get(current)!} ${line}`);
   }
   return sections;
 }

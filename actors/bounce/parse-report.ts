@@ -38,31 +38,15 @@ export function parseReport(bytes: Uint8Array): ParsedReport {
 
 /** Returns null if the fields state no outcome. */
 function statusReport(parts: ReportParts, fields: ReportParts['header']): ParsedReport | null {
-  const statuses = recipientStatuses(fields);
+  const statuses = recipientStatuses(fields, parts.notice);
   if (statuses.length === 0) return null;
   const outcome = statuses.some((each) => each.outcome === 'failed') ? 'failed' : 'delayed';
   const stated = statuses.filter((each) => each.outcome === outcome).map(({ recipient }) => recipient);
   if (stated.length === 0) return { kind: 'other' };
-  const isIncomplete = stated.some(({ address, reason }) => address === '' || reason === 'other');
-  const described = isIncomplete ? noticeRecipients(parts) : [];
-  const recipients = stated.map((each) => completed(each, described, statuses.length === 1));
+  // Final-Recipient may name a pipe, a file or a local user instead of an address.
+  const described = statuses.length === 1 && stated[0]!.address === '' ? noticeRecipients(parts) : [];
+  const recipients = described.length === 1 ? [{ ...stated[0]!, address: described[0]!.address }] : stated;
   return deliveryReport(parts, outcome === 'failed' ? 'bounce' : 'delay', recipients);
-}
-
-/** Takes from the text for people what the status fields leave out. */
-function completed(
-  stated: ReportedRecipient,
-  described: readonly ReportedRecipient[],
-  isOnly: boolean,
-): ReportedRecipient {
-  const only = isOnly && described.length === 1 ? described[0] : undefined;
-  const match = described.find(({ address }) => address === stated.address) ?? only;
-  if (match === undefined) return stated;
-  const address = stated.address || match.address;
-  if (stated.reason !== 'other' || stated.text !== '') return { ...stated, address };
-  const { originalAddress, enhanced } = stated;
-  const merged = { ...match, address, originalAddress, enhanced: match.enhanced || enhanced };
-  return enhanced.startsWith('4') ? temporary(merged) : merged;
 }
 
 function deliveryReport(

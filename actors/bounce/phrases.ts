@@ -33,7 +33,7 @@ const rules: readonly Rule[] = [
   [
     'reputation',
     `blacklist*|blocklist*|denylist*|dnsbl|rbl|spamhaus|spamcop|reputation, black|block|deny list*, blocked using, listed at|on|by,
-     ip|client|host|network|server ~ blocked|banned|listed, client host ~ rejected, banned|dynamic sending? ip, complaints`,
+     ip|client|host|network|server ~ blocked|banned|listed, client host ~ rejected, banned|dynamic|invalid|bad|unknown sending|client? ip, complaints`,
   ],
   ['virus', 'virus|viruses|malware|infected|trojan|phishing'],
   ['spam', 'spam|spammy|spammer|spammers|junk|unsolicited|ube|uce, bulk mail|email'],
@@ -41,7 +41,7 @@ const rules: readonly Rule[] = [
     'senderRejected',
     `sender|senders ~ rejected|refused|denied|blocked|unknown|invalid, sender|senders ~ not exist|allowed|found|authorized|resolve,
      sender verify|verification, invalid|unknown|bad|unroutable|unrouteable sender|from|helo|ehlo, domain of sender, from address|domain,
-     helo|ehlo ~ rejected|invalid, reply to mail from, after mail from, return path ~ invalid|rejected`,
+     helo|ehlo ~ rejected|invalid, my name|sender was rejected, return path ~ invalid|rejected`,
   ],
   [
     'mailboxFull',
@@ -59,21 +59,23 @@ const rules: readonly Rule[] = [
   ['moved', `${mailbox} has? moved, no longer on|at this? server|address, ${mailbox} has changed`],
   [
     'mailboxDisabled',
-    `${mailbox} ~ disabled|suspended|inactive|deactivated|frozen|discontinued|locked, disabled|inactive|suspended ${mailbox},
+    `${mailbox} ~ disabled|suspended|inactive|deactivated|frozen|discontinued|locked|closed, disabled|inactive|suspended ${mailbox},
      ${mailbox} ~ not|longer active, account|mailbox has? expired, account is|has been? temporarily? blocked`,
   ],
-  ['noMailService', 'null mx, domain|host ~ not accept mail|email, accepts no mail'],
+  ['noMailService', 'null mx, domain|host ~ not accept mail|email, accepts no mail, no smtp service'],
   [
     'unknownDomain',
     `nxdomain, host|domain|hostname name? unknown, host|domain|hostname name? was? not found, unknown|invalid host|domain,
-     no such domain|host, domain ~ not exist, unrouteable|unroutable mail? address|domain, not find any? host|domain, no mx`,
+     no such domain|host, domain ~ not exist, unrouteable|unroutable mail? address|domain, not find any|a? host|domain, no mx,
+     not find a mail exchanger, domain ~ not be found`,
   ],
   [
     'unknownUser',
     `${mailbox} is? unknown|invalid|nonexistent, unknown|invalid|nonexistent|bad|illegal ~ ${mailbox}, no such ~ ${mailbox}|person,
      ${mailbox} ~ ~ not exist|exists, ${mailbox} ~ not be? found|known|recognized|recognised|listed|registered, no mailbox, no valid recipients,
-     not a? valid ${mailbox}, not have a|an ~ account, recipientnotfound|recipnotfound, unknown local part, not our customer,
-     ${mailbox} ~ no longer exists|valid`,
+     not a? valid|known ${mailbox}, not have a|an ~ account, recipientnotfound|recipnotfound, unknown local part, not our customer,
+     ${mailbox} ~ no longer exists|valid, not found in ~ directory, no ${mailbox} ~ found, no|unknown userid,
+     no ${mailbox} here|by|with, unbekannter benutzer|empfänger, utilisateur|destinataire inconnu, usuario desconocido`,
   ],
   [
     'content',
@@ -117,6 +119,8 @@ export function wordsOf(text: string): string {
   const tokens = text
     .toLowerCase()
     .replace(/n['’]t\b/g, ' not')
+    // Some gateways put this before every remote reply.
+    .replaceAll('unknown address error', '')
     .split(/[\s<>()[\]",;]+|\.{2,}/)
     .map((token) => (token.includes('@') ? '@' : /:\/\/|[a-z\d]\.[a-z]{2,12}[.:]?$/.test(token) ? '' : token));
   return ` ${tokens

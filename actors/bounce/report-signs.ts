@@ -10,7 +10,7 @@ const unattended = /^(?:no[-_.]?reply|do[-_.]?not[-_.]?reply|bounces?\b)/i;
 const failure = phrasePattern(
   `undeliver*|undelivered|nondelivery|unzustellbar, not ~ delivered|deliver, unable|failed|failure ~ deliver*, non delivery,
    delivery ~ fail*|error|errors|problem|problems, failure notice, returned mail|message, not reach the following, permanent ~ error|errors|failure,
-   error ~ deliver*, mail system error, delivery status notification`,
+   error ~ deliver*, mail system error, mail failure, delivery status notification`,
 );
 const warning = phrasePattern(
   `warning only, warning message only, only a warning, will be retried, still being retried, has been delayed, delivery is? delayed,
@@ -36,12 +36,14 @@ export function isFailureNotice(parts: ReportParts): boolean {
   if (valueOf(parts.header, 'x-failed-recipients') !== '') return true;
   const from = valueOf(parts.header, 'from');
   const author = addressesIn(from).at(-1) ?? from.replace(/^["<]/, '');
-  const isSystem = mailSystem.test(author) || /<(?:mailer-daemon)?>$/i.test(from);
+  const isSystem = mailSystem.test(author) || /<(?:mailer-daemon)?>$|^"?mail(?:er)? (?:daemon|delivery)/i.test(from);
   const words = wordsOfNotice(parts);
   if (absence.test(words) && !/daemon/i.test(author)) return false;
   if (!isSystem) return unattended.test(author) && / not be delivered to @ /.test(words);
   const hasReply = / [45][0257]\d (?:[45] \d \d|@) /.test(words);
-  return hasReply || failure.test(words) || warning.test(words) || failure.test(wordsOf(subjectOf(parts)));
+  // The subject of a reply is the sender's own text.
+  const subject = subjectOf(parts).replace(/^(?:re|aw|sv) ?:.*/is, '');
+  return hasReply || failure.test(words) || warning.test(words) || failure.test(wordsOf(subject));
 }
 
 export const isDelayWarning = (parts: ReportParts): boolean => warning.test(wordsOfNotice(parts));

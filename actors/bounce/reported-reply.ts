@@ -17,14 +17,31 @@ export const oneLine = (text: string, charactersMax: number): string =>
     .slice(0, charactersMax)
     .toWellFormed();
 
-/** @param status the `Status` field. The remote server's own status is preferred, because reporting servers often generalize it. */
-export function reportedReply(diagnostic: string, status = ''): FailureReply & Classification {
+/** How Postfix, Exim, qmail and others name the command that was refused. */
+function commandOf(text: string): Pick<FailureReply, 'command'> {
+  if (/(?:reply to|after|for|like our) (?:pipelined )?mail from|\[mail_from\]|>>> mail from/i.test(text))
+    return { command: 'mail' };
+  return /end of data|final data|after i sent the message|command data|\[(?:body|data)\]/i.test(text)
+    ? { command: 'data' }
+    : {};
+}
+
+/**
+ * @param status the `Status` field. The remote server's own status is preferred, because reporting servers often generalize it.
+ * @param context what the text for people says about this recipient
+ */
+export function reportedReply(diagnostic: string, status = '', context = ''): FailureReply & Classification {
   const text = oneLine(diagnostic, readCharactersMax);
   const statuses = `${text} ${status}`.match(statusPattern) ?? [];
-  const enhanced = statuses.find((each) => !each.endsWith('.0.0')) ?? statuses[0] ?? '';
+  const enhanced = statuses.find((each) => !/\.[01]\.0$/.test(each)) ?? statuses[0] ?? '';
   const code = Number(codePattern.exec(text)?.[0] ?? 0);
   const reply = { code, enhanced, text: oneLine(text, keptCharactersMax) };
-  const verdict = classifyReply({ code, enhanced, text });
+  const verdict = classifyReply({
+    code,
+    enhanced,
+    text,
+    ...commandOf(`${text} ${oneLine(context, readCharactersMax)}`),
+  });
   return { ...reply, ...(status.startsWith('4') ? temporary(verdict) : verdict) };
 }
 

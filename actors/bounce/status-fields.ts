@@ -1,4 +1,5 @@
 /** Reads the per-recipient fields of a delivery status notification (RFC 3464 §2.3). */
+import { noticeSections } from './notice-text.ts';
 import { addressesOfFields, type Field, valueOf } from './report-parts.ts';
 import { recipientsMax, reportedReply } from './reported-reply.ts';
 import type { ReportedRecipient } from './report.ts';
@@ -10,26 +11,35 @@ export interface RecipientStatus {
 
 const perRecipient = ['original-recipient', 'final-recipient', 'action', 'status', 'diagnostic-code'];
 
-export function recipientStatuses(fields: readonly Field[]): RecipientStatus[] {
-  return groupsOf(fields).flatMap((group) => {
+/** @param notice the text for people, which often has what the fields leave out */
+export function recipientStatuses(fields: readonly Field[], notice: string): RecipientStatus[] {
+  const groups = groupsOf(fields);
+  const sections = noticeSections(
+    notice,
+    groups.flatMap((group) => addressesOfFields(group, 'final-recipient')),
+  );
+  return groups.flatMap((group) => {
     const [final] = addressesOfFields(group, 'final-recipient');
     const [original] = addressesOfFields(group, 'original-recipient');
     const status = valueOf(group, 'status');
     const outcome = outcomeOf(valueOf(group, 'action').toLowerCase(), status);
     if (outcome === null) return [];
-    const reply = reportedReply(valueOf(group, 'diagnostic-code').replace(/^[\w-]{1,40} ?;/, ''), status);
+    const section = final === undefined ? '' : sections.get(final)!;
+    const diagnostic = valueOf(group, 'diagnostic-code').replace(/^[\w-]{1,40} ?;/, '');
+    const reply = reportedReply(diagnostic || section, status, section);
     return [{ outcome, recipient: { address: final ?? original ?? '', originalAddress: original ?? null, ...reply } }];
   });
 }
 
 /** A repeated field begins the next recipient, because some servers omit the empty line between recipients or add more. */
-function groupsOf(fields: readonly Field[]): Field[][] {
+function groupsOf(all: readonly Field[]): Field[][] {
+  const fields = all.filter(([name]) => perRecipient.includes(name));
   const groups: Field[][] = [[]];
-  for (const field of fields.filter(([name]) => perRecipient.includes(name))) {
-    const names = groups.at(-1)!.map(([name]) => name);
-    const isComplete = names.includes('final-recipient') && names.includes('status');
-    const isNext = field[0] === 'original-recipient' && isComplete && names[0] === 'final-recipient';
-    if (names.includes(field[0]) || (isNext && hasMoreRecipients(fields, field))) {
+  for (const [at, field] of fields.entries()) {
+    const has = (name: string): boolean => groups.at(-1)!.some(([each]) => each === name);
+    // The optional Original-Recipient may stand before the Final-Recipient that it belongs to.
+    const leadsNext = field[0] === 'original-recipient' && fields[at + 1]?.[0] === 'final-recipient';
+    if (has(field[0]) || (leadsNext && has('final-recipient'))) {
       if (groups.length === recipientsMax) break;
       groups.push([]);
     }
@@ -37,10 +47,6 @@ function groupsOf(fields: readonly Field[]): Field[][] {
   }
   return groups;
 }
-
-/** True if a `Final-Recipient` follows directly: `Original-Recipient` then belongs to it, and not to the previous one. */
-const hasMoreRecipients = (fields: readonly Field[], field: Field): boolean =>
-  fields[fields.indexOf(field) + 1]?.[0] === 'final-recipient';
 
 function outcomeOf(action: string, status: string): RecipientStatus['outcome'] | null {
   if (/^(?:fail|expired)/.test(action)) return 'failed';

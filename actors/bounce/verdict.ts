@@ -17,6 +17,8 @@ export const classOfReason = {
   mailboxDisabled: 'soft',
   /** One mailbox receives too much. Other recipients at the provider are not affected, so this is not `rateLimited`. */
   mailboxBusy: 'soft',
+  /** The reply says that the user is unknown, but its status or its command suggests a filter. */
+  recipientFiltered: 'soft',
   tooLarge: 'soft',
   greylisted: 'soft',
   expired: 'soft',
@@ -52,4 +54,6 @@ export interface FailureReply {
   /** The RFC 3463 status, or ''. */
   readonly enhanced: string;
   readonly text: string;
+  /** The command that was refused, if it is known not to be RCPT. `data` includes the final dot. */
+  readonly command?: 'mail' | 'data';
 }
