@@ -7,6 +7,7 @@ import { schedule } from './backup/schedule.ts';
 import { certificates } from './certificates/certificates.ts';
 import { correspondentsKind } from './correspondents/correspondents.ts';
 import { deliveryDomain } from './delivery-domain/delivery-domain.ts';
+import { eventLogKind } from './event-log/event-log.ts';
 import { fullDiskCommands } from './full-disk-commands.ts';
 import { greylist } from './greylist/greylist.ts';
 import { localDomain } from './local-domain/local-domain.ts';
@@ -19,6 +20,7 @@ import { reportArchive } from './report-archive/report-archive.ts';
 import { reportOutboxKind } from './report-outbox/report-outbox.ts';
 import { sendLimit } from './send-limit/send-limit.ts';
 import { sesResourcesKind } from './ses-resources/ses-resources.ts';
+import { sendersKind } from './senders/senders.ts';
 import { settings } from './settings/settings.ts';
 import { sharedDirectoryKind } from './shared-directory/shared-directory.ts';
 import { signInKind } from './sign-in/sign-in.ts';
@@ -36,6 +38,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     certificates,
     correspondentsKind,
     deliveryDomain,
+    eventLogKind,
     greylist,
     localDomain,
     loginFailuresKind,
@@ -48,6 +51,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     schedule,
     sendLimit,
     sesResourcesKind,
+    sendersKind,
     settings,
     sharedDirectoryKind,
     signInKind,

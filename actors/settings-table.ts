@@ -12,6 +12,7 @@ import { domainSettings, queueSettings } from './delivery-domain/settings.ts';
 import { ownStsSettings } from './dns/own-sts-policy.ts';
 import { selfServiceSettings } from './edge/http/self-service/settings.ts';
 import { smtpSettings } from './edge/smtp/settings.ts';
+import { eventSettings } from './event-log/settings.ts';
 import { authenticationSettings } from './inspect/authentication/settings.ts';
 import { scannerSettings } from './inspect/scanners/settings.ts';
 import { bayesSettings } from './inspect/bayes/settings.ts';
@@ -40,6 +41,7 @@ export const settingsTable: SettingTable = {
   ...oidcSettings,
   ...selfServiceSettings,
   ...sendLimitSettings,
+  ...eventSettings,
   ...forwardSettings,
   ...relaySettings,
   ...queueSettings,

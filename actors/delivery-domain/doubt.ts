@@ -4,6 +4,7 @@
  * Each is written to the in-doubt ledger, and then retried, held or dropped according to the policy.
  */
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
+import { tellOutcomes } from '../routing/tell-events.ts';
 import { expire, isTooOld, retryMs } from './expiry.ts';
 import { fence, isFenceable } from './fence.ts';
 import { enterLedger } from './memory.ts';
@@ -54,6 +55,14 @@ export function enterDoubt(queue: Queue, item: Item, doubt: Doubt): void {
   };
   const logLines = recipientLines(message, doubted);
   turn.record({ subject: message.mailId, kind: 'inDoubt', detail: withTraceId(detail, message.envelope), logLines });
+  tellOutcomes(turn, message, doubted, () => ({
+    type: 'inDoubt',
+    reason: cause,
+    text: causes[cause],
+    decided: policy.inDoubt,
+    attempt: item.state.attempts + 1,
+    ...(mx ? { mx } : {}),
+  }));
   if (policy.inDoubt === 'drop') {
     turn.record({
       subject: message.mailId,

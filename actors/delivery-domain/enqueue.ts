@@ -8,6 +8,7 @@ import { refused } from '../../runtime/base/errors.ts';
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
 import { recordInspection } from '../mail/inspection-record.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';
+import { duplicate, tellAccepted, tellOutcomes } from '../routing/tell-events.ts';
 import { laneKey, laneOf } from './lanes.ts';
 import { knownMail, rememberMail } from './memory.ts';
 import { type DeliveryDomainAnswers, deliveryDomains, type ItemId, itemRecipientsMax } from './protocol.ts';
@@ -28,17 +29,24 @@ interface Arrival {
  */
 export function enqueue(
   queue: Queue,
-  { message: { inspection, ...message }, recipients, isHeld = false }: Arrival,
+  { message: { inspection, acceptance, ...message }, recipients, isHeld = false }: Arrival,
   isAccepted: boolean,
 ): DeliveryDomainAnswers['enqueue'] {
   if (recipients.length === 0) throw refused('noRecipients', 'A message must have at least one recipient.');
   const { turn } = queue;
   const fresh: RemoteRecipient[] = [];
+  const repeats = new Map<RemoteRecipient, string>();
   let firstId: string | null = null;
   for (const recipient of recipients) {
     const known = knownMail(turn, recipient.fingerprint);
-    if (known !== null) firstId ??= known;
-    else fresh.push(recipient);
+    if (known === null) fresh.push(recipient);
+    else if (known !== message.mailId) repeats.set(recipient, known);
+    firstId ??= known;
+  }
+  // A resend that is answered with the first id has no events of its own.
+  if (!isAccepted || fresh.length > 0) {
+    tellAccepted(turn, message, acceptance);
+    tellOutcomes(turn, message, [...repeats.keys()], (recipient) => duplicate(repeats.get(recipient)!));
   }
   if (fresh.length === 0) return { mailId: firstId ?? message.mailId, resend: true };
   if (isAccepted) {

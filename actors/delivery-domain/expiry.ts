@@ -1,8 +1,10 @@
 /** Expires messages by age (RFC 5321 §4.5.4.1), and schedules retries. */
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
+import { tellExpired } from './events.ts';
 import { forgetMail } from './memory.ts';
 import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
+import { lastReplyOf } from './replies.ts';
 import { report } from './reports.ts';
 import { recipientLines, resultLines } from './log-lines.ts';
 import { isMixed, viaDetail } from './via.ts';
@@ -38,7 +40,7 @@ export function expire(queue: Queue, item: Item, left?: readonly Settled[]): voi
     attempts: state.attempts,
     ...viaDetail(expired),
   };
-  // The last reply is about one recipient, and must not appear in the line of another domain's recipient.
+  // An older leader kept only one recipient's reply, which must not appear in the line of another domain's recipient.
   const hasOwnReplies = left !== undefined || !isMixed(row.recipients);
   const logLines = hasOwnReplies ? resultLines(row, results) : recipientLines(row.message, expired);
   queue.turn.record({
@@ -48,6 +50,7 @@ export function expire(queue: Queue, item: Item, left?: readonly Settled[]): voi
     logLines,
   });
   const failed = results.map((each): Settled => ({ ...each, result: { ...each.result, outcome: 'failed' } }));
+  tellExpired(queue, item, results);
   report(queue, 'failure', item, failed);
   forgetMail(
     queue,
@@ -57,15 +60,15 @@ export function expire(queue: Queue, item: Item, left?: readonly Settled[]): voi
   queue.remove(item);
 }
 
-/** Of a mail that no attempt is at hand of. */
+/** Builds a result for each remaining recipient from its last reply. */
 export function lastWords(
   queue: Queue,
   item: Item,
   outcome: 'deferred' | 'failed',
   enhanced: string,
 ): readonly Settled[] {
-  const text = item.state.lastReply ?? 'no attempt reached a server';
   return queue.left(item).map(([position, { address }]) => {
+    const text = lastReplyOf(item.state, position) ?? 'no attempt reached a server';
     return { position, mx: '', result: { address, outcome, code: 0, enhanced, text } };
   });
 }

@@ -2,17 +2,17 @@
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
 import { takeFromDialogue } from './dialogues.ts';
 import { enterDoubt } from './doubt.ts';
+import { tellResults } from './events.ts';
 import { expire, isTooOld, retryMs, type Settled, warnOfDelay } from './expiry.ts';
 import { isFenceable } from './fence.ts';
 import { forgetMail } from './memory.ts';
 import type { AttemptResult, DeliveryPolicy, RecipientResult } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
+import { keptReplies, replyCharactersMax } from './replies.ts';
 import { report } from './reports.ts';
 import type { StateRow } from './rows.ts';
 import { resultLines } from './log-lines.ts';
 import { viaDetail } from './via.ts';
-
-const replyCharactersMax = 300;
 
 /**
  * Applies a result. That of a fenced or unknown attempt changes nothing. That of an attempt in doubt still counts.
@@ -151,7 +151,7 @@ function deferredState(queue: Queue, item: Item, left: readonly Settled[], polic
     // No later than its end, so that the sender hears of that in time.
     dueMs: Math.min(turn.nowMs + retryMs(policy, attempts), item.row.enqueuedMs + policy.expireMs),
     left: positionsOf(left),
-    lastReply: replyText(left[0]!.result),
+    ...keptReplies(left, attempts),
     isWarned: warnOfDelay(queue, item, left, policy),
     ...(item.state.fences === undefined ? {} : { fences: 0 }),
   };
@@ -161,11 +161,6 @@ function deferredState(queue: Queue, item: Item, left: readonly Settled[], polic
 function putBack(queue: Queue, item: Item): void {
   if (item.state.state !== 'attempting') return;
   queue.change(item, { state: 'queued', attempt: null, dueMs: queue.turn.nowMs });
-}
-
-function replyText({ code, enhanced, text }: RecipientResult): string {
-  const parts = [code === 0 ? '' : String(code), enhanced, text].filter((part) => part !== '');
-  return parts.join(' ').slice(0, replyCharactersMax);
 }
 
 /** A courier that says nothing of a recipient has not tried it. */
@@ -182,6 +177,7 @@ function record(
 ): void {
   const [first] = settled;
   if (first === undefined) return;
+  tellResults(queue, item, kind, settled, { mx, ip });
   const { code, enhanced, text } = first.result;
   const detail = {
     domain: queue.domain,

@@ -6,56 +6,10 @@
  * may follow the `delivered` of the same recipient. Each partition calls `announce` after it has stored events.
  */
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
+import type { Acceptance, LogPolicy, Outcome, OutcomeDetail } from '../mail/outcome.ts';
 import type { Tracking } from '../mail/tracking.ts';
-import type { PauseRule } from '../senders/protocol.ts';
 
-export const eventTypes = [
-  'accepted',
-  'delivered',
-  'deferred',
-  'bounced',
-  'complained',
-  'unsubscribed',
-  'suppressed',
-  'inDoubt',
-] as const;
-export type EventType = (typeof eventTypes)[number];
-
-export type BounceClass = 'hard' | 'soft' | 'blocked' | 'rateLimited';
-
-/** What happened, without the recipient. */
-export interface OutcomeDetail {
-  readonly type: EventType;
-  /** Of `bounced` and `deferred`. Only `hard` suppresses the address. */
-  readonly class?: BounceClass;
-  /**
-   * `bounced`, `deferred`: the classifier's reason, or `expired`, `dropped`, `rejectedByFilter` or `noSuchMailbox`. `suppressed`: why
-   * the address is listed, or `duplicate`. `complained`: the feedback type. `inDoubt`: the cause.
-   */
-  readonly reason?: string;
-  /** The SMTP reply for this recipient. `code` is absent if no server replied. */
-  readonly code?: number;
-  readonly enhanced?: string;
-  readonly text?: string;
-  readonly mx?: string;
-  readonly ip?: string;
-  readonly attempt?: number;
-  /** Of `inDoubt`: what the queue does next. */
-  readonly decided?: 'retry' | 'hold' | 'drop';
-  /** Of `suppressed`: the list that has the address. */
-  readonly scope?: 'global' | 'sender';
-  /** Reported after the delivery, by a DSN, a complaint or an unsubscribe request. */
-  readonly isLate?: true;
-  /** From the mailbox simulator. It suppresses no address and does not count towards the sender's rates. */
-  readonly isSimulated?: true;
-}
-
-export interface Outcome extends OutcomeDetail {
-  /** Position in the recipient list of the message (`RemoteRecipient.index`). */
-  readonly index: number;
-  /** The address that the sender named, never the target of an alias. */
-  readonly recipient: string;
-}
+export * from '../mail/outcome.ts';
 
 /** What every event says about its message. */
 export interface MailFacts {
@@ -83,23 +37,6 @@ export interface MailEvent extends Outcome {
   readonly mail: MailFacts;
   /** All recipients of the message. Present with `withRecipients`, while the log has the `accepted` events. */
   readonly recipients?: readonly string[];
-}
-
-/** The settings that the log applies. An actor cannot read settings, so each accepted message brings them. */
-export interface LogPolicy {
-  readonly retentionMs: number;
-  /** Over all partitions. */
-  readonly eventsMax: number;
-  readonly pause: PauseRule;
-}
-
-/** Travels with the command that accepts a tracked message, and no further. */
-export interface Acceptance {
-  /** As the sender named them, sorted and without duplicates. */
-  readonly recipients: readonly string[];
-  /** The outcomes that are known at submission, such as `suppressed`. */
-  readonly outcomes: readonly Outcome[];
-  readonly policy: LogPolicy;
 }
 
 /** Outcomes of one message from one turn. */
@@ -183,3 +120,15 @@ export function partitionOf(mailId: string): number {
 
 export const partitionRef = (partition: number): ActorRef<EventLogProtocol> => eventLogs.ref(String(partition));
 export const eventLogOf = (mailId: string): ActorRef<EventLogProtocol> => partitionRef(partitionOf(mailId));
+
+export function logPolicyOf(setting: (key: string) => string): LogPolicy {
+  return {
+    retentionMs: Number(setting('events.retention')),
+    eventsMax: Number(setting('events.storedMax')),
+    pause: {
+      bouncePercentMax: Number(setting('sending.bouncePercentMax')),
+      complaintPercentMax: Number(setting('sending.complaintPercentMax')),
+      recipientsMin: Number(setting('sending.pauseRecipientsMin')),
+    },
+  };
+}

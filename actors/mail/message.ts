@@ -6,11 +6,11 @@
  */
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import type { Span } from '../../runtime/observe/tracing/span.ts';
-import type { Acceptance } from '../event-log/protocol.ts';
 import type { DsnWishes } from './dsn-wishes.ts';
 import type { FilterPlans } from './filter-plan.ts';
 import type { InspectionRecord } from './inspection-record.ts';
 import type { PackedStructure } from './mime/packed.ts';
+import type { Acceptance } from './outcome.ts';
 import type { Tracking } from './tracking.ts';
 
 /** What travels beside the bytes. */

@@ -6,9 +6,11 @@
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
+import type { OutcomeDetail } from '../mail/outcome.ts';
 import { isCanaryMailbox } from '../mail/canary.ts';
 import { recordInspection } from '../mail/inspection-record.ts';
 import type { IncomingMessage, Recipient } from '../mail/message.ts';
+import { duplicate, tellAccepted, tellOutcomes } from '../routing/tell-events.ts';
 import { applyPlan, noteIfUnfiltered } from './filter/apply.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
@@ -27,6 +29,10 @@ import { senderLine } from '../mail/sender-line.ts';
 
 /** The folder id and UID of a message that a script has discarded, rejected or only redirected. */
 const notStored = [0, 0] as const;
+
+/** Neither is a hard bounce: the address may be an alias with other members. */
+const removed: OutcomeDetail = { type: 'bounced', class: 'soft', reason: 'noSuchMailbox', enhanced: '5.1.1' };
+const rejected: OutcomeDetail = { type: 'bounced', class: 'blocked', reason: 'rejectedByFilter', enhanced: '5.7.1' };
 
 /** Accepts a message with a single recipient, directly from an edge. @throws `noSuchMailbox` */
 export function deliver(
@@ -50,6 +56,7 @@ export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice)
       detail: withTraceId(detail, message.envelope),
       logLines: senderLine(message),
     });
+    tellOutcomes(turn, message, [recipient], () => removed);
     tellSender(turn, 'failure', message, recipient);
     return;
   }
@@ -63,12 +70,13 @@ export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice)
     });
     return;
   }
-  receive(box, message, recipient, false);
+  const { mailId } = receive(box, message, recipient, false);
+  if (mailId !== message.mailId) tellOutcomes(turn, message, [recipient], () => duplicate(mailId));
 }
 
 function receive(
   box: OpenMailbox,
-  message: IncomingMessage,
+  { acceptance, ...message }: IncomingMessage,
   recipient: Recipient,
   isAccepted: boolean,
 ): MailboxAnswers['deliver'] {
@@ -78,6 +86,7 @@ function receive(
   // The trace, the mail log and the latency are derived from these records.
   const isCanary = isCanaryMailbox(turn.key);
   if (isAccepted && !isCanary) recordAccepted(turn, message);
+  tellAccepted(turn, message, acceptance);
   const { prefix, address, filter } = recipient;
   // RFC 8474 §5.1: the copies that a script files have one email id.
   let content: Omit<MessageRow, 'modSeq'> | undefined;
@@ -105,6 +114,7 @@ function receive(
   const [folderId, uid] = places[0] ?? notStored;
   rememberDelivery(box, recipient.fingerprint, [folderId, uid, message.mailId]);
   box.save();
+  tellOutcomes(turn, message, [recipient], () => (isRejected ? rejected : { type: 'delivered' }));
   if (!isRejected) tellSender(turn, 'success', message, recipient);
   return { folderId, uid, mailId: message.mailId, resend: false };
 }

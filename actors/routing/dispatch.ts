@@ -112,7 +112,11 @@ function spoolFor({ message, contentHash, local, remote }: Parcel): ActorRef<Spo
     messageId: message.header.messageId,
     contentHash,
     recipients: local.map((each) => `${each.mailboxId} ${each.fingerprint}`),
-    remote: remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
+    remote: [
+      ...remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
+      // Suppressed recipients have no copy, but they tell two messages apart.
+      ...(message.acceptance?.recipients ?? []),
+    ],
   });
   return spools.ref(fingerprint ?? message.mailId);
 }

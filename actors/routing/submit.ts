@@ -15,6 +15,7 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { endAfter, type Span } from '../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../runtime/observe/tracing/tracer.ts';
 import type { AccountFacts } from '../account/protocol.ts';
+import type { Outcome } from '../event-log/protocol.ts';
 import { signatureLines } from '../dkim/sign.ts';
 import { parseSender } from '../mail/address.ts';
 import { type Authors, authorsOf } from '../mail/authors.ts';
@@ -30,6 +31,7 @@ import { dispatch, type Taken } from './dispatch.ts';
 import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
+import type { Tracker } from './tracker.ts';
 
 export interface SubmitContext {
   readonly core: CoreApi;
@@ -39,6 +41,8 @@ export interface SubmitContext {
   readonly hostname: string;
   /** Required for the submissions of accounts. */
   readonly sendLimiter?: SendLimiter;
+  /** Without it, nothing is tracked. */
+  readonly tracker?: Tracker;
   readonly correspondents?: CorrespondentRecorder;
   /** Other than `signatureLines` in tests. */
   readonly sign?: typeof signatureLines;
@@ -94,6 +98,11 @@ export interface Resolved {
   readonly commitMsMax?: number;
 }
 
+export interface Submitted extends Taken {
+  /** The events of the recipients that get no copy, such as suppressed ones. */
+  readonly leftOut: readonly Outcome[];
+}
+
 const resolveMsMax = 20_000;
 
 /**
@@ -101,7 +110,7 @@ const resolveMsMax = 20_000;
  * @throws {OperationError} `unknownRecipient`, `recipientOverQuota` (transient), `aliasLoops`, `aliasTooWide`,
  * `badAddress`, `addressTooLong`, `addressLiteral`, each naming the recipient; and what refuses the commit
  */
-export async function submit(context: SubmitContext, submission: Submission): Promise<Taken> {
+export async function submit(context: SubmitContext, submission: Submission): Promise<Submitted> {
   if (submission.span === undefined) {
     const span = tracer.root('submit', {});
     return endAfter(span, submit(context, { ...submission, span }));
@@ -115,46 +124,55 @@ export async function submit(context: SubmitContext, submission: Submission): Pr
 
 /** As `submit`, for recipients that were resolved one by one (`resolved.routed`, not `submission.recipients`). */
 export async function submitResolved(
-  { core, clock, random, sendLimiter, correspondents, sign = signatureLines }: SubmitContext,
+  { core, clock, random, sendLimiter, tracker, correspondents, sign = signatureLines }: SubmitContext,
   submission: Submission,
-  { routed, bodyHash, header, authors, commitMsMax }: Resolved,
-): Promise<Taken> {
-  if (routed.length === 0)
+  { routed: named, bodyHash, header, authors, commitMsMax }: Resolved,
+): Promise<Submitted> {
+  if (named.length === 0)
     throw refused('noRecipients', { problem: 'The message has no recipients.', fix: 'add at least one recipient.' });
   const { bytes: given, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
+  const tracking = (await tracker?.trackingOf(submission)) ?? null;
   const nowMs = clock.nowMs();
   const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
   // Before signing: a server that broke the lines later would break the signature too.
-  const bytes = routed.some(({ remote }) => remote.length > 0) ? withSendableLines(given) : given;
+  const bytes = named.some(({ remote }) => remote.length > 0) ? withSendableLines(given) : given;
   const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
   const message: IncomingMessage = {
     mailId: timeOrderedId(nowMs, random),
     body: { hash: bodyKey, sizeBytes: bytes.length },
     header: header ?? headerFacts(given).facts,
-    envelope: tracedEnvelope({ reversePath, submitter, tenant: null, stream, tags }, submission.span),
+    envelope: tracedEnvelope(
+      { reversePath, submitter, tenant: null, stream, tags, ...(tracking && { tracking }) },
+      submission.span,
+    ),
     receivedAtMs: nowMs,
   };
+  const tracked = tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes }, named);
+  const routed = tracked?.kept ?? named;
   const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
   const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
   const local = localCopies(mail, routed, received, 'INBOX');
-  const remote = remoteShares(mail, routed);
-  if (submission.account !== undefined) await sendLimiter?.charge(submission.account, remote);
+  const shares = remoteShares(mail, routed);
+  if (submission.account !== undefined) await sendLimiter?.charge(submission.account, shares);
   if (sentCopy !== null) local.push(sentCopyOf(mail, sentCopy));
-  let signed: Promise<string> | undefined;
-  const signature = (): Promise<string> =>
-    (signed ??= submission.signs
+  const signatureOf = (whole: Uint8Array): Promise<string> =>
+    submission.signs
       ? endAfter(
           submission.span?.child('DKIM sign'),
-          sign(core, signingDomain(authors ?? authorsOf(given)), bytes, nowMs),
+          sign(core, signingDomain(authors ?? authorsOf(given)), whole, nowMs),
         )
-      : Promise.resolve(''));
+      : Promise.resolve('');
+  let signed: Promise<string> | undefined;
+  const signature = (): Promise<string> => (signed ??= signatureOf(bytes));
+  const remote = (await tracked?.personalise(shares, signatureOf)) ?? shares;
+  const accepted = tracked === undefined ? message : { ...message, acceptance: tracked.acceptance(local, remote) };
   const dkimLines = remote.length > 0 ? await signature() : '';
   const seenBy = seenByLine(message.header.messageId, routed);
   const prefix = headerLines(dkimLines + received(onlyRecipient(routed, remote)) + seenBy);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
   const taken = await dispatch(
     core,
-    { ...mail, local, remote, outgoing },
+    { ...mail, message: accepted, local, remote, outgoing },
     { random, bytes, smtpUtf8, signature, isSenderKnown: true },
     {
       principal: submission.principal,
@@ -167,7 +185,7 @@ export async function submitResolved(
   // An automatic reply has the null sender, and does not mean that the user knows the recipient.
   if (submission.account !== undefined && reversePath !== '')
     correspondents?.record(submission.account.mailboxId, routed);
-  return taken;
+  return { ...taken, leftOut: tracked?.leftOut ?? [] };
 }
 
 /** A forced line break inside an address would change the author after the check of who may send as whom. */

@@ -8,6 +8,7 @@ import type { IncomingMessage } from '../mail/message.ts';
 import type { Tracking } from '../mail/tracking.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
+import { pauseStep } from './pause-step.ts';
 
 export interface StepContext {
   readonly core: CoreApi;
@@ -52,4 +53,4 @@ export interface TrackedStep {
 }
 
 /** Each step is created once per thread, so it can keep a cache. */
-export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [];
+export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [pauseStep];

@@ -5,14 +5,7 @@
  * the number of messages.
  */
 import { defineActor } from '../../runtime/actor/actor.ts';
-
-export interface PauseRule {
-  /** A sender above either rate is paused. 0 turns that check off. */
-  readonly bouncePercentMax: number;
-  readonly complaintPercentMax: number;
-  /** Fewer finished recipients than this in the window never pause a sender. */
-  readonly recipientsMin: number;
-}
+import type { PauseRule } from '../mail/outcome.ts';
 
 export interface SenderCounts {
   readonly accepted: number;
@@ -76,3 +69,12 @@ export interface SendersProtocol {
 }
 
 export const senders = defineActor<SendersProtocol>('senders').ref('all');
+
+export const noCounts: SenderCounts = { accepted: 0, finished: 0, hardBounces: 0, complaints: 0 };
+
+export const addCounts = (a: SenderCounts, b: SenderCounts): SenderCounts => ({
+  accepted: a.accepted + b.accepted,
+  finished: a.finished + b.finished,
+  hardBounces: a.hardBounces + b.hardBounces,
+  complaints: a.complaints + b.complaints,
+});

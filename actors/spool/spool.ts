@@ -16,6 +16,7 @@ import { bodiesOfDelivery } from '../mail/filter-plan.ts';
 import type { IncomingMessage, Recipient } from '../mail/message.ts';
 import type { OutgoingMessage } from '../mail/outgoing.ts';
 import { mailboxes } from '../mailbox/protocol.ts';
+import { tellAccepted } from '../routing/tell-events.ts';
 import type { RemoteShare, SpoolAnswers, SpoolCommand, SpoolProtocol } from './protocol.ts';
 
 interface AcceptedRow {
@@ -30,11 +31,11 @@ const keptMs = 24 * 3_600_000;
 const structureCharactersMax = 1024 * 1024;
 
 const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
-  accept(turn, { message: { inspection, ...given }, recipients, remote = [], outgoing }) {
+  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing }) {
     const known = turn.get<AcceptedRow>(acceptedKey);
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
-    checkRecipients(recipients, remote, parts.length);
+    checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1));
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
     if (known === undefined && message.header.messageId !== null) {
       turn.put(acceptedKey, { mailId: message.mailId } satisfies AcceptedRow);
@@ -66,6 +67,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
     const { sizeBytes } = message.body;
     const count = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
     const detail = { from: reversePath, sizeBytes, recipients: count, submitter, messageId };
+    tellAccepted(turn, message, acceptance);
     recordInspection(turn, message.mailId, inspection);
     turn.record({ subject: message.mailId, kind: 'accepted', detail: withTraceId(detail, message.envelope) });
     return { mailId: message.mailId, resend: false };
@@ -95,8 +97,9 @@ function inParts({ domain, recipients }: RemoteShare, partMax: number): RemoteSh
   return parts;
 }
 
-function checkRecipients(recipients: readonly Recipient[], remote: readonly RemoteShare[], parts: number): void {
-  const notices = recipients.length + parts;
+/** @param others the notices to delivery domains and the event log. Tracked mail whose recipients are all suppressed has only the last. */
+function checkRecipients(recipients: readonly Recipient[], remote: readonly RemoteShare[], others: number): void {
+  const notices = recipients.length + others;
   if (notices === 0 || remote.some((share) => share.recipients.length === 0)) {
     throw refused('noRecipients', 'The message has no recipients.');
   }

@@ -7,6 +7,7 @@ import { backupSchedule } from '../../actors/backup/protocol.ts';
 import { clusterCertificates } from '../../actors/certificates/protocol.ts';
 import { correspondents } from '../../actors/correspondents/protocol.ts';
 import { deliveryDomains } from '../../actors/delivery-domain/protocol.ts';
+import { eventLogs } from '../../actors/event-log/protocol.ts';
 import { greylists } from '../../actors/greylist/protocol.ts';
 import { kinds } from '../../actors/kinds.ts';
 import { localDomains } from '../../actors/local-domain/protocol.ts';
@@ -19,6 +20,7 @@ import { reportArchives } from '../../actors/report-archive/protocol.ts';
 import { reportOutbox } from '../../actors/report-outbox/protocol.ts';
 import { sendLimits } from '../../actors/send-limit/protocol.ts';
 import { sesResources } from '../../actors/ses-resources/protocol.ts';
+import { senders } from '../../actors/senders/protocol.ts';
 import { clusterSettings } from '../../actors/settings/protocol.ts';
 import { sharedDirectory } from '../../actors/shared-directory/protocol.ts';
 import { signIns } from '../../actors/sign-in/protocol.ts';
@@ -51,6 +53,8 @@ void test('every kind that a protocol names is in the table, under that name', (
     suppressions,
     loginFailures,
     sendLimits,
+    eventLogs,
+    senders,
     sesResources,
     reportArchives,
     reportOutbox,

@@ -14,6 +14,7 @@ import type { RoutedRecipient } from '../../routing/copies.ts';
 import type { RecipientRouter } from '../../routing/recipient-router.ts';
 import type { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import type { SendLimiter } from '../../routing/send-limiter.ts';
+import type { Tracker } from '../../routing/tracker.ts';
 import type { SubmitContext } from '../../routing/submit.ts';
 import type { LoginLog } from '../listener/login-log.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
@@ -63,6 +64,7 @@ export interface Edge {
   /** True only in tests. */
   readonly inspectsLoopback: boolean;
   readonly sendLimiter: SendLimiter;
+  readonly tracker: Tracker;
   readonly correspondents: CorrespondentRecorder;
   readonly throttle: LoginThrottle;
   readonly logins: LoginLog;

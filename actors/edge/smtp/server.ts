@@ -19,6 +19,7 @@ import { RecipientRouter } from '../../routing/recipient-router.ts';
 import type { RelayVerifier } from '../../routing/relay.ts';
 import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
+import { Tracker } from '../../routing/tracker.ts';
 import { Admission } from '../listener/admission.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
@@ -126,6 +127,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
       await stopServers(edge, servers, graceMs);
       endWatch();
       edge.sendLimiter.stop();
+      edge.tracker.stop();
       await edge.inspection.stop();
     },
     reloadCertificate(certificate) {
@@ -172,6 +174,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     }),
     inspectsLoopback: inspectors !== undefined,
     sendLimiter: new SendLimiter(core, clock, log),
+    tracker: new Tracker(core, clock, random),
     correspondents: new CorrespondentRecorder(core, clock, log),
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('smtp', log, clock),

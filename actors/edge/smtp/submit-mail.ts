@@ -10,6 +10,7 @@ import { authorsOf } from '../../mail/authors.ts';
 import { completeHeader } from '../../mail/complete-header.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import { withHeaderEnd, withoutFilePrefix, withRepairedAuthors } from '../../mail/header-repair.ts';
+import { streamOf } from '../../mail/stream-header.ts';
 import { checkSubmittedHeader } from '../../mail/submitted-header.ts';
 import { withoutDeliveredRecipients } from '../../routing/seen-by.ts';
 import { type Submission, submitResolved } from '../../routing/submit.ts';
@@ -76,6 +77,7 @@ export async function submitMail(
       smtpUtf8: needsSmtpUtf8(transaction, header),
       received: (id, recipient) => traceLine(dialogue, transaction, { mailId: id, recipient, nowMs }),
       signs: !isInbound,
+      stream: isInbound ? null : streamOf(bytes),
       contentHash: body.hash,
       span: dialogue.tracing?.span ?? null,
     },

@@ -36,7 +36,9 @@ export function sendOnward(
   const { structure: _forImap, ...mail } = message;
   // Without a submitter, the courier rewrites a foreign reverse-path (SRS) and a report hides the target from the sender.
   // The stream is the sender's choice, and without a submitter it could mark the message as exempt from TLS policies.
-  const leaving = { ...mail, ...outgoing, envelope: { ...mail.envelope, submitter: null, stream: null } };
+  // The redirect belongs to the recipient, so the sender's tracking ends here.
+  const { tracking: _ofSender, ...envelope } = mail.envelope;
+  const leaving = { ...mail, ...outgoing, envelope: { ...envelope, submitter: null, stream: null } };
   for (const { domain, recipients } of remote) {
     turn.tell(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients }, [message.body]);
   }

@@ -8,6 +8,7 @@ import type { AccountFacts, Scope } from '../../../account/protocol.ts';
 import type { MailEventLog } from '../../../mail-log/fields.ts';
 import type { CorrespondentRecorder } from '../../../routing/correspondent-recorder.ts';
 import type { SendLimiter } from '../../../routing/send-limiter.ts';
+import type { Tracker } from '../../../routing/tracker.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 import type { RequestBindings } from '../http-app.ts';
 import type { ByteBudget } from './byte-budget.ts';
@@ -26,6 +27,8 @@ export interface ApiContext {
   /** Receives the refusals of messages. */
   readonly mailEvents?: MailEventLog;
   readonly sendLimiter: SendLimiter;
+  /** Without it, nothing is tracked. */
+  readonly tracker?: Tracker;
   readonly correspondents: CorrespondentRecorder;
   /** Memory for requests that are being taken in. */
   readonly budget: ByteBudget;

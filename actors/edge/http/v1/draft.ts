@@ -10,6 +10,7 @@ import { authorsOf, resendersOf } from '../../../mail/authors.ts';
 import { completeHeader } from '../../../mail/complete-header.ts';
 import { compose, type MailSeed } from '../../../mail/compose.ts';
 import { readRawMessage } from '../../../mail/raw-message.ts';
+import { streamOf } from '../../../mail/stream-header.ts';
 import { badRequest } from './codes.ts';
 import { parsedJson } from './json-body.ts';
 import { newMessage, recipientsMax } from './new-message.ts';
@@ -86,7 +87,7 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
     resenders,
     recipients,
     smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasNonAsciiLocalPart),
-    stream: null,
+    stream: streamOf(mail.bytes),
     tags: [],
     savesSent: undefined,
     contentHash: hash('sha256', given, 'base64url'),

@@ -117,6 +117,7 @@ async function submitDraft(
     signs: true,
     stream,
     tags,
+    tracking: { origin: 'api' },
     ...(contentHash === null ? {} : { contentHash }),
     principal,
     span,

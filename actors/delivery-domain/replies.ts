@@ -1,0 +1,28 @@
+/** Keeps the last reply of each deferred recipient of an item. Most items have one reply for all, which is `lastReply`. */
+import type { Settled } from './expiry.ts';
+import type { RecipientResult } from './protocol.ts';
+import type { StateRow } from './rows.ts';
+
+export const replyCharactersMax = 300;
+
+type KeptReplies = Pick<StateRow, 'lastReply'> & {
+  readonly replies?: { readonly attempts: number; readonly others: readonly (readonly [number, string])[] };
+};
+
+/** @param attempts the attempts that the item has had, including the one that brought these results */
+export function keptReplies(left: readonly Settled[], attempts: number): KeptReplies {
+  const replies = left.map(({ position, result }) => [position, replyText(result)] as const);
+  const lastReply = replies[0]![1];
+  const others = replies.filter(([, text]) => text !== lastReply);
+  return others.length === 0 ? { lastReply } : { lastReply, replies: { attempts, others } };
+}
+
+export function lastReplyOf({ lastReply, replies, attempts }: StateRow & KeptReplies, position: number): string | null {
+  if (replies?.attempts !== attempts) return lastReply;
+  return replies.others.find(([each]) => each === position)?.[1] ?? lastReply;
+}
+
+function replyText({ code, enhanced, text }: RecipientResult): string {
+  const parts = [code === 0 ? '' : String(code), enhanced, text].filter((part) => part !== '');
+  return parts.join(' ').slice(0, replyCharactersMax);
+}

@@ -1,0 +1,129 @@
+/**
+ * Decides whether a submission is tracked, numbers its recipients, and runs the steps of `tracked-steps.ts`. A thread has one.
+ *
+ * Every recipient gets a final event. It comes from the queue or the mailbox that has the recipient's index, or else from here.
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import { refused } from '../../runtime/base/errors.ts';
+import type { Random } from '../../runtime/base/random.ts';
+import { clusterPort } from '../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import { type Acceptance, logPolicyOf, type Outcome } from '../event-log/protocol.ts';
+import { FeatureCheck } from '../feature-check.ts';
+import { LiveSettings } from '../live-settings.ts';
+import type { Recipient } from '../mail/message.ts';
+import { isBulk, type Tracking } from '../mail/tracking.ts';
+import type { RemoteShare } from '../spool/protocol.ts';
+import type { RoutedRecipient } from './copies.ts';
+import type { Submission } from './submit.ts';
+import { type TrackedMail, type TrackedRecipient, type TrackedStep, trackedSteps } from './tracked-steps.ts';
+
+const featureName = 'sendingAtScale';
+/** Every queue item and event repeats the tags, and one turn writes hundreds of those. */
+const tagBytesMax = 4_096;
+
+/** A tracked message whose recipients have passed the steps. */
+export interface Screened {
+  readonly kept: readonly TrackedRecipient[];
+  /** The events of the recipients that get no copy. */
+  readonly leftOut: readonly Outcome[];
+  personalise(
+    remote: readonly RemoteShare[],
+    sign: (bytes: Uint8Array) => Promise<string>,
+  ): Promise<readonly RemoteShare[]>;
+  acceptance(local: readonly Recipient[], remote: readonly RemoteShare[]): Acceptance;
+}
+
+export class Tracker {
+  readonly #core: CoreApi;
+  readonly #feature: FeatureCheck;
+  readonly #settings: LiveSettings;
+  readonly #steps: readonly TrackedStep[];
+
+  constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps) {
+    this.#core = core;
+    this.#feature = new FeatureCheck(core, clock, featureName);
+    this.#settings = new LiveSettings(core);
+    this.#steps = steps.map((create) => create({ core, clock, random, setting: this.#settings.read }));
+  }
+
+  /**
+   * Returns null if the submission is not tracked.
+   * @throws {OperationError} `tagsTooLarge`; `featureOff` if it asks for something that untracked mail cannot have
+   */
+  async trackingOf(submission: Submission): Promise<Tracking | null> {
+    const { tracking: request, submitter, account, stream = null } = submission;
+    // Neither the server's own mail nor inbound mail from a trusted gateway has a sender here.
+    if (submitter === null || (request === undefined && !submission.signs)) return null;
+    if (!(await this.#feature.isOn())) {
+      if (request?.origin !== 'ses' && request?.notBeforeMs === undefined && request?.pool === undefined) return null;
+      await clusterPort.requireFeature.call(this.#core, featureName);
+    }
+    await this.#settings.load();
+    if (request === undefined && !isBulk({ stream }) && this.#settings.read('events.track') !== 'all') return null;
+    checkTags(request?.tags);
+    return { origin: 'smtp', ...request, sender: submitter, ...(account && { account: account.address }) };
+  }
+
+  /** @throws {OperationError} if a step refuses the message */
+  async screen(mail: TrackedMail, routed: readonly RoutedRecipient[]): Promise<Screened> {
+    let kept = numbered(routed);
+    const recipients = kept.map(({ given }) => given);
+    const leftOut: Outcome[] = [];
+    for (const step of this.#steps) {
+      const found = (await step.screen?.(mail, kept)) ?? [];
+      if (found.length === 0) continue;
+      for (const { index, outcomes } of found) {
+        leftOut.push(...outcomes.map((outcome) => ({ ...outcome, index, recipient: recipients[index]! })));
+      }
+      const indexes = new Set(found.map(({ index }) => index));
+      kept = kept.filter(({ index }) => !indexes.has(index));
+    }
+    return {
+      kept,
+      leftOut,
+      personalise: async (shares, sign) => {
+        let remote = shares;
+        for (const step of this.#steps) remote = (await step.personalise?.(mail, remote, sign)) ?? remote;
+        return remote;
+      },
+      acceptance: (local, remote) => ({
+        recipients,
+        outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],
+        policy: logPolicyOf(this.#settings.read),
+      }),
+    };
+  }
+
+  stop(): void {
+    this.#settings.stop();
+  }
+}
+
+/** The numbers follow the sorted addresses, because a resend may list the recipients in another order. */
+function numbered(routed: readonly RoutedRecipient[]): TrackedRecipient[] {
+  const byAddress = new Map(routed.toReversed().map((recipient) => [identityOf(recipient), recipient]));
+  return [...byAddress.keys()].sort().map((address, index) => ({ ...byAddress.get(address)!, index }));
+}
+
+/** Two spellings that lead to one RCPT command are one recipient. Otherwise the second would count as delivered at once. */
+function identityOf({ given, normalised, remote }: RoutedRecipient): string {
+  return remote.find((each) => each.via === undefined && each.normalised === normalised)?.address ?? given;
+}
+
+/** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
+function deliveredAtOnce(kept: readonly TrackedRecipient[], copies: readonly Pick<Recipient, 'index'>[]): Outcome[] {
+  const carried = new Set(copies.map(({ index }) => index));
+  return kept
+    .filter(({ index }) => !carried.has(index))
+    .map(({ index, given }) => ({ type: 'delivered', index, recipient: given }));
+}
+
+function checkTags(tags: Readonly<Record<string, string>> = {}): void {
+  const bytes = Buffer.byteLength(Object.entries(tags).flat().join(''));
+  if (bytes <= tagBytesMax) return;
+  throw refused('tagsTooLarge', {
+    problem: `The names and values of the tags have ${bytes} bytes, but at most ${tagBytesMax} are allowed.`,
+    fix: 'use fewer or shorter tags.',
+  });
+}
