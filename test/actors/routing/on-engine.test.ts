@@ -63,7 +63,7 @@ async function subjects(address: string, folder = 'INBOX'): Promise<string[]> {
 void test('a mail to many places is in all of them, and in each once', async () => {
   const to = ['bob@example.org', 'ann@example.org', 'moved@example.org', 'a@other.example', 'b@other.example'];
   const { mailId } = await handIn('everywhere', to, true);
-  assert.deepEqual(await handIn('everywhere', to, true), { mailId, resend: true, copies: [1, 1] });
+  assert.deepEqual(await handIn('everywhere', to, true), { mailId, resend: true, copies: [1, 1], leftOut: [] });
   await soon(() => queued('other.example', mailId), ['a@other.example', 'b@other.example']);
   await soon(() => queued('new.example', mailId), ['me@new.example']);
   await soon(() => subjects('bob@example.org'), ['everywhere']);
@@ -74,7 +74,7 @@ void test('a mail to many places is in all of them, and in each once', async () 
 void test('a mail to one remote domain is its queue, and a resend is not', async () => {
   const many = Array.from({ length: 250 }, (_, i) => `u${i}@many.example`);
   const { mailId } = await handIn('many', many);
-  assert.deepEqual(await handIn('many', many), { mailId, resend: true, copies: [1, 1] });
+  assert.deepEqual(await handIn('many', many), { mailId, resend: true, copies: [1, 1], leftOut: [] });
   assert.equal((await queued('many.example', mailId)).length, 250);
 });
 
