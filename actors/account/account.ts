@@ -31,6 +31,8 @@ type NewCredential = Omit<Credential, 'id' | 'createdMs'>;
 export const accountKey = ['f'];
 const factorsRevisionKey = ['v'];
 const credentialKey = (id: string): readonly string[] => ['k', id];
+/** A row of its own, so that no answer that contains a credential can contain its secret. */
+const secretKey = (id: string): readonly string[] => ['ks', id];
 
 /** Each is tried in turn at a login, and trying one is slow by design. */
 const credentialsMax = 100;
@@ -54,7 +56,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     return { created: true };
   },
 
-  addCredential(turn, { credential, replaceKind }) {
+  addCredential(turn, { credential, replaceKind, signingSecret }) {
     accountOf(turn);
     const others = credentialsOf(turn);
     const replaced = replaceKind ? others.filter(({ kind }) => kind === credential.kind) : [];
@@ -64,8 +66,10 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
         fix: 'revoke a token or an app password first.',
       });
     }
-    for (const { id } of replaced) turn.delete(credentialKey(id));
-    return { credentialId: keep(turn, credential) };
+    for (const { id } of replaced) removeCredential(turn, id);
+    const credentialId = keep(turn, credential);
+    if (signingSecret !== undefined) turn.put(secretKey(credentialId), signingSecret);
+    return { credentialId };
   },
 
   rehash(turn, { credentialId, hash }) {
@@ -83,7 +87,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
     const key = credentialKey(credentialId);
     // Ids are made here; a text that can be no part of a key is none of them.
     if (!isKeyText(credentialId) || turn.get(key) === undefined) return { removed: false };
-    turn.delete(key);
+    removeCredential(turn, credentialId);
     return { removed: true };
   },
 
@@ -158,7 +162,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 
   remove(turn) {
     if (turn.get(accountKey) === undefined) return { removed: false };
-    for (const { id } of credentialsOf(turn)) turn.delete(credentialKey(id));
+    for (const { id } of credentialsOf(turn)) removeCredential(turn, id);
     turn.delete(accountKey);
     turn.delete(factorsRevisionKey);
     return { removed: true };
@@ -166,12 +170,7 @@ const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
 };
 
 const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
-  facts(view) {
-    const row = view.get<AccountRow>(accountKey);
-    const accountId = view.key;
-    const none = { address: '', mailboxId: '', displayName: '', enabled: false, createdMs: 0 };
-    return { exists: row !== undefined, accountId, savesSent: false, ...(row ?? none) };
-  },
+  facts: factsOf,
 
   credentials(view, { scope, isBrowser = false }) {
     const row = view.get<AccountRow>(accountKey);
@@ -185,12 +184,13 @@ const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
     );
   },
 
-  credential(view, { credentialId }) {
-    const row = view.get<AccountRow>(accountKey);
-    if (!isKeyText(credentialId) || !row?.enabled) return null;
-    const credential = view.get<Credential>(credentialKey(credentialId));
-    if (credential === undefined || isExpired(credential, view.nowMs)) return null;
-    return isForMailClients(credential, row) ? credential : null;
+  credential: (view, { credentialId }) => validCredential(view, credentialId),
+
+  signingKey(view, { credentialId }) {
+    const credential = validCredential(view, credentialId);
+    if (credential === null) return null;
+    const secret = view.get<string>(secretKey(credentialId));
+    return secret === undefined ? null : { facts: factsOf(view), credential, secret };
   },
 
   credentialList: (view) => credentialsOf(view).map(({ hash: _kept, ...listed }) => listed),
@@ -214,6 +214,25 @@ function setAppPasswordsOnly(turn: Turn, row: AccountRow, { isOn, revision = 0 }
   if (revision > 0) turn.put(factorsRevisionKey, revision);
   const { appPasswordsOnly: _replaced, ...rest } = row;
   turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
+}
+
+function factsOf(view: View): AccountFacts {
+  const row = view.get<AccountRow>(accountKey);
+  const none = { address: '', mailboxId: '', displayName: '', enabled: false, createdMs: 0 };
+  return { exists: row !== undefined, accountId: view.key, savesSent: false, ...(row ?? none) };
+}
+
+function validCredential(view: View, id: string): Credential | null {
+  const row = view.get<AccountRow>(accountKey);
+  if (!isKeyText(id) || !row?.enabled) return null;
+  const credential = view.get<Credential>(credentialKey(id));
+  if (credential === undefined || isExpired(credential, view.nowMs)) return null;
+  return isForMailClients(credential, row) ? credential : null;
+}
+
+function removeCredential(turn: Turn, id: string): void {
+  turn.delete(credentialKey(id));
+  if (turn.get(secretKey(id)) !== undefined) turn.delete(secretKey(id));
 }
 
 function accountOf(turn: Turn): AccountRow {

@@ -7,6 +7,7 @@
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { Authentication } from './authenticate.ts';
 import type { LoginThrottle } from './login-throttle.ts';
+import type { LoginRefusal } from './throttled-login.ts';
 import { parseToken } from './token.ts';
 import { matchToken } from './token-match.ts';
 
@@ -22,8 +23,16 @@ export async function authenticateToken(
     const { facts, credential } = found;
     return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
   }
-  // Not under the account's name: nobody shall shut its owner out by guessing at tokens.
-  const attempt = await throttle.start(login.clientAddress, `token ${token?.credentialId ?? ''}`);
+  return await refuseToken(throttle, login.clientAddress, token?.credentialId ?? '');
+}
+
+/** Counts and delays a failure. It is not counted under the account, so that guessing tokens cannot lock its owner out. */
+export async function refuseToken(
+  throttle: LoginThrottle,
+  clientAddress: string,
+  tokenId: string,
+): Promise<LoginRefusal> {
+  const attempt = await throttle.start(clientAddress, `token ${tokenId}`);
   if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
   attempt.failed();
   await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));

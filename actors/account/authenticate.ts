@@ -12,16 +12,18 @@ import { addresses } from '../address/protocol.ts';
 import { parseAddress } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
 import { isAppPassword } from './app-password.ts';
+import { refuseToken } from './authenticate-token.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password.ts';
 import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
 import { rehashIfImported } from './rehash.ts';
+import { findSesKey, isAccessKeyId, isSmtpPassword } from './ses-key.ts';
 import { throttledLogin } from './throttled-login.ts';
 import { isTokenHash, parseToken, type Token } from './token.ts';
 import { matchToken } from './token-match.ts';
 
 export interface Login {
-  /** An address of the account, the local part of one in `auth.defaultDomain`, or the account's id. */
+  /** An address of the account, the local part of one in `auth.defaultDomain`, the account's id, or an SES access key id. */
   readonly login: string;
   readonly password: string;
   /** What it is for: a credential must have this scope, or `all`. Null: whoever asks looks at its scopes. */
@@ -55,6 +57,7 @@ const none = { facts: null, credentials: [] };
  * @throws {OperationError} transient: the core cannot be asked, or too many passwords are being compared
  */
 export async function authenticate(core: CoreApi, login: Login, throttle: LoginThrottle): Promise<Authentication> {
+  if (login.scope === 'submit' && isAccessKeyId(login.login)) return await authenticateSesKey(core, login, throttle);
   const { clock } = throttle;
   const beganMs = clock.monotonicMs();
   const waitMs = throttle.clientWaitMs(login.clientAddress);
@@ -69,6 +72,15 @@ export async function authenticate(core: CoreApi, login: Login, throttle: LoginT
   );
   if (result.kind === 'authenticated') await rehashIfImported(core, result, login);
   return result;
+}
+
+/** The SMTP password of an SES access key cannot be guessed, so it is throttled like a token. */
+async function authenticateSesKey(core: CoreApi, login: Login, throttle: LoginThrottle): Promise<Authentication> {
+  const key = await findSesKey(core, login.login);
+  if (key === null || !isSmtpPassword(key.secret, login.password))
+    return await refuseToken(throttle, login.clientAddress, login.login);
+  const { facts, credential } = key;
+  return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
 }
 
 async function match(

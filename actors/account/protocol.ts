@@ -3,7 +3,7 @@ import { defineActor } from '../../runtime/actor/actor.ts';
 import { type OperationError, refused } from '../../runtime/base/errors.ts';
 import type { Period, PerPeriod } from '../send-limit/protocol.ts';
 
-export type Scope = 'mail' | 'submit' | 'api' | 'all';
+export type Scope = 'mail' | 'submit' | 'api' | 'all' | 'ses';
 
 export interface Credential {
   readonly id: string;
@@ -92,6 +92,8 @@ export type AccountCommand =
       readonly kind: 'addCredential';
       readonly credential: Omit<Credential, 'id' | 'createdMs'>;
       readonly replaceKind: boolean;
+      /** The secret of an SES access key. Needs the feature `sendingAtScale`. Only the query `signingKey` returns it. */
+      readonly signingSecret?: string;
     }
   /** Replaces the imported hash of a credential, which keeps its id. Does nothing if it is gone or was replaced already. */
   | { readonly kind: 'rehash'; readonly credentialId: string; readonly hash: string }
@@ -125,6 +127,8 @@ export type AccountQuery =
   | { readonly kind: 'credentials'; readonly scope: Scope | null; readonly isBrowser?: boolean }
   /** Returns null unless the credential is valid for mail clients now. Never leaves the server. */
   | { readonly kind: 'credential'; readonly credentialId: string }
+  /** Returns null unless the credential is an SES access key that is valid now. Never leaves the server. */
+  | { readonly kind: 'signingKey'; readonly credentialId: string }
   /** All of them, also those that are expired or of a disabled account. */
   | { readonly kind: 'credentialList' };
 
@@ -155,6 +159,7 @@ export interface AccountAnswers {
   facts: AccountFacts;
   credentials: readonly Credential[];
   credential: Credential | null;
+  signingKey: { readonly facts: AccountFacts; readonly credential: Credential; readonly secret: string } | null;
   credentialList: readonly ListedCredential[];
 }
 

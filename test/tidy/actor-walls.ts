@@ -43,6 +43,7 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/account/authenticate.ts', 'password authentication for all listeners'],
   ['actors/account/authenticate-token.ts', 'API token authentication'],
   ['actors/account/app-password.ts', 'the text format of an app password'],
+  ['actors/account/ses-key.ts', 'the text format of an SES access key, and its lookup'],
   ['actors/account/token.ts', 'the text format of a token'],
   ['actors/account/throttled-login.ts', 'operators sign in under the same limits as accounts'],
   ['actors/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],

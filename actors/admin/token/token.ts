@@ -7,14 +7,22 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { accounts, type ListedCredential } from '../../account/protocol.ts';
+import { formatAccessKeyId, newSecretAccessKey, smtpPasswordOf } from '../../account/ses-key.ts';
 import { formatToken, hashTokenSecret, newTokenSecret } from '../../account/token.ts';
 import { accountOf, ask, query } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import { requireFeature } from '../require-feature.ts';
 
-const scopes = ['api', 'submit', 'mail', 'all'] as const;
+const scopes = ['api', 'submit', 'mail', 'all', 'ses'] as const;
 const scopeOption = scopes.join('|');
 /** Ten years: beyond it, leave it out. */
 const expiresMsMax = 3_653 * 24 * 3_600_000;
+
+interface SesKeys {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly smtpPassword: string;
+}
 
 const tokenCreate = adminRow({
   name: 'token-create',
@@ -29,14 +37,29 @@ const tokenCreate = adminRow({
   }),
   async run(context, { address: text, scope, label, expiresInMs }) {
     const { accountId, address } = await accountOf(context, text);
-    const secret = newTokenSecret(context.random);
+    const isSes = scope === 'ses';
+    if (isSes) await requireFeature(context, 'sendingAtScale');
+    const secret = isSes ? newSecretAccessKey(context.random) : newTokenSecret(context.random);
     const expiresMs = expiresInMs === null ? null : context.clock.nowMs() + expiresInMs;
     const credential = { kind: 'token', label, scopes: [scope], hash: hashTokenSecret(secret), expiresMs } as const;
-    const add = { kind: 'addCredential', credential, replaceKind: false } as const;
+    const add = {
+      kind: 'addCredential',
+      credential,
+      replaceKind: false,
+      ...(isSes && { signingSecret: secret }),
+    } as const;
     const { credentialId } = await ask(context, accounts.ref(accountId), add);
-    const token = formatToken({ accountId, credentialId, secret });
-    return { address: address.normalised, id: credentialId, scope, label, expiresAtMs: expiresMs, token };
+    const shown = isSes
+      ? sesKeysOf(formatAccessKeyId(accountId, credentialId), secret)
+      : { token: formatToken({ accountId, credentialId, secret }) };
+    return { address: address.normalised, id: credentialId, scope, label, expiresAtMs: expiresMs, ...shown };
   },
+});
+
+const sesKeysOf = (accessKeyId: string, secretAccessKey: string): SesKeys => ({
+  accessKeyId,
+  secretAccessKey,
+  smtpPassword: smtpPasswordOf(secretAccessKey, 'us-east-1'),
 });
 
 export interface ListedToken {
@@ -46,6 +69,8 @@ export interface ListedToken {
   readonly createdAtMs: number;
   readonly expiresAtMs: number | null;
   readonly isExpired: boolean;
+  /** Only for the scope `ses`. */
+  readonly accessKeyId?: string;
 }
 
 async function tokensOf(context: AdminContext, accountId: string): Promise<readonly ListedCredential[]> {
@@ -69,6 +94,7 @@ const tokenList = adminRow({
       createdAtMs: createdMs,
       expiresAtMs: expiresMs,
       isExpired: expiresMs !== null && expiresMs <= nowMs,
+      ...(scopes.includes('ses') && { accessKeyId: formatAccessKeyId(accountId, id) }),
     }));
   },
 });
@@ -78,11 +104,12 @@ const tokenRevoke = adminRow({
   permission: 'account.write',
   summary: 'Revoke a token immediately',
   args: z.strictObject({ address: z.string(), id: z.string().min(1).max(100) }),
-  async run(context, { address: text, id }) {
+  async run(context, { address: text, id: given }) {
     const { accountId, address } = await accountOf(context, text);
     const tokens = await tokensOf(context, accountId);
-    // A password is not to be removed by this.
-    if (!tokens.some((token) => token.id === id)) throw noSuchToken(id, address.normalised);
+    // Only tokens are searched, so that this cannot remove a password.
+    const id = tokens.find((token) => [token.id, formatAccessKeyId(accountId, token.id)].includes(given))?.id;
+    if (id === undefined) throw noSuchToken(given, address.normalised);
     await ask(context, accounts.ref(accountId), { kind: 'removeCredential', credentialId: id });
     return { address: address.normalised, id };
   },
@@ -99,13 +126,21 @@ const noSuchToken = (id: string, address: string) =>
 const address = { name: '<address>', summary: 'account address, e.g. ann@example.org' };
 const expiryOf = (expiresAtMs: number | null): string => (expiresAtMs === null ? 'never' : formatTime(expiresAtMs));
 
+const sesKeysText = ({ accessKeyId, secretAccessKey, smtpPassword }: SesKeys): string =>
+  [
+    `Access key id:      ${accessKeyId}`,
+    `Secret access key:  ${secretAccessKey}`,
+    `SMTP password:      ${smtpPassword} (the user name is the access key id)`,
+  ].join('\n');
+
 const create: CliRow = {
   name: 'token create',
   permission: tokenCreate.permission,
   summary: tokenCreate.summary,
   details:
     'The token is shown only once. Scopes: submit sends mail, mail reads the mailbox, api does both ' +
-    'over HTTP, and all allows everything that a password does.',
+    'over HTTP, and all allows everything that a password does. The scope ses creates an access key for the Amazon SES ' +
+    'API and its SMTP interface.',
   args: [address],
   options: [
     { flags: '--scope <scope>', summary: `${scopeOption} (default: api)` },
@@ -115,6 +150,7 @@ const create: CliRow = {
   examples: [
     'ringpost token create ann@example.org',
     'ringpost token create shop@example.org --scope submit --label "order confirmations" --expires 90d',
+    'ringpost token create shop@example.org --scope ses --json',
   ],
   needs: 'node',
   async run(cli, input) {
@@ -129,7 +165,10 @@ const create: CliRow = {
       throw wrongUsage(`--expires cannot be "${text}". Leave it out for a token that never expires.`);
     const label = input.option('label') ?? '';
     const made = await cli.node.call(tokenCreate, { address: input.argument('address'), scope, label, expiresInMs });
-    await cli.print(made, ({ token, expiresAtMs }) => `${token}\nShown only once. Expires: ${expiryOf(expiresAtMs)}`);
+    await cli.print(made, () => {
+      const secrets = 'token' in made ? made.token : sesKeysText(made);
+      return `${secrets}\nShown only once. Expires: ${expiryOf(made.expiresAtMs)}`;
+    });
   },
 };
 
@@ -165,7 +204,7 @@ const revoke: CliRow = {
   name: 'token revoke',
   permission: tokenRevoke.permission,
   summary: tokenRevoke.summary,
-  args: [address, { name: '<id>', summary: 'token id from "ringpost token list"' }],
+  args: [address, { name: '<id>', summary: 'token id from "ringpost token list", or an SES access key id' }],
   examples: ['ringpost token revoke ann@example.org 01k9zq2v7h3m5n8p4r6s1t0w2x'],
   needs: 'node',
   async run(cli, input) {
