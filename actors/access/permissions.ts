@@ -61,6 +61,8 @@ export const permissionCatalogue = {
   'queue.read': { summary: 'See the envelopes of queued messages' },
   'queue.write': { summary: 'Retry, hold, release and drop queued messages, and pause queues' },
   'reroute.write': { summary: 'Send queued messages to another host', exposes: 'content' },
+  'suppression.read': { summary: 'See and export suppressed addresses' },
+  'suppression.write': { summary: 'Add, import and remove suppressed addresses' },
   'spam.read': { summary: 'See the state of the spam classifier' },
   'spam.write': { summary: 'Train, test and reset the spam classifier' },
   'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },

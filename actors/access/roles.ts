@@ -19,6 +19,7 @@ const lookups: readonly KnownPermission[] = [
   'address.read',
   'trace.read',
   'queue.read',
+  'suppression.read',
   'logs.read',
 ];
 
@@ -27,7 +28,7 @@ export const builtInRoles: readonly Role[] = [
   {
     name: 'support',
     summary: 'Trace mail, work on the queue and reset passwords; no message content',
-    permissions: [...lookups, 'status.read', 'queue.write', 'password.write'],
+    permissions: [...lookups, 'status.read', 'queue.write', 'suppression.write', 'password.write'],
     needsDomains: false,
   },
   {
@@ -60,6 +61,7 @@ export const builtInRoles: readonly Role[] = [
       'password.write',
       'address.write',
       'queue.write',
+      'suppression.write',
     ],
     needsDomains: true,
   },

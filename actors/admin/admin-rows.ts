@@ -42,6 +42,7 @@ import { statusAdmin } from './status/status.ts';
 import { objectsAdmin } from './objects/objects-admin.ts';
 import { storeAdmin } from './store/store.ts';
 import { verifyAdmin } from './store/verify.ts';
+import { suppressionAdmin } from './suppression/suppression-admin.ts';
 import { tokenAdmin } from './token/token.ts';
 import { logsAdmin } from './logs/logs.ts';
 import { mailSearchAdmin } from './logs/mail-search.ts';
@@ -81,6 +82,7 @@ export const adminRows: readonly AdminRow[] = [
   ...queueAdmin,
   ...queueControlAdmin,
   queueChange,
+  ...suppressionAdmin,
   ...spamAdmin,
   ...traceAdmin,
   ...mailSearchAdmin,

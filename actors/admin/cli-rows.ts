@@ -38,6 +38,7 @@ import { storeKeygenCli } from './store/keygen.ts';
 import { objectsCli } from './objects/objects-cli.ts';
 import { storeCli } from './store/store.ts';
 import { verifyCli } from './store/verify.ts';
+import { suppressionCli } from './suppression/suppression-cli.ts';
 import { tokenCli } from './token/token.ts';
 import { logsCli } from './logs/logs.ts';
 import { traceCli } from './status/trace.ts';
@@ -72,6 +73,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...sendmailCli,
   ...queueCli,
   ...queueControlCli,
+  ...suppressionCli,
   ...spamCli,
   ...traceCli,
   ...logsCli,
@@ -109,6 +111,7 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'queue',
     'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
   ],
+  ['suppression', 'Manage the addresses that get no mail: list, add, remove, import, export'],
   ['spam', 'Manage the spam classifier: train, status, check, reset'],
   ['reports', 'Read the DMARC and TLS reports about your domains: summary, list, show, import'],
   ['log-shipping', 'Check the log destinations of a node: test'],

@@ -49,8 +49,10 @@ export async function openAsciiContent(
   if (trace === null || header === null) return null;
   // The body does not change, so the hash in the old signature spares reading it.
   const tag = (name: string): string => new RegExp(`;${name}=([^;]*)`).exec(signatures.replace(/\s/g, ''))?.[1] ?? '';
-  const signed = signatures === '' ? '' : await signatureLines(core, tag('d'), header, nowMs, tag('bh'));
-  const prefix = Buffer.concat([Buffer.from(signed), trace, header]);
+  // The stored prefix can have fields that must be signed, such as List-Unsubscribe.
+  const fields = Buffer.concat([trace, header]);
+  const signed = signatures === '' ? '' : await signatureLines(core, tag('d'), fields, nowMs, tag('bh'));
+  const prefix = Buffer.concat([Buffer.from(signed), fields]);
   return await contentOf(core, { prefix, body: job.body }, original.length, pieceBytes);
 }
 

@@ -90,16 +90,40 @@ export async function listSuppressions(
   { cursor, limit }: { readonly cursor: string | null; readonly limit: number },
   options: AskOptions,
 ): Promise<SuppressionPage> {
-  let { partition, after } = parseCursor(cursor ?? '0');
+  const only = filter.address === undefined ? null : partitionOfAddress(filter.address);
+  let { partition, after } = parseCursor(cursor ?? String(only ?? 0));
   const entries: Suppression[] = [];
   for (let queries = 0; queries < queriesPerPageMax && entries.length < limit; queries++) {
     const query = { kind: 'page', filter, after, limit: limit - entries.length } as const;
     const page = await core.query(suppressionPartition(partition), query, options);
     entries.push(...page.entries);
     after = page.next;
-    if (after === null && ++partition === suppressionPartitions) return { entries, next: null };
+    if (after === null && (only !== null || ++partition === suppressionPartitions)) return { entries, next: null };
   }
   return { entries, next: [partition, ...(after ?? [])].join('.') };
+}
+
+const allPartitions = Array.from({ length: suppressionPartitions }, (_, partition) => suppressionPartition(partition));
+
+/** Returns the number of entries on all lists, by reason. */
+export async function countSuppressions(
+  core: Pick<Actors, 'query'>,
+  options: AskOptions,
+): Promise<Record<SuppressionReason, number>> {
+  const total = { complaint: 0, bounce: 0, manual: 0, unsubscribe: 0 };
+  for (const counts of await Promise.all(allPartitions.map((ref) => core.query(ref, { kind: 'count' }, options)))) {
+    for (const reason of suppressionReasons) total[reason] += counts[reason] ?? 0;
+  }
+  return total;
+}
+
+/** Removes the list of an account. It commits only where the account has entries, and a long list empties in the background. */
+export async function dropSuppressionList(core: Actors, accountId: string, options: AskOptions): Promise<void> {
+  const dropping = allPartitions.map(async (ref) => {
+    const { entries } = await core.query(ref, { kind: 'page', filter: { accountId }, after: null, limit: 1 }, options);
+    if (entries.length > 0) await core.ask(ref, { kind: 'dropList', accountId }, options);
+  });
+  await Promise.all(dropping);
 }
 
 function parseCursor(cursor: string): { partition: number; after: SuppressionPosition | null } {

@@ -36,6 +36,8 @@ export type NewSuppression = Omit<Suppression, 'createdAtMs'> & { readonly creat
 export interface SuppressionFilter {
   /** Null selects the global list. If it is absent, all lists are selected. */
   readonly accountId?: string | null;
+  /** As `suppressedForm` returns it. */
+  readonly address?: string;
   readonly reasons?: readonly SuppressionReason[];
   readonly sinceMs?: number;
   readonly untilMs?: number;
@@ -49,6 +51,8 @@ type Add = { readonly kind: 'add'; readonly entries: readonly NewSuppression[] }
 export interface SuppressionProtocol {
   command:
     | Add
+    /** Starts to remove all entries of an account that no longer exists. */
+    | { readonly kind: 'dropList'; readonly accountId: string }
     | {
         readonly kind: 'remove';
         readonly address: string;
@@ -64,11 +68,11 @@ export interface SuppressionProtocol {
         readonly limit: number;
       }
     | { readonly kind: 'count' };
-  /** `dropList` removes the entries of an account that no longer exists. */
-  notice: Add | { readonly kind: 'dropList'; readonly accountId: string };
+  notice: Add;
   answers: {
     /** An entry that exists is left unchanged, and is not counted. */
     add: { readonly added: number };
+    dropList: Record<string, never>;
     remove: { readonly removed: readonly Suppression[] };
     /** The global entries and those of the account. */
     find: readonly Suppression[];

@@ -4,6 +4,7 @@ import {
   addressDigest,
   type NewSuppression,
   type Suppression,
+  type SuppressionPosition,
   type SuppressionProtocol,
   type SuppressionReason,
   suppressions,
@@ -25,15 +26,17 @@ const countsKey = ['n'];
 export const suppressionKind: ActorKind<SuppressionProtocol> = {
   kind: suppressions.kind,
   rowVersion: 1,
-  command: (turn, command) => (command.kind === 'add' ? add(turn, command.entries) : remove(turn, command)),
+  command(turn, command) {
+    if (command.kind === 'add') return add(turn, command.entries);
+    if (command.kind === 'remove') return remove(turn, command);
+    dropList(turn, command.accountId);
+    return {};
+  },
   query(view, query) {
     if (query.kind === 'count') return view.get(countsKey) ?? {};
     return query.kind === 'find' ? find(view, query) : page(view, query);
   },
-  notice(turn, notice) {
-    if (notice.kind === 'add') add(turn, notice.entries);
-    else dropList(turn, notice.accountId);
-  },
+  notice: (turn, { entries }) => void add(turn, entries),
   /** The name of a timer is the id of the account whose list is being dropped. */
   timer: dropList,
 };
@@ -50,7 +53,7 @@ function add(turn: Turn, entries: readonly NewSuppression[]): Answers['add'] {
       reason,
       createdAtMs,
       ...(mailId !== undefined && { mailId }),
-      ...(note !== undefined && note !== '' && { note: note.slice(0, noteCharactersMax).toWellFormed() }),
+      ...(note !== undefined && note !== '' && { note: oneLine(note) }),
     };
     turn.put(key, [...row, entry]);
     added.push(entry);
@@ -58,6 +61,13 @@ function add(turn: Turn, entries: readonly NewSuppression[]): Answers['add'] {
   recount(turn, added, 1);
   return { added: added.length };
 }
+
+const oneLine = (note: string): string =>
+  note
+    .slice(0, noteCharactersMax)
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim()
+    .toWellFormed();
 
 function remove(turn: Turn, { address, accountId, reasons }: Remove): Answers['remove'] {
   const key = rowKey(accountId, address);
@@ -92,9 +102,13 @@ function find(view: View, { addresses, accountId }: Query<'find'>): Answers['fin
 }
 
 function page(view: View, { filter, after, limit }: Query<'page'>): Answers['page'] {
-  const { accountId, reasons, sinceMs = -Infinity, untilMs = Infinity } = filter;
+  const { accountId, address, reasons, sinceMs = -Infinity, untilMs = Infinity } = filter;
   const matches = ({ reason, createdAtMs }: Suppression): boolean =>
     (reasons?.includes(reason) ?? true) && createdAtMs >= sinceMs && createdAtMs < untilMs;
+  if (address !== undefined) {
+    const { entries, next } = ofAddress(view, address, accountId, after);
+    return { entries: entries.filter(matches), next };
+  }
   const isFiltered = reasons !== undefined || sinceMs > -Infinity || untilMs < Infinity;
   const readMax = isFiltered ? rowsPerTurnMax : Math.min(limit, rowsPerTurnMax);
   const prefix = accountId === undefined ? ['e'] : ['e', listOf(accountId)];
@@ -110,4 +124,25 @@ function page(view: View, { filter, after, limit }: Query<'page'>): Answers['pag
     if (addresses === limit || at === readMax - 1) return { entries, next: [String(key[1]), String(key[2])] };
   }
   return { entries, next: null };
+}
+
+/** Without an account, this steps from list to list, so it reads two rows per sender however long the lists are. */
+function ofAddress(
+  view: View,
+  address: string,
+  accountId: string | null | undefined,
+  after: SuppressionPosition | null,
+): Answers['page'] {
+  if (accountId !== undefined) return { entries: view.get<Row>(rowKey(accountId, address)) ?? [], next: null };
+  const digest = addressDigest(address);
+  const entries: Suppression[] = [];
+  let list = after?.[0] ?? '!';
+  for (let lists = 0; lists < rowsPerTurnMax; lists++) {
+    // "~" sorts after every digest, and "!" before every list.
+    const [first] = view.range({ prefix: ['e'], from: ['e', list, '~'], limit: 1 });
+    if (first === undefined) return { entries, next: null };
+    list = String(first.key[1]);
+    entries.push(...(view.get<Row>(['e', list, digest]) ?? []));
+  }
+  return { entries, next: [list, digest] };
 }

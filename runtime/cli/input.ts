@@ -24,6 +24,12 @@ export class Input {
     return word;
   }
 
+  /** All words of an argument that takes the rest. */
+  arguments(name: string): readonly string[] {
+    const words = this.#args.get(name);
+    return Array.isArray(words) ? (words as readonly string[]) : [];
+  }
+
   argumentOr<Other>(name: string, other: Other): string | Other {
     const word = this.#args.get(name);
     return typeof word === 'string' ? word : other;

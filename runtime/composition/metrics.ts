@@ -10,6 +10,7 @@ import { inspectionMetrics } from '../../actors/inspect/metrics.ts';
 import { scannerMetrics } from '../../actors/inspect/scanners/metrics.ts';
 import { objectMetrics } from '../../actors/object-storage/metrics.ts';
 import { reportMetrics } from '../../actors/reports/metrics.ts';
+import { suppressionMetrics } from '../../actors/suppression/metrics.ts';
 import { clusterMetrics } from '../../cluster/node/metrics.ts';
 import { runtimeMetrics } from '../node/metrics.ts';
 import { logMetrics } from '../observe/logs/metrics.ts';
@@ -26,6 +27,7 @@ export const metrics = mergeMetrics([
   accountMetrics,
   courierMetrics,
   queueMetrics,
+  suppressionMetrics,
   reportMetrics,
   backupMetrics,
   objectMetrics,

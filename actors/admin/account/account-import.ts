@@ -4,18 +4,17 @@ import { sizeQuantity, unitWarning } from '../../../runtime/base/quantities.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { readWhole, sourceName } from '../../../runtime/cli/lines.ts';
+import { sourceName } from '../../../runtime/cli/lines.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
-import { decodeText } from '../../../runtime/cli/text-encoding.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
 import { parseDomain } from '../../mail/address.ts';
+import { readImportedLines } from '../imported-text.ts';
 import { accountImport } from './account-admin.ts';
 import type { Entry } from './import/entry.ts';
 
 const batchAccounts = 500;
 /** Hashing a password takes tens of milliseconds. */
 const batchAccountsWithPasswords = 25;
-const fileBytesMax = 256 * 1024 * 1024;
 
 export const accountImportCli: readonly CliRow[] = [
   {
@@ -85,7 +84,7 @@ async function readEntries(cli: Cli, input: Input): Promise<Entry[]> {
   }
   const domain = input.option('domain');
   const warn = (text: string): void => cli.note(safeText(`warning: ${text}`));
-  return readAccounts((await readText(cli, input)).split(/\r{0,2}\n|\r/), format, {
+  return readAccounts(await readImportedLines(cli, input), format, {
     domain: domain === null ? null : parseDomain(domain),
     defaultScheme,
     ignoredColumns: input.option('ignore-columns')?.split(',') ?? [],
@@ -95,20 +94,6 @@ async function readEntries(cli: Cli, input: Input): Promise<Entry[]> {
       if (warning !== null) warn(`line ${number}: quota: ${warning}`);
     },
   });
-}
-
-async function readText(cli: Cli, input: Input): Promise<string> {
-  const path = input.argument('file');
-  const bytes = await readWhole(path, cli.io, fileBytesMax);
-  const encoding = input.option('encoding');
-  if (encoding === null) {
-    return decodeText(bytes, sourceName(path), 'save it as UTF-8, or name its encoding: --encoding windows-1252.');
-  }
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw wrongUsage(`Cannot read ${sourceName(path)} as "${encoding}". Name its encoding, such as windows-1252.`);
-  }
 }
 
 async function createAccounts(cli: Cli, entries: readonly Entry[], showsProgress: boolean) {

@@ -20,6 +20,7 @@ import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { FeatureCheck } from '../../feature-check.ts';
 import { accessControlFeature } from '../../operators/protocol.ts';
+import { dropSuppressionList } from '../../routing/suppression-list.ts';
 import { signInOf } from '../../sign-in/protocol.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
@@ -174,6 +175,9 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   if (facts.exists) await ask(context, accounts.ref(accountId), { kind: 'remove' });
   if (await new FeatureCheck(context.core, context.clock, accessControlFeature).isOn()) {
     await ask(context, signInOf({ realm: 'account', id: accountId }), { kind: 'erase' });
+  }
+  if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn()) {
+    await dropSuppressionList(context.core, accountId, { principal: context.principal });
   }
   const danglingDomains = await domainsThatName(context, releasedAddresses, address);
   await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });

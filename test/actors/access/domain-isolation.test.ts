@@ -58,6 +58,9 @@ function namedRequests(domain: string, address: string): Request[] {
     ['account-set', { address, savesSent: true }],
     ['account-send-as', { address, grant: [], revoke: [] }],
     ['mailbox-quota', { address, quotaBytes: 0 }],
+    ['suppression-add', { sender: address, entries: [{ address: 'gone@outside.test' }] }],
+    ['suppression-list', { sender: address }],
+    ['suppression-remove', { sender: address, address: 'gone@outside.test' }],
     ['shared-create', { address: extra }],
     ['shared-show', { address }],
     ['shared-revoke', { address, user: extra }],
@@ -249,6 +252,11 @@ void describe('a domain admin', () => {
     const requests: readonly Request[] = [
       ['account-passwd', { address: 'link@alpha.example', password: null }],
       ['account-show', { address: 'link@alpha.example' }],
+      ...[{ sender: 'link@alpha.example' }, { sender: 'global' }, {}].map(
+        (args): Request => ['suppression-list', args],
+      ),
+      ['suppression-add', { entries: [{ address: 'x@outside.test' }] }],
+      ['suppression-remove', { address: 'x@outside.test' }],
       ['account-set', { address: 'link@alpha.example', forward: { targets: ['x@outside.test'], keepsCopy: true } }],
       ['account-set', { address: own.user, forward: { targets: [other.user], keepsCopy: true } }],
       ['account-send-as', { address: own.user, grant: ['@zebra.example'], revoke: [] }],

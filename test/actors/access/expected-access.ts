@@ -20,6 +20,9 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      queue-control queue-change queue-pause queue-resume`,
   ],
   ['admin support observer', 'status stats top alerts-list doctor-process'],
+  ['admin support observer domain-admin', 'suppression-list'],
+  ['admin support domain-admin', 'suppression-add suppression-remove'],
+  ['admin support observer', 'suppression-count'],
   ['admin observer domain-admin', 'audit'],
   [
     'admin domain-admin',

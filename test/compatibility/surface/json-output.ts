@@ -83,6 +83,10 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   const accounts = join(scratch, 'accounts.jsonl');
   writeFileSync(accounts, '{"address":"eve@example.org"}\n');
   await cli.run('account import', [accounts]);
+  await cli.run('suppression add gone@example.net --note moved');
+  await cli.run('suppression import -', [], 'address,mailId\nleft@example.net,m1\n');
+  await cli.run('suppression list');
+  await cli.run('suppression remove gone@example.net');
   await cli.run('account add cy@example.org');
   for (const verb of ['passwd', 'disable', 'enable']) await cli.run(`account ${verb} cy@example.org`);
   await cli.run('account set cy@example.org --save-sent on');

@@ -4,7 +4,7 @@
  * Every column is used, reported as ignored, or rejected by name. A value that may be a hash is never taken for a plain password.
  */
 import { nearest } from '../../../../runtime/base/suggest.ts';
-import { type CsvRow, csvRows } from './csv-rows.ts';
+import { type CsvRow, csvRows } from '../../csv-rows.ts';
 import {
   badLine,
   checkedText,
@@ -63,7 +63,7 @@ export function* readCsvFile(lines: readonly string[], options: ReadOptions): Ge
   }
   const above = lines.slice(0, found.index).findIndex((line) => line.includes('@'));
   if (above >= 0) options.warn(`line ${above + 1} is above the header and is not imported.`);
-  const [header, ...rows] = [...csvRows(lines, found.index, found.separator)] as [CsvRow, ...CsvRow[]];
+  const [header, ...rows] = [...csvRows(lines, found.index, found.separator, badLine)] as [CsvRow, ...CsvRow[]];
   const places = placesOf(header, options);
   // In "a, b, c" the spaces belong to the layout. Elsewhere they may be part of a password.
   const isPadded = header.cells.some((cell) => cell !== null && cell.trim() !== '' && cell !== cell.trim());

@@ -1,5 +1,5 @@
 /** Splits CSV into rows (RFC 4180), with any separator. Spaces around a quoted cell are dropped. */
-import { badLine } from './entry.ts';
+import type { OperationError } from '../../runtime/base/errors.ts';
 
 export interface CsvRow {
   /** The line on which the row begins. */
@@ -8,11 +8,15 @@ export interface CsvRow {
   readonly cells: readonly (string | null)[];
 }
 
-/** @param first the index of the first line to read. @throws {OperationError} `badAccounts` */
+/**
+ * @param first the index of the first line to read
+ * @param badLine makes the error that is thrown for a malformed row
+ */
 export function* csvRows(
   lines: readonly string[],
   first: number,
   separator: string,
+  badLine: (lineNumber: number, problem: string, fix: string) => OperationError,
 ): Generator<CsvRow, void, undefined> {
   const text = lines.slice(first).join('\n');
   const cell = new RegExp(`(?: *"([^"]*(?:""[^"]*)*)" *|(?! *")([^${separator}\\n]*))([${separator}\\n]|$)`, 'y');

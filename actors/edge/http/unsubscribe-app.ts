@@ -1,0 +1,89 @@
+/**
+ * Serves the unsubscribe links of bulk mail (RFC 8058). The token is the only credential.
+ *
+ * GET shows a form and changes nothing, because link scanners fetch every URL in a message. POST responds only after the entry is
+ * committed, and can be repeated. Its body is not read: mail providers encode it in several ways, and it adds nothing to the token.
+ */
+import { type Context, Hono } from 'hono';
+import { html } from 'hono/html';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { eventLogOf } from '../../event-log/protocol.ts';
+import { addSuppressions } from '../../routing/suppression-list.ts';
+import { readTokenKeys } from '../../routing/unsubscribe-keys.ts';
+import { openToken, type UnsubscribeClaim, unsubscribePath } from '../../routing/unsubscribe-token.ts';
+import type { ReportBug } from './admin-call.ts';
+
+const options = { principal: { kind: 'node', id: 'unsubscribe' }, timeoutMs: 15_000 } as const;
+
+const headers = {
+  'content-security-policy': "default-src 'none'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+  'referrer-policy': 'no-referrer',
+  'cache-control': 'no-store',
+};
+
+const pages = {
+  confirm: { status: 200, title: 'Unsubscribe', text: 'Stop newsletters and other bulk mail from this sender?' },
+  done: {
+    status: 200,
+    title: 'You are unsubscribed',
+    text: 'This sender will send you no further bulk mail. Messages that are already on their way may still arrive.',
+  },
+  invalid: {
+    status: 404,
+    title: 'This link is not valid',
+    text: 'Check that you have copied all of it, or use the link in a newer message.',
+  },
+  failed: {
+    status: 503,
+    title: 'Please try again later',
+    text: 'The service is temporarily unavailable, and your request may not have been saved.',
+  },
+} as const;
+
+export function unsubscribeApp(core: CoreApi, bug: ReportBug): Hono {
+  const count = (result: string): void => core.count('ringpost_unsubscribe_requests_total', { result }, 1);
+  const claimOf = async (c: Context): Promise<UnsubscribeClaim | null> => {
+    const token = c.req.param('token') ?? '';
+    return /^[\w-]{40,1000}$/.test(token) ? openToken(await readTokenKeys(core), token) : null;
+  };
+  return new Hono()
+    .onError((error, c) => {
+      if (!(error instanceof OperationError)) bug('failed to serve an unsubscribe link', error);
+      if (c.req.method === 'POST') count('failed');
+      c.header('retry-after', '60');
+      return page(c, 'failed');
+    })
+    .get(`${unsubscribePath}:token`, async (c) => page(c, (await claimOf(c)) === null ? 'invalid' : 'confirm'))
+    .post(`${unsubscribePath}:token`, async (c) => {
+      const claim = await claimOf(c);
+      count(claim === null ? 'invalid' : await unsubscribe(core, claim));
+      return page(c, claim === null ? 'invalid' : 'done');
+    });
+}
+
+/** The list comes first, so that an event never reports an unsubscribe that is not in force. A repeated request completes both. */
+async function unsubscribe(core: CoreApi, { sender, address, mailId, index }: UnsubscribeClaim): Promise<string> {
+  const added = await addSuppressions(core, [{ address, accountId: sender, reason: 'unsubscribe', mailId }], options);
+  await core.ask(eventLogOf(mailId), { kind: 'addLate', mailId, index, outcome: { type: 'unsubscribed' } }, options);
+  return added > 0 ? 'unsubscribed' : 'repeated';
+}
+
+/** The page names neither the recipient nor the sender, because a link can be forwarded. */
+function page(c: Context, name: keyof typeof pages): Response | Promise<Response> {
+  const { status, title, text } = pages[name];
+  const form = html`<form method="post"><button name="List-Unsubscribe" value="One-Click">Unsubscribe</button></form>`;
+  const document = html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<meta name="robots" content="noindex">
+<title>${title}</title>
+</head>
+<body><main><h1>${title}</h1><p>${text}</p>${name === 'confirm' ? form : ''}</main></body>
+</html>
+`;
+  return c.html(document, status, headers);
+}
