@@ -27,6 +27,7 @@ import { sendLimitSettings } from './send-limit/settings.ts';
 import type { SettingPattern, SettingTable } from './setting-kinds.ts';
 import { replicationSettings } from './settings/replication.ts';
 import { signInSettings } from './sign-in/settings.ts';
+import { suppressionSettings } from './suppression/settings.ts';
 
 export const settingsTable: SettingTable = {
   ...mailboxSettings,
@@ -42,6 +43,7 @@ export const settingsTable: SettingTable = {
   ...selfServiceSettings,
   ...sendLimitSettings,
   ...eventSettings,
+  ...suppressionSettings,
   ...forwardSettings,
   ...relaySettings,
   ...queueSettings,

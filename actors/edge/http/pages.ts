@@ -15,6 +15,7 @@ import { authApp } from './auth/auth-app.ts';
 import { setupApp } from './client-setup/setup-app.ts';
 import { mtaStsApp } from './mta-sts-app.ts';
 import { selfServiceRoutes } from './self-service/routes.ts';
+import { unsubscribeApp } from './unsubscribe-app.ts';
 import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import { webApp } from './web/web-app.ts';
@@ -47,6 +48,7 @@ export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug
     authApp({ ...common, throttle, logins, log, bug }),
     adminApp({ commands, throttle, logins, bug }),
     selfServiceRoutes({ node: commands, throttle, logins, bug }),
+    unsubscribeApp(core, bug),
     webApp(core),
     api,
   ];
