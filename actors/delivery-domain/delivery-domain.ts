@@ -21,7 +21,7 @@ import type {
   DeliveryDomainQuery,
   Work,
 } from './protocol.ts';
-import { confirm, inDoubt, item, items, summary } from './queries.ts';
+import { confirm, inDoubt, item, items, shaping, summary } from './queries.ts';
 import { type InHand, Queue } from './queue.ts';
 import { reported, reportOfMailbox } from './reports.ts';
 import { callBorrowers, lend } from './site.ts';
@@ -52,6 +52,7 @@ const queries: CommandTable<View, DeliveryDomainQuery, DeliveryDomainAnswers> = 
   item,
   inDoubt,
   summary,
+  shaping,
 };
 
 export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
@@ -64,9 +65,7 @@ export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
     const before = { ...queue.head };
     const answer = runCommand(commands, queue, command);
     // A courier that finds nothing leaves no trace.
-    const isIdle =
-      command.kind === 'begin' && (answer as Work).reports.length === 0 && isDeepStrictEqual(queue.head, before);
-    if (isIdle) return answer;
+    if (isEmptyHanded(command, answer) && isDeepStrictEqual(queue.head, before)) return answer;
     callBorrowers(queue);
     queue.save();
     if (leavesWork(command, answer) && hasWorkNow(queue)) turn.announce();
@@ -102,6 +101,11 @@ function wake(queue: Queue): void {
   if (!hasWorkNow(queue)) return;
   turn.announce();
   head.announced++;
+}
+
+function isEmptyHanded(command: DeliveryDomainCommand, answer: unknown): boolean {
+  if (command.kind === 'lend') return (answer as DeliveryDomainAnswers['lend']).place === null;
+  return command.kind === 'begin' && (answer as Work).reports.length === 0;
 }
 
 /** Whether somebody has to be told of work that is there: not while the courier that asks goes on with it. */

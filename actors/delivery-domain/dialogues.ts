@@ -11,11 +11,14 @@
 import { abandon, attemptsPerTurnMax } from './doubt.ts';
 import { isFenceable } from './fence.ts';
 import type { CourierId, DeliveryDomainAnswers, DeliveryPolicy, Job } from './protocol.ts';
+import { providerOfKey } from './providers.ts';
 import type { Queue } from './queue.ts';
 import { type DialogueRow, dialogueKey } from './rows.ts';
 
 /** Four `keepAlive` intervals. */
 const silenceMsMin = 4_000;
+/** A provider's slot must also outlast a failover of the site, during which its holder cannot send `keepAlive`. */
+const providerSilenceMs = 8_000;
 const doublingsMax = 7;
 /** Further time for a dialogue of the requesting courier. It is alive, but may never have received the answer to its `begin`. */
 const ownSilenceMs = 30_000;
@@ -28,16 +31,20 @@ export interface DialogueFacts {
   readonly jobs?: readonly Job[];
   /** Its row, if it still holds earlier jobs. */
   readonly before?: DialogueRow;
+  /** Default: now. */
+  readonly openedMs?: number | undefined;
 }
 
 /** Writes the row of a dialogue that `head.dialogues` already counts. */
 export function keepDialogue(queue: Queue, dialogue: string, facts: DialogueFacts): void {
   const { turn, head } = queue;
-  const { courier, policy, inHand, jobs = [], before } = facts;
-  const row: DialogueRow = { courier, untilMs: turn.nowMs + policy.attemptTimeoutMs, inHand };
+  const { courier, policy, inHand, jobs = [], before, openedMs = turn.nowMs } = facts;
+  const opened = policy.isShaped === true ? { openedMs } : {};
+  const row: DialogueRow = { courier, untilMs: turn.nowMs + policy.attemptTimeoutMs, inHand, ...opened };
   if (courier.recordsDots !== true) return turn.put(dialogueKey(dialogue), row);
   const fences = Math.max(0, ...jobs.map((job) => job.fences ?? 0));
-  const silenceMs = Math.max(before?.silenceMs ?? 0, silenceMsMin * 2 ** Math.min(fences, doublingsMax));
+  const baseMs = providerOfKey(turn.key) === null ? silenceMsMin : providerSilenceMs;
+  const silenceMs = Math.max(before?.silenceMs ?? 0, baseMs * 2 ** Math.min(fences, doublingsMax));
   const lapseMs = turn.nowMs + silenceMs;
   turn.put(dialogueKey(dialogue), { ...row, silenceMs, lapseMs } satisfies DialogueRow);
   head.lapseMs = head.dialogues === 1 ? lapseMs : Math.min(head.lapseMs ?? lapseMs, lapseMs);

@@ -7,6 +7,7 @@
 import { parseHostPort } from '../mail/host-port.ts';
 import { domainOf, lanesMax, siteOf } from './lanes.ts';
 import type { DeliveryPolicy } from './protocol.ts';
+import { type Provider, providerOfHosts, providerOfKey, providersOf } from './providers.ts';
 
 /** As the topic `settings` has it. Keys with a domain in them are there only when set. */
 export type ClusterSettings = Readonly<Record<string, { readonly value: string; readonly isDefault: boolean }>>;
@@ -70,7 +71,39 @@ export function policyOf(queue: string, settings: ClusterSettings): DeliveryPoli
     source: (own('source') ?? all('source')) || null,
     lanes: Math.min(lanesMax, count(own('lanes'), 1) ?? 1),
   };
+  const provider = providerOfKey(queue);
+  if (provider !== null) {
+    const limits = providersOf(settings).get(provider);
+    return { ...policy, concurrency: limits?.concurrency || unlimited, perMinute: limits?.perMinute ?? 0 };
+  }
   return siteOf(queue) === queue ? policy : { ...policy, concurrency: unlimited, perMinute: 0, lanes: 1 };
+}
+
+/** The policy once `sendingAtScale` is on. A sub-queue leaves the slow-down to its site. */
+export function shapedPolicyOf(queue: string, settings: ClusterSettings, provider: Provider | null): DeliveryPolicy {
+  const setting = textOf(settings, `domains.${queue}.slowDown`) ?? textOf(settings, 'queue.slowDown');
+  const slowsDown = siteOf(queue) === queue && setting !== 'false';
+  return {
+    ...policyOf(queue, settings),
+    isShaped: true,
+    ...(slowsDown && { slowsDown }),
+    ...(provider !== null && { provider: provider.name }),
+  };
+}
+
+/** Returns the provider that the settings give a domain, null for none, or undefined if its MX hosts decide. */
+export function configuredProviderOf(domain: string, settings: ClusterSettings): Provider | null | undefined {
+  const name = textOf(settings, `domains.${domain}.provider`);
+  if (name !== undefined) return providersOf(settings).get(name) ?? null;
+  const hasMx = providerOfKey(domain) === null && !domain.startsWith('[') && routeOf(domain, settings, null) === null;
+  return hasMx ? undefined : null;
+}
+
+/** Returns the provider whose limits a domain shares because of its MX hosts. Limits set for the domain replace built-in ones. */
+export function providerByMx(domain: string, hosts: readonly string[], settings: ClusterSettings): Provider | null {
+  const provider = providerOfHosts(hosts, settings);
+  const hasOwnLimits = ['concurrency', 'perMinute'].some((name) => Object.hasOwn(settings, `domains.${domain}.${name}`));
+  return provider?.isDefault === true && hasOwnLimits ? null : provider;
 }
 
 /** Mails that go over one connection. */

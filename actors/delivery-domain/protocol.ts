@@ -49,7 +49,18 @@ export interface DeliveryPolicy {
   readonly source: string | null;
   /** Queues that the domain's mail is spread over, its own among them. */
   readonly lanes: number;
+  /** Set once every node supports `sendingAtScale`. The queue may then order its mail by priority and sender (`flows.ts`). */
+  readonly isShaped?: true;
+  /** Throttling replies lower the rate limit (`slowdown.ts`). */
+  readonly slowsDown?: true;
+  /** The provider whose limits the domain shares. It is stored only for operators to see. */
+  readonly provider?: string;
 }
+
+/** In the order in which they are served. All mail that is not on a bulk stream is `transactional`. */
+export const priorities = ['transactional', 'bulk'] as const;
+export type Priority = (typeof priorities)[number];
+export type DueCounts = Readonly<Record<Priority, number>>;
 
 /** One mail to try, begun and committed. */
 export interface Job {
@@ -138,6 +149,8 @@ export interface Work {
   readonly jobs: readonly Job[];
   /** At most a page of them; the courier takes care of each and says `reported`. */
   readonly reports: readonly Report[];
+  /** Further messages that the queue's own limits would let the courier take now. Present if the policy is shaped. */
+  readonly due?: DueCounts;
 }
 
 /** Which items an operator means: all that match every field given. */
@@ -158,6 +171,8 @@ export type DeliveryDomainCommand =
       readonly courier: CourierId;
       readonly policy: DeliveryPolicy;
       readonly mailsMax: number;
+      /** How many of them may be bulk mail. Default: all. */
+      readonly bulkMax?: number;
     }
   /** Results of a dialogue; `mailsMax` 0 closes it, more asks for further mails over the same connection. */
   | {
@@ -167,6 +182,7 @@ export type DeliveryDomainCommand =
       readonly dialogue: string;
       readonly results: readonly AttemptResult[];
       readonly mailsMax: number;
+      readonly bulkMax?: number;
     }
   /**
    * Extends a dialogue's slot (or a place lent by a site) and its running attempts to `leaseMs` from now.
@@ -199,6 +215,10 @@ export type DeliveryDomainCommand =
       readonly mailsMax: number;
       /** Permits of before for which there was no mail. */
       readonly unused: number;
+      /** The borrower's most urgent due mail (`waitlist.ts`). With `none` it does not wait if refused. Absent without shaping. */
+      readonly priority?: Priority | 'none';
+      /** A server of the site sent a throttling reply since the last request. */
+      readonly isThrottled?: true;
     }
   /** The mail that says so has been accepted by its own queue or mailbox. */
   | { readonly kind: 'reported'; readonly reportIds: readonly string[] }
@@ -283,7 +303,22 @@ export interface QueueSummary {
 /** Mails of a queue, the oldest first, that are looked at for the oldest of each state. */
 export const oldestLooksMax = 64;
 
+/** The state of the limits of a queue or a site. */
+export interface QueueShaping {
+  /** Open connections, including those of its borrowers. */
+  readonly connections: number;
+  /** The limit after throttling replies; null if it is not slowed down. */
+  readonly slowedPerMinute: number | null;
+  readonly due: DueCounts;
+  /** Queues that wait for a connection or a permit. */
+  readonly waiting: number;
+  /** As of the last request of a courier. */
+  readonly provider: string | null;
+}
+
 export type DeliveryDomainQuery =
+  /** Older leaders do not know this query. */
+  | { readonly kind: 'shaping' }
   /** True while the attempt is running. Replaces `recordDot` for a job without `needsDotRecord`. */
   | { readonly kind: 'confirm'; readonly itemId: ItemId; readonly attemptId: string }
   | { readonly kind: 'items'; readonly after: ItemId | null; readonly limit: number }
@@ -339,6 +374,7 @@ export interface DeliveryDomainAnswers {
   item: QueueItem | null;
   inDoubt: { readonly entries: readonly InDoubtEntry[]; readonly next: string | null };
   summary: QueueSummary;
+  shaping: QueueShaping;
 }
 
 export interface DeliveryDomainProtocol {

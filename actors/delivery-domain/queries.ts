@@ -1,5 +1,6 @@
 /** The read-only queries of a delivery domain. */
 import type { View } from '../../runtime/actor/actor.ts';
+import { dueCounts } from './flows.ts';
 import {
   type DeliveryDomainAnswers,
   type DeliveryDomainQuery,
@@ -17,10 +18,14 @@ import {
   itemKey,
   type LedgerRow,
   countedAs,
+  rankIndexes,
   type StateRow,
   stateKey,
+  timeIndexes,
 } from './rows.ts';
+import { slowedPerMinute } from './slowdown.ts';
 import { isMixed, viaList } from './via.ts';
+import { waitingCount } from './waitlist.ts';
 
 const pageMax = 500;
 
@@ -75,7 +80,6 @@ export function summary(view: View): DeliveryDomainAnswers['summary'] {
   // A row of before has not every field.
   const head: HeadRow = { ...firstHead, ...view.get<HeadRow>(headKey) };
   const { queued, attempting, inDoubt: doubtful, held, dropped, reports, isPaused } = head;
-  const [due] = view.range({ prefix: ['d'], from: ['d', head.from.d], limit: 1 });
   const [oldest] = view.range<ItemRow>({ prefix: ['i'], limit: 1 });
   return {
     items: queued + attempting + doubtful + held + dropped,
@@ -83,9 +87,30 @@ export function summary(view: View): DeliveryDomainAnswers['summary'] {
     dropped,
     reports,
     isPaused,
-    nextDueMs: due === undefined ? null : Number(due.key[1]),
+    nextDueMs: nextDueMs(view, head),
     oldestMs: oldest?.value.enqueuedMs ?? null,
     oldestByStateMs: oldestByState(view, head),
+  };
+}
+
+function nextDueMs(view: View, head: HeadRow): number | null {
+  const indexes = head.flows === undefined ? (['d'] as const) : [timeIndexes, rankIndexes].flatMap((each) => [each.transactional, each.bulk]);
+  const times = indexes.flatMap((index) => {
+    const [first] = view.range({ prefix: [index], from: [index, head.from[index] ?? 0], limit: 1 });
+    return first === undefined ? [] : (view.get<StateRow>(stateKey(String(first.key[2])))?.dueMs ?? []);
+  });
+  return times.length === 0 ? null : Math.min(...times);
+}
+
+export function shaping(view: View): DeliveryDomainAnswers['shaping'] {
+  const head: HeadRow = { ...firstHead, ...view.get<HeadRow>(headKey) };
+  const slowed = head.policy === null ? null : slowedPerMinute(head, head.policy, view.nowMs);
+  return {
+    connections: head.dialogues,
+    slowedPerMinute: slowed === null ? null : Math.round(slowed),
+    due: dueCounts(head),
+    waiting: waitingCount(head),
+    provider: head.policy?.provider ?? null,
   };
 }
 

@@ -6,6 +6,7 @@
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
+import { dueCounts, enterFlow, leaveFlow, priorityOf } from './flows.ts';
 import { domainOf } from './lanes.ts';
 import type { AttemptRef, ItemId } from './protocol.ts';
 import {
@@ -13,18 +14,19 @@ import {
   type BusyIndex,
   countedAs,
   droppedKey,
-  dueKey,
   firstHead,
   type HeadRow,
   headKey,
+  type IndexKey,
   type ItemRow,
   itemKey,
-  type Key,
   type Mutable,
+  rankIndexes,
   type StateRow,
   stateKey,
+  timeIndexes,
 } from './rows.ts';
-import { firesSoon, nextWakeMs, wakeTimer } from './wake.ts';
+import { firesSoon, nextCallMs, nextWakeMs, wakeTimer } from './wake.ts';
 
 /** Recipients of one turn's housework: at some 1.5 KB each, report and ledger, half of what a turn may write. */
 const houseworkMax = 1_200;
@@ -94,20 +96,24 @@ export class Queue {
   add(id: ItemId, row: ItemRow, state: StateRow): void {
     this.turn.put(itemKey(id), row);
     this.turn.holdBody(row.message.body, id);
-    this.#enter(id, state);
+    this.#enter(id, enterFlow(this, row, state));
   }
 
   /** Moves the item into another state. */
   change(item: Item, changes: Partial<StateRow>): void {
-    this.#leave(item);
     const state = { ...item.state, ...changes };
+    // A due message keeps its position when only its route or its warning changes.
+    const keepsRank = state.rank !== undefined && state.dueMs === item.state.dueMs;
+    this.#leave(item);
+    if (!keepsRank) leaveFlow(this, item);
     if (state.state === 'attempting' && this.#inHand.size < inHandMax) this.#inHand.set(item.id, item.row);
     else this.#inHand.delete(item.id);
-    this.#enter(item.id, state);
+    this.#enter(item.id, keepsRank ? state : enterFlow(this, item.row, state));
   }
 
   remove(item: Item): void {
     this.#leave(item);
+    leaveFlow(this, item);
     this.#inHand.delete(item.id);
     this.turn.delete(itemKey(item.id));
     this.turn.delete(stateKey(item.id));
@@ -115,8 +121,8 @@ export class Queue {
   }
 
   /**
-   * The first of an index by time, up to a time (inclusive). What was taken away from its front stays in the way of a range until it
-   * is out of memory, thousands of rows in a busy queue: so a range begins where the last one found something.
+   * Returns the first rows of an index, up to a time (inclusive). Deleted rows slow a range down until the next checkpoint, and
+   * a busy queue has thousands of them. So a range begins where the last one found its first row.
    */
   earliest(
     index: BusyIndex,
@@ -125,16 +131,30 @@ export class Queue {
   ): readonly { readonly timeMs: number; readonly id: ItemId }[] {
     const { head, turn } = this;
     const to = untilMs === undefined ? {} : { to: [index, untilMs + 1] };
-    const rows = turn.range({ prefix: [index], from: [index, head.from[index]], ...to, limit });
+    const fromMs = head.from[index] ?? 0;
+    const rows = turn.range({ prefix: [index], from: [index, fromMs], ...to, limit });
     const found = rows.map(({ key }) => ({ timeMs: Number(key[1]), id: String(key[2]) }));
     const [first] = found;
-    if (first !== undefined && first.timeMs > head.from[index]) head.from = { ...head.from, [index]: first.timeMs };
+    if (first !== undefined && first.timeMs > fromMs) head.from = { ...head.from, [index]: first.timeMs };
     return found;
   }
 
-  /** Null: nothing waits for its time. One that is due now may stand for an earlier one. */
+  /** Adds a row to an index that `earliest` reads. */
+  putIndex(key: IndexKey): void {
+    const [index, position] = key;
+    const { from } = this.head;
+    this.turn.put(key, null);
+    if (position < (from[index] ?? 0)) this.head.from = { ...from, [index]: position };
+  }
+
+  /** When the first item is due, or null if none waits. If one is due already, any time up to now may be returned. */
   get firstDueMs(): number | null {
-    if (this.#firstDueMs === undefined) this.#firstDueMs = this.earliest('d', 1)[0]?.timeMs ?? null;
+    const { transactional, bulk } = dueCounts(this.head);
+    if (transactional + bulk > 0) return this.turn.nowMs;
+    if (this.#firstDueMs === undefined) {
+      const firsts = [...this.earliest('d', 1), ...(this.head.flows === undefined ? [] : this.earliest('b', 1))];
+      this.#firstDueMs = firsts.length === 0 ? null : Math.min(...firsts.map(({ timeMs }) => timeMs));
+    }
     return this.#firstDueMs;
   }
 
@@ -147,7 +167,7 @@ export class Queue {
   save(): void {
     const { head, turn } = this;
     // A timer that fires too early looks again and costs one turn; moving it costs four rows a command.
-    const wakeMs = firesSoon(this) ? this.#enteredMs : nextWakeMs(this);
+    const wakeMs = firesSoon(this) ? Math.min(this.#enteredMs, nextCallMs(this)) : nextWakeMs(this);
     if (wakeMs !== null && wakeMs < (head.wakeMs ?? Number.POSITIVE_INFINITY)) {
       head.wakeMs = wakeMs;
       turn.setTimer(wakeTimer, wakeMs);
@@ -158,22 +178,20 @@ export class Queue {
   #enter(id: ItemId, state: StateRow): void {
     this.turn.put(stateKey(id), state);
     this.#count(state, 1);
-    for (const key of indexKeys(id, state)) {
-      this.turn.put(key, null);
-      const timeMs = Number(key[1]);
-      const { nowMs } = this.turn;
-      if (timeMs > nowMs) this.#enteredMs = Math.min(this.#enteredMs, timeMs);
-      const index = key[0];
-      if (index !== 'd' && index !== 'a') continue;
-      const { from } = this.head;
-      if (timeMs < from[index]) this.head.from = { ...from, [index]: timeMs };
-      if (index === 'd') this.#firstDueMs = timeMs <= nowMs ? timeMs : undefined;
-    }
+    const { nowMs } = this.turn;
+    const key = indexKey(id, state);
+    if (key !== null) this.putIndex(key);
+    if (state.droppedUntilMs !== null) this.turn.put(droppedKey(state.droppedUntilMs, id), null);
+    const timeMs = state.droppedUntilMs ?? (state.rank === undefined ? key?.[1] : undefined);
+    if (timeMs === undefined) return;
+    if (timeMs > nowMs) this.#enteredMs = Math.min(this.#enteredMs, timeMs);
+    if (key !== null && key[0] !== 'a') this.#firstDueMs = timeMs <= nowMs ? timeMs : undefined;
   }
 
   #leave({ id, state }: Item): void {
     this.#count(state, -1);
-    for (const key of indexKeys(id, state)) this.turn.delete(key);
+    const key = state.droppedUntilMs === null ? indexKey(id, state) : droppedKey(state.droppedUntilMs, id);
+    if (key !== null) this.turn.delete(key);
     this.#firstDueMs = undefined;
   }
 
@@ -184,8 +202,11 @@ export class Queue {
   }
 }
 
-function indexKeys(id: ItemId, { state, dueMs, attempt, droppedUntilMs }: StateRow): Key[] {
-  if (droppedUntilMs !== null) return [droppedKey(droppedUntilMs, id)];
-  if (state === 'attempting' && attempt !== null) return [attemptKey(attempt.untilMs, id)];
-  return dueMs === null ? [] : [dueKey(dueMs, id)];
+/** Returns null for a held or dropped item. */
+function indexKey(id: ItemId, row: StateRow): IndexKey | null {
+  const { state, dueMs, attempt, droppedUntilMs, rank } = row;
+  if (droppedUntilMs !== null) return null;
+  if (state === 'attempting' && attempt !== null) return attemptKey(attempt.untilMs, id);
+  if (dueMs === null) return null;
+  return rank === undefined ? [timeIndexes[priorityOf(row)], dueMs, id] : [rankIndexes[priorityOf(row)], rank, id];
 }

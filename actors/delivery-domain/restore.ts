@@ -27,8 +27,8 @@ import {
 } from './rows.ts';
 import { wakeTimer } from './wake.ts';
 
-/** The first key parts of the indexes by time, the dialogues and the report schedule. */
-const derivedRows = ['a', 'd', 'x', 'g', 'e', 't'];
+/** The first key parts of the indexes by time and rank, the senders' ranks, the waitlist, the dialogues and the report schedule. */
+const derivedRows = ['a', 'd', 'b', 'r', 'q', 'k', 'u', 'w', 'v', 'x', 'g', 'e', 't'];
 
 export const queueRestore: ActorRestore = {
   actor: holdQueue,
@@ -69,7 +69,7 @@ function holdItem(actor: RestoredActor, head: Mutable<HeadRow>, id: ItemId, row:
     actor.delete(stateKey(id));
     return actor.lost({ kind: 'queueEntry', text: `${describe(row)}: its body is lost.` });
   }
-  const before = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
+  const { rank: _rank, ...before } = actor.get<StateRow>(stateKey(id)) ?? newState(actor.nowMs, false);
   // No result of an earlier attempt can arrive any more.
   const state: StateRow = { ...before, state: 'held', dueMs: null, attempt: null };
   actor.put(stateKey(id), state);

@@ -6,7 +6,7 @@
  */
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';
-import type { CourierId, DeliveryPolicy, InDoubtEntry, ItemId, ItemState, QueueState, Report } from './protocol.ts';
+import type { CourierId, DeliveryPolicy, InDoubtEntry, ItemId, ItemState, Priority, QueueState, Report } from './protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
@@ -14,10 +14,17 @@ export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 export const headKey: Key = ['h'];
 export const itemKey = (itemId: ItemId): Key => ['i', itemId];
 export const stateKey = (itemId: ItemId): Key => ['s', itemId];
-/** Queued items, and in-doubt ones that will be tried again, by time. */
-export const dueKey = (dueMs: number, itemId: ItemId): Key => ['d', dueMs, itemId];
+/** Queued items, and in-doubt ones that will be tried again, by time. Without shaping all of them are in `d`. */
+export const timeIndexes = { transactional: 'd', bulk: 'b' } as const;
+/** With shaping, the items that are due, by rank (`flows.ts`). */
+export const rankIndexes = { transactional: 'r', bulk: 'q' } as const;
+/** The rank of a sender's last due item. */
+export const flowKey = (priority: Priority, sender: string): Key => ['k', priority, sender];
+/** The queues that wait for this site, by the time since when they wait, and by name (`waitlist.ts`). */
+export const waitIndexes = { transactional: 'u', bulk: 'w' } as const;
+export const waiterKey = (borrower: string): Key => ['v', borrower];
 /** Begun attempts, by the time at which they are in doubt. */
-export const attemptKey = (untilMs: number, itemId: ItemId): Key => ['a', untilMs, itemId];
+export const attemptKey = (untilMs: number, itemId: ItemId): IndexKey => ['a', untilMs, itemId];
 /** Dropped items that can still be undone, by the time of their end. */
 export const droppedKey = (untilMs: number, itemId: ItemId): Key => ['x', untilMs, itemId];
 export const dialogueKey = (dialogue: string): Key => ['g', dialogue];
@@ -60,18 +67,45 @@ export interface HeadRow {
   readonly policy: DeliveryPolicy | null;
   /** A timer that forgets old fingerprints and ledger entries is set. */
   readonly forgets: boolean;
-  /** No row of the index of that name (`d`, `a`) is earlier. */
-  readonly from: Readonly<Record<BusyIndex, number>>;
-  /** Queues that wait for a place or a permit of this one. Left out: none does, as nearly always. */
+  /** No row of the index of that name is earlier. */
+  readonly from: Readonly<Partial<Record<BusyIndex, number>>>;
+  /** Queues that wait for a slot or a permit of this one, and asked without a priority. Absent if there are none. */
   readonly waiting?: readonly string[];
   /** No dialogue lapses before this time (`dialogues.ts`). Meaningless while no dialogue is open. */
   readonly lapseMs?: number;
   /** Each dialogue holds only one message, because the servers are slow or messages were fenced. */
   readonly isOneAtATime?: boolean;
+  /** Present once the queue is shaped. */
+  readonly flows?: Flows;
+  /** Present once a borrower has asked with a priority. */
+  readonly waitlist?: Waitlist;
+  /** The limit that the last throttling reply set, and when (`slowdown.ts`). */
+  readonly slowdown?: { readonly atMs: number; readonly perMinute: number };
+  /** An exponentially decaying count of attempts. */
+  readonly recent?: { readonly atMs: number; readonly attempts: number };
 }
 
-/** Indexes by time from whose front every attempt takes rows: `dueKey`, `attemptKey`. */
-export type BusyIndex = 'd' | 'a';
+/** For each priority: the number of ranked items, and the rank of the item that left last. */
+export type Flows = Readonly<Record<Priority, { readonly ready: number; readonly rank: number }>>;
+
+/** The number of waiting queues of each priority, and the queues that were called lately. */
+export interface Waitlist extends Readonly<Record<Priority, number>> {
+  readonly calls: readonly Call[];
+}
+
+export interface WaiterRow {
+  readonly priority: Priority;
+  readonly sinceMs: number;
+}
+
+export interface Call extends WaiterRow {
+  readonly borrower: string;
+  readonly atMs: number;
+}
+
+/** The indexes whose rows are constantly removed from the front. Their keys are the name, a number and an id. */
+export type BusyIndex = 'a' | (typeof timeIndexes | typeof rankIndexes | typeof waitIndexes)[Priority];
+export type IndexKey = readonly [BusyIndex, number, string];
 
 export const firstHead: HeadRow = {
   queued: 0,
@@ -126,6 +160,9 @@ export interface StateRow {
   readonly fences?: number;
   /** Ids of the latest attempts that ended in doubt and were followed by another. Their results still count. */
   readonly doubted?: readonly string[];
+  /** Both select the index of a waiting item in a shaped queue. `flows.ts` sets them. */
+  readonly isBulk?: true;
+  readonly rank?: number;
 }
 
 export function countedAs({ state, droppedUntilMs }: StateRow): QueueState {
@@ -141,6 +178,8 @@ export interface DialogueRow {
   /** How long its courier may be silent, and when that time ends. Absent for a courier that sends no `keepAlive`. */
   readonly silenceMs?: number;
   readonly lapseMs?: number;
+  /** When it got its slot. Absent without shaping. */
+  readonly openedMs?: number;
 }
 
 export type ReportRow = Report;

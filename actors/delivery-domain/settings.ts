@@ -3,10 +3,12 @@ import { dayMs, hourMs, minuteMs } from '../../runtime/base/durations.ts';
 import {
   choice,
   count,
+  domainOrNone,
   duration,
   durations,
   hostPort,
   permission,
+  type SettingKind,
   type SettingPattern,
   type SettingTable,
   sourceName,
@@ -14,6 +16,14 @@ import {
 
 /** A shorter interval would keep a courier busy with one unreachable server. */
 const retryInterval = duration('a duration', 100, 7 * dayMs);
+
+const hostDomains: SettingKind = {
+  what: 'a list of 1 to 20 domain names, such as mx.example.net mail.example.com',
+  canonical(text) {
+    const names = text.split(/[\s,]+/).filter((name) => name !== '').map((name) => domainOrNone.canonical(name));
+    return names.length >= 1 && names.length <= 20 && names.every(Boolean) ? names.join(' ') : null;
+  },
+};
 
 export const queueSettings: SettingTable = {
   'queue.retry': {
@@ -65,6 +75,14 @@ export const queueSettings: SettingTable = {
     is: count(0, 1_000_000),
     byDefault: '0',
     does: 'Maximum number of delivery attempts per minute and destination domain, across the cluster. 0 means no limit.',
+    permission,
+  },
+  'queue.slowDown': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      'Whether a 4xx reply that asks for less mail halves the rate to its domain and provider. The rate then doubles ' +
+      'every 30 seconds.',
     permission,
   },
   'queue.mailsPerConnection': {
@@ -181,5 +199,41 @@ export const domainSettings: readonly SettingPattern[] = [
     is: choice('retry', 'hold', 'drop'),
     fallsBackTo: 'queue.inDoubt',
     does: 'Overrides queue.inDoubt for this domain.',
+  },
+  {
+    name: 'domains.<domain>.slowDown',
+    is: choice('true', 'false'),
+    fallsBackTo: 'queue.slowDown',
+    does: 'Overrides queue.slowDown for this domain. Its provider still slows down.',
+  },
+  {
+    name: 'domains.<domain>.provider',
+    is: domainOrNone,
+    fallsBackTo: null,
+    does:
+      'Provider whose limits this domain shares, as listed by "ringpost queue providers", or none. When unset, the MX ' +
+      'hosts of the domain decide.',
+  },
+  {
+    name: 'providers.<domain>.concurrency',
+    is: count(0, 1_000),
+    fallsBackTo: null,
+    does:
+      'Maximum number of concurrent SMTP sessions, across the cluster, for all domains whose MX hosts are in this ' +
+      'domain. 0 means no limit. Setting it replaces both built-in limits of the provider.',
+  },
+  {
+    name: 'providers.<domain>.perMinute',
+    is: count(0, 1_000_000),
+    fallsBackTo: null,
+    does:
+      'Maximum number of delivery attempts per minute, across the cluster, for all domains whose MX hosts are in this ' +
+      'domain. 0 means no limit. Setting it replaces both built-in limits of the provider.',
+  },
+  {
+    name: 'providers.<domain>.mx',
+    is: hostDomains,
+    fallsBackTo: null,
+    does: 'Further domains that contain MX hosts of this provider.',
   },
 ];

@@ -13,30 +13,43 @@ import {
 } from './protocol.ts';
 import type { Queue } from './queue.ts';
 import { type DialogueRow, dialogueKey } from './rows.ts';
-import { rateAtMs, takePermit } from './wake.ts';
+import { slowDown } from './slowdown.ts';
+import { callWaiters, emptyWaitlist, joinWaitlist, leaveWaitlist, mustYield } from './waitlist.ts';
+import { rateAtMs, returnPermits, takePermit } from './wake.ts';
 
 type Lend = DeliveryDomainCommand & { readonly kind: 'lend' };
 
 export function lend(queue: Queue, command: Lend): DeliveryDomainAnswers['lend'] {
-  const { courier, policy, borrower, mailsMax, unused } = command;
+  const { courier, policy, borrower, mailsMax, unused, priority } = command;
   const { head, turn } = queue;
   head.policy = policy;
-  if (policy.perMinute > 0) head.arrivalMs -= (unused * 60_000) / policy.perMinute;
-  // It is gone where its time was up: somebody else may have it.
-  const isOpen = command.place !== null && turn.get<DialogueRow>(dialogueKey(command.place)) !== undefined;
+  returnPermits(queue, policy, unused);
+  if (command.isThrottled === true) slowDown(queue, policy);
+  if (priority !== undefined) head.waitlist ??= emptyWaitlist;
+  // The slot is gone if its lease has ended, and another borrower may have it.
+  const open = command.place === null ? undefined : turn.get<DialogueRow>(dialogueKey(command.place));
+  const isOpen = open !== undefined;
   const hasRoom = isOpen ? head.dialogues <= policy.concurrency : head.dialogues < policy.concurrency;
-  const mails = hasRoom && !head.isPaused ? takePermits(queue, policy, mailsMax) : 0;
-  if (mails === 0 && mailsMax > 0 && head.waiting?.includes(borrower) !== true)
-    head.waiting = [...(head.waiting ?? []), borrower];
-  const place = command.place ?? turn.newId();
-  // One that gets no more mail may have some in hand.
+  const yields = mustYield(queue, borrower, priority === 'transactional' ? priority : 'bulk', open?.openedMs ?? null);
+  const mails = hasRoom && !head.isPaused && !yields ? takePermits(queue, policy, mailsMax) : 0;
+  if (mails === 0 && mailsMax > 0) noteRefusal(queue, command);
+  if (mails > 0 && !isOpen) leaveWaitlist(queue, borrower);
+  // A borrower that gets no more permits keeps its slot for the messages that it still holds.
   if (mails > 0 || (isOpen && mailsMax > 0)) {
+    const place = command.place ?? turn.newId();
     if (!isOpen) head.dialogues++;
-    keepDialogue(queue, place, { courier, policy, inHand: mails });
+    keepDialogue(queue, place, { courier, policy, inHand: mails, openedMs: open?.openedMs });
     return { place, mails };
   }
-  if (isOpen) closeDialogue(queue, place);
+  if (isOpen) closeDialogue(queue, command.place!);
   return { place: null, mails: 0 };
+}
+
+function noteRefusal(queue: Queue, { borrower, priority }: Lend): void {
+  const { head } = queue;
+  if (priority === 'none') return;
+  if (priority !== undefined) joinWaitlist(queue, borrower, priority);
+  else if (head.waiting?.includes(borrower) !== true) head.waiting = [...(head.waiting ?? []), borrower];
 }
 
 function takePermits(queue: Queue, policy: DeliveryPolicy, mailsMax: number): number {
@@ -45,8 +58,10 @@ function takePermits(queue: Queue, policy: DeliveryPolicy, mailsMax: number): nu
   return mails;
 }
 
-/** Tells as many of those who wait as there is room for, who waited longest first. They ask again, and may come too late. */
-export function callBorrowers({ head, turn }: Queue): void {
+/** Notifies as many waiting borrowers as there is room for, oldest first. They ask again, and may be refused again. */
+export function callBorrowers(queue: Queue): void {
+  callWaiters(queue);
+  const { head, turn } = queue;
   const { waiting, policy } = head;
   if (waiting === undefined || policy === null || head.isPaused || rateAtMs(head) > turn.nowMs) return;
   const room = Math.max(0, policy.concurrency - head.dialogues);

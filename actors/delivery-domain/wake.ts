@@ -7,7 +7,8 @@
  */
 import type { Queue } from './queue.ts';
 import type { HeadRow } from './rows.ts';
-import { announceMsMax, type DeliveryPolicy } from './protocol.ts';
+import { announceMsMax, type DeliveryPolicy, type Priority, priorities } from './protocol.ts';
+import { countAttempts, perMinuteNow } from './slowdown.ts';
 
 export const wakeTimer = 'wake';
 
@@ -17,6 +18,10 @@ const earlyMs = 1_000;
 const announceMsMin = 1_000;
 /** While others wait for a place of this one: it may be held for somebody who is gone. */
 const waitingMs = 5_000;
+/** Time that a called borrower has to ask before another one is called in its place. */
+export const callMs = 500;
+/** Bulk mail waits until the permits of this time have accrued, so that a connection carries several messages. */
+const accrualMs = 250;
 
 /**
  * The timer is set, and for so soon that nothing has to be looked for but what this turn enters: it will look. A rate that
@@ -48,6 +53,7 @@ export function nextWakeMs(queue: Queue): number | null {
   const report = head.reports > 0 ? first('e') : null;
   if (report !== null) times.push(report);
   if (head.waiting !== undefined && !head.isPaused) times.push(Math.max(turn.nowMs + waitingMs, rateAtMs(head)));
+  if (Number.isFinite(nextCallMs(queue))) times.push(nextCallMs(queue));
   if (times.length === 0) return null;
   // What is due now was announced by the turn that made it so; the timer only makes sure of it.
   const againMs = turn.nowMs + Math.min(announceMsMax, announceMsMin * 2 ** Math.min(head.announced, 10));
@@ -59,18 +65,51 @@ export function mayTryAtMs({ head }: Queue): number {
   return Math.max(rateAtMs(head), head.unreached > 0 ? head.unreachedUntilMs : 0);
 }
 
-/** Before it the rate gives no leave. */
-export function rateAtMs({ policy, arrivalMs }: HeadRow): number {
-  return policy === null || policy.perMinute === 0 ? 0 : Math.ceil(arrivalMs - earlyMs);
+/** Returns the time before which the rate limit gives no permit. */
+export function rateAtMs({ policy, arrivalMs, slowdown }: HeadRow): number {
+  const isSlowed = slowdown !== undefined && policy?.slowsDown === true;
+  return policy === null || (policy.perMinute === 0 && !isSlowed) ? 0 : Math.ceil(arrivalMs - earlyMs);
 }
 
-/** Takes the rate's leave for one attempt; false: not now. */
+/** Takes the permit for one attempt. Returns false if the rate limit allows none now. */
 export function takePermit(queue: Queue, policy: DeliveryPolicy): boolean {
-  if (policy.perMinute === 0) return true;
   const { head, turn } = queue;
-  if (head.arrivalMs - earlyMs > turn.nowMs) return false;
-  head.arrivalMs = Math.max(head.arrivalMs, turn.nowMs) + 60_000 / policy.perMinute;
+  const perMinute = perMinuteNow(head, policy, turn.nowMs);
+  if (perMinute > 0) {
+    if (head.arrivalMs - earlyMs > turn.nowMs) return false;
+    head.arrivalMs = Math.max(head.arrivalMs, turn.nowMs) + 60_000 / perMinute;
+  }
+  countAttempts(queue, policy, 1);
   return true;
+}
+
+/** Takes back permits for which a borrower had no mail. */
+export function returnPermits(queue: Queue, policy: DeliveryPolicy, permits: number): void {
+  const { head, turn } = queue;
+  const perMinute = perMinuteNow(head, policy, turn.nowMs);
+  if (perMinute > 0) head.arrivalMs -= (permits * 60_000) / perMinute;
+  countAttempts(queue, policy, -permits);
+}
+
+export function permitsAvailable({ head, turn }: Queue, policy: DeliveryPolicy): number {
+  const perMinute = perMinuteNow(head, policy, turn.nowMs);
+  if (perMinute === 0) return Number.POSITIVE_INFINITY;
+  const aheadMs = Math.max(0, head.arrivalMs - turn.nowMs);
+  return Math.max(0, 1 + Math.floor(((earlyMs - aheadMs) * perMinute) / 60_000));
+}
+
+/** Returns the time before which the rate limit lets no waiting queue of that priority be called. */
+export function callAtMs(head: HeadRow, priority: Priority): number {
+  return rateAtMs(head) + (priority === 'bulk' ? accrualMs : 0);
+}
+
+/** Returns when the waitlist must be checked again, or infinity. A slot that is returned needs no timer. */
+export function nextCallMs({ head, turn }: Queue): number {
+  const { waitlist, policy } = head;
+  const priority = priorities.find((each) => waitlist !== undefined && waitlist[each] > 0);
+  if (priority === undefined || policy === null || head.isPaused) return Number.POSITIVE_INFINITY;
+  const atMs = callAtMs(head, priority);
+  return atMs > turn.nowMs ? atMs : turn.nowMs + (head.dialogues < policy.concurrency ? callMs : waitingMs);
 }
 
 /** Whether a dialogue may have lapsed. Only the request of a courier ends such a dialogue. */

@@ -8,13 +8,16 @@ import { age } from './age.ts';
 import { closeDialogue, endLostDialogues, keepDialogue } from './dialogues.ts';
 import { timeOut } from './doubt.ts';
 import { retryMs } from './expiry.ts';
+import { advanceFlow, dueCounts, nextDue, rankDue } from './flows.ts';
 import { forgetMail } from './memory.ts';
 import type {
   AttemptResult,
   CourierId,
   DeliveryDomainCommand,
   DeliveryPolicy,
+  DueCounts,
   Job,
+  Priority,
   RecipientResult,
   Work,
 } from './protocol.ts';
@@ -22,6 +25,8 @@ import type { Item, Queue } from './queue.ts';
 import { dueReports } from './reports.ts';
 import { takeResult } from './results.ts';
 import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
+import { isThrottled, slowDown } from './slowdown.ts';
+import { leaveWaitlist, mustYield } from './waitlist.ts';
 import { mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
 
 const mailsPerAskMax = 100;
@@ -35,30 +40,33 @@ const doubtedMax = 4;
 type Begin = DeliveryDomainCommand & { readonly kind: 'begin' };
 type Finish = DeliveryDomainCommand & { readonly kind: 'finish' };
 
-export function begin(queue: Queue, { courier, policy, mailsMax }: Begin): Work {
+export function begin(queue: Queue, { courier, policy, mailsMax, bulkMax }: Begin): Work {
   const { head, turn } = queue;
   const isProbe = head.unreached > 0;
   const isFull = (): boolean => head.dialogues >= (isProbe ? 1 : policy.concurrency);
   if (isFull() || mayBeDue(queue, courier)) keepHouse(queue, courier, policy);
   came(queue, courier, policy, mailsMax > 0);
   if (queue.isBehind) return { dialogue: null, jobs: [], reports: [] };
+  rankDue(queue);
   const mayOpen = !head.isPaused && !isFull();
   if (!mayOpen) return { dialogue: null, jobs: [], reports: dueReports(queue, policy) };
   const dialogue = turn.newId();
-  const jobs = takeJobs(queue, dialogue, courier, policy, isProbe ? 1 : batchMax(queue, mailsMax, 0));
-  if (jobs.length > 0) {
-    head.dialogues++;
-    keepDialogue(queue, dialogue, { courier, policy, inHand: jobs.length, jobs });
-  }
-  return { dialogue: jobs.length === 0 ? null : dialogue, jobs, reports: dueReports(queue, policy) };
+  const limit = isProbe ? Math.min(1, mailsMax) : batchMax(queue, mailsMax, 0);
+  const jobs = takeJobs(queue, { dialogue, courier, policy, mailsMax: limit, bulkMax, openedMs: null });
+  if (jobs.length === 0) return { dialogue: null, jobs, reports: dueReports(queue, policy), ...dueOf(queue, null) };
+  head.dialogues++;
+  keepDialogue(queue, dialogue, { courier, policy, inHand: jobs.length, jobs });
+  leaveWaitlist(queue, turn.key);
+  return { dialogue, jobs, reports: dueReports(queue, policy), ...dueOf(queue, turn.nowMs) };
 }
 
-export function finish(queue: Queue, { courier, policy, dialogue, results, mailsMax }: Finish): Work {
+export function finish(queue: Queue, { courier, policy, dialogue, results, mailsMax, bulkMax }: Finish): Work {
   const { head, turn } = queue;
   let told = 0;
   for (const result of results) if (takeResult(queue, result, policy)) told++;
   noteReach(queue, results, policy);
   notePace(queue, results);
+  if (policy.slowsDown === true && results.some(isThrottled)) slowDown(queue, policy);
   if (mayBeDue(queue, courier)) keepHouse(queue, courier, policy);
   came(queue, courier, policy, true);
   const open = turn.get<DialogueRow>(dialogueKey(dialogue));
@@ -67,11 +75,30 @@ export function finish(queue: Queue, { courier, policy, dialogue, results, mails
     mailsMax > 0 && !queue.isBehind && !head.isPaused && head.unreached === 0 && head.dialogues <= policy.concurrency;
   // Results may arrive while other messages of the dialogue are still being sent. It keeps its slot until the last one.
   const held = Math.max(0, open.inHand - told);
-  const jobs = goesOn ? takeJobs(queue, dialogue, courier, policy, batchMax(queue, mailsMax, held)) : [];
+  const { openedMs = turn.nowMs } = open;
+  const request = { dialogue, courier, policy, mailsMax: batchMax(queue, mailsMax, held), bulkMax, openedMs };
+  if (goesOn) rankDue(queue);
+  const jobs = goesOn ? takeJobs(queue, request) : [];
   const inHand = held + jobs.length;
   if (inHand === 0) closeDialogue(queue, dialogue);
-  else keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, ...(held > 0 ? { before: open } : {}) });
-  return { dialogue: inHand === 0 ? null : dialogue, jobs, reports: dueReports(queue, policy) };
+  else keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, openedMs, ...(held > 0 ? { before: open } : {}) });
+  const reports = dueReports(queue, policy);
+  return { dialogue: inHand === 0 ? null : dialogue, jobs, reports, ...dueOf(queue, openedMs) };
+}
+
+/** Returns the due messages that the queue's rate and its borrowers leave to a dialogue. */
+function availableTo(queue: Queue, openedMs: number | null): DueCounts {
+  const { head, turn } = queue;
+  const due = dueCounts(head);
+  const count = (priority: Priority): number =>
+    due[priority] === 0 || mayTryAtMs(queue) > turn.nowMs || mustYield(queue, turn.key, priority, openedMs)
+      ? 0
+      : due[priority];
+  return { transactional: count('transactional'), bulk: count('bulk') };
+}
+
+function dueOf(queue: Queue, openedMs: number | null): Pick<Work, 'due'> {
+  return queue.head.policy?.isShaped === true ? { due: availableTo(queue, openedMs) } : {};
 }
 
 /** Returns how many messages a dialogue that still holds `held` may get. */
@@ -128,16 +155,28 @@ export function endDrops(queue: Queue): void {
   if (due.length === droppedPerTurnMax) queue.isBehind = true;
 }
 
-function takeJobs(queue: Queue, dialogue: string, courier: CourierId, policy: DeliveryPolicy, mailsMax: number): Job[] {
+interface JobRequest {
+  readonly dialogue: string;
+  readonly courier: CourierId;
+  readonly policy: DeliveryPolicy;
+  readonly mailsMax: number;
+  readonly bulkMax: number | undefined;
+  /** Null for a new dialogue. */
+  readonly openedMs: number | null;
+}
+
+function takeJobs(queue: Queue, { dialogue, courier, policy, mailsMax, bulkMax, openedMs }: JobRequest): Job[] {
   const { turn } = queue;
   if (mayTryAtMs(queue) > turn.nowMs) return [];
   const limit = Math.min(mailsMax, mailsPerAskMax);
   if (limit <= 0 || queue.head.queued + queue.head.inDoubt === 0) return [];
   const jobs: Job[] = [];
-  for (const { id } of queue.earliest('d', limit, turn.nowMs)) {
+  const { transactional, bulk } = availableTo(queue, openedMs);
+  for (const id of nextDue(queue, limit, { transactional, bulk: Math.min(bulk, bulkMax ?? limit) })) {
     const item = queue.item(id);
     if (item === null) continue;
     if (!takePermit(queue, policy)) break;
+    advanceFlow(queue, item);
     const times = { begunMs: turn.nowMs, untilMs: turn.nowMs + policy.attemptTimeoutMs };
     const dot = courier.recordsDots === true ? ({ dot: 'unsent' } as const) : {};
     const attempt: AttemptRow = { id: turn.newId(), dialogue, ...times, ...dot };
