@@ -25,6 +25,7 @@ import type { DialogueContext } from './message-sender.ts';
 import type { OwnNames } from './next-hops.ts';
 import { isLoopback } from './open-session.ts';
 import { type PolicyOptions, startPolicies } from './policy/start-policies.ts';
+import { ProviderFinder } from './provider-finder.ts';
 import { type Begun, QueueClient } from './queue-client.ts';
 import { noReply } from './reply.ts';
 import { ReportClient, type SubmitReport } from './report-client.ts';
@@ -51,6 +52,8 @@ export interface CourierOptions extends PolicyOptions {
   readonly submit: SubmitReport;
   /** Where this node takes mail: an MX that leads there leads nowhere. */
   readonly listening?: OwnNames['listening'];
+  /** Returns true once every node supports shaping. Default: never. */
+  readonly isShaped?: () => Promise<boolean>;
   readonly limits?: CourierLimits;
   readonly resolver?: Resolver;
   readonly tlsPolicy?: TlsPolicy;
@@ -128,6 +131,10 @@ class Courier implements CourierHandle {
       isStopping: () => this.#isClosed,
       hasGivenUp: () => this.#hasGivenUp,
       takeReports: (queue, reports) => this.#reports.take(queue, reports),
+      isShaped: options.isShaped ?? (() => Promise.resolve(false)),
+      findProvider: (queue) => providers.find(queue),
+      countShaping: (event, provider, by) => this.#counts.countShaping(event, provider, by),
+      askAgainLater: (queue) => void clock.after(limits.repeatMsMax, () => this.#due(queue)),
     });
     const resolver = options.resolver ?? dnsResolver({ servers: dnsServers, clock, limits });
     const policies = startPolicies(options, resolver, limits);
@@ -141,6 +148,14 @@ class Courier implements CourierHandle {
       const { exists, policy } = await localDomain(domain);
       return exists ? (policy.relay?.to ?? null) : null;
     };
+    const providers = new ProviderFinder({
+      resolver,
+      clock,
+      isOurs,
+      settings: () => this.#settings!,
+      waitMs: limits.silentMs,
+      askAgain: (queue) => this.#due(queue),
+    });
     const dialer = {
       resolver,
       random,
@@ -289,7 +304,7 @@ class Courier implements CourierHandle {
   }
 
   async #converse(begun: Begun, isOpening: { value: boolean }): Promise<void> {
-    const { queue: domain, loan } = begun;
+    const { queue: domain, permits } = begun;
     const rewritten = (jobs: readonly Job[]): Promise<readonly Job[]> =>
       this.#rewriter.rewrite(domainOf(domain), jobs, this.#settings!);
     const jobs = await rewritten(begun.jobs);
@@ -298,7 +313,10 @@ class Courier implements CourierHandle {
     let isQueueEmpty = false;
     const dialogue: Dialogue = new Dialogue(domainOf(domain), this.#context, {
       requestDot: (job) => this.#desk.requestDot(begun, job),
-      keepAlive: () => this.#desk.keepAlive(begun),
+      keepAlive: () => {
+        permits.noteHost(dialogue.host);
+        return this.#desk.keepAlive(begun);
+      },
       reported: () => this.#progressed(),
       renew: (held, leaseMs) => this.#desk.renew(begun, held, leaseMs),
       settle: async (job, result) => {
@@ -337,7 +355,7 @@ class Courier implements CourierHandle {
       await dialogue.run(jobs);
     } finally {
       this.#dialogues.delete(dialogue);
-      await loan?.end();
+      await permits.end();
     }
     // It ended for reasons of ours: there may be more.
     if (!isQueueEmpty && !isOpening.value) this.#due(domain);

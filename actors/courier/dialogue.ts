@@ -69,6 +69,11 @@ export class Dialogue {
     return this.#openDots.size;
   }
 
+  /** The server that is being tried, or was tried last; '' before the first. */
+  get host(): string {
+    return this.#sender.host;
+  }
+
   async run(first: readonly Job[]): Promise<void> {
     const { clock, limits } = this.#context;
     this.#take(first);

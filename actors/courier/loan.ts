@@ -4,12 +4,15 @@
  * They are requested before the mail, renewed during the dialogue and returned after it. A queue that is its own site needs no
  * loan, because it counts them in the turn that begins an attempt.
  */
+import type { Priority } from '../delivery-domain/protocol.ts';
 
-/** Asks the site; null: it could not be asked. */
+/** Asks the site. Returns null if it did not answer. */
 export type AskSite = (ask: {
   readonly place: string | null;
   readonly mailsMax: number;
   readonly unused: number;
+  readonly priority?: Priority | 'none';
+  readonly isThrottled?: true;
 }) => Promise<{ readonly place: string | null; readonly mails: number } | null>;
 
 export class Loan {
@@ -18,6 +21,7 @@ export class Loan {
   /** Permits that no mail took yet. */
   #unused = 0;
   #isKeepingAlive = false;
+  #isThrottled = false;
 
   constructor(ask: AskSite) {
     this.#ask = ask;
@@ -28,12 +32,10 @@ export class Loan {
     return this.#place;
   }
 
-  /** How many mails the queue may be asked for: up to so many. */
-  async take(mailsMax: number): Promise<number> {
+  /** Returns how many messages the queue may be asked for, up to `mailsMax`. */
+  async take(mailsMax: number, priority?: Priority | 'none'): Promise<number> {
     if (mailsMax === 0) return 0;
-    const unused = this.#unused;
-    this.#unused = 0;
-    const lent = await this.#ask({ place: this.#place, mailsMax, unused });
+    const lent = await this.#ask({ ...this.#takeUpdates(), mailsMax, ...(priority !== undefined && { priority }) });
     if (lent === null) return 0;
     this.#place = lent.place;
     this.#unused = lent.mails;
@@ -49,15 +51,31 @@ export class Loan {
     });
   }
 
-  /** The queue had so many for the last permits. */
+  /** Has the next request tell the site that one of its servers sent a throttling reply. */
+  noteThrottling(): void {
+    this.#isThrottled = true;
+  }
+
+  /** Notes how many of the last permits were used. */
   used(mails: number): void {
     this.#unused -= mails;
   }
 
-  /** The dialogue is over. A place that cannot be given back is free again when its time is up. */
+  /** Returns the slot. If the site does not answer, it frees the slot when `keepAlive` stops. */
   async end(): Promise<void> {
-    if (this.#place === null) return;
-    await this.#ask({ place: this.#place, mailsMax: 0, unused: this.#unused });
+    if (this.#place === null && !this.#isThrottled) return;
+    await this.#ask({ ...this.#takeUpdates(), mailsMax: 0 });
     this.#place = null;
+  }
+
+  #takeUpdates(): Omit<Parameters<AskSite>[0], 'mailsMax'> {
+    const updates = {
+      place: this.#place,
+      unused: this.#unused,
+      ...(this.#isThrottled && { isThrottled: true as const }),
+    };
+    this.#unused = 0;
+    this.#isThrottled = false;
+    return updates;
   }
 }

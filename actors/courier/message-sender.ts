@@ -89,6 +89,10 @@ export class MessageSender {
     return this.#verdict === null && this.#stop === null;
   }
 
+  get host(): string {
+    return this.#dialer?.dialer.host ?? '';
+  }
+
   /** True when a server has not replied for `silentMs`, and closing the connection would leave nothing in doubt. */
   isSilent(nowMs: number): boolean {
     const sinceMs = this.#session?.waitsSinceMs ?? this.#openingSinceMs;

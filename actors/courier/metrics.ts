@@ -14,6 +14,18 @@ export const courierMetrics = {
       help: 'Deferred recipients, by reply code and enhanced status code. Code 0 means that there was no reply.',
       label: 'reason',
     },
+    ringpost_provider_attempts_total: {
+      help: 'Outbound delivery attempts, by the provider whose limits the domain shares, or none.',
+      label: 'provider',
+    },
+    ringpost_provider_throttled_total: {
+      help: 'Outbound delivery attempts with a 4xx reply that asks for less mail, by provider, or none.',
+      label: 'provider',
+    },
+    ringpost_provider_waits_total: {
+      help: 'Times that a domain with due mail had to wait for a connection or the rate limit of its provider.',
+      label: 'provider',
+    },
     ringpost_tls_policy_sessions_total: {
       help: 'Outbound sessions under an MTA-STS (sts) or DANE (tlsa) policy, by policy type and result: success, or a result type of RFC 8460.',
       label: 'result',

@@ -9,22 +9,24 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { siteOf } from '../delivery-domain/lanes.ts';
-import { type ClusterSettings, policyOf } from '../delivery-domain/policy.ts';
+import type { ClusterSettings } from '../delivery-domain/policy.ts';
 import {
   type AttemptResult,
   type CourierId,
   type DeliveryDomainAnswers,
   type DeliveryDomainCommand,
   deliveryDomains,
+  type DeliveryPolicy,
   type Job,
   type Report,
   type Work,
 } from '../delivery-domain/protocol.ts';
 import { mayDotBeSent } from './dot-request.ts';
 import type { CourierLimits } from './limits.ts';
-import { Loan } from './loan.ts';
+import type { AskSite } from './loan.ts';
 import { partsOf } from './parts.ts';
+import { type Allowance, Permits, type PermitsOptions } from './permits.ts';
+import type { ProviderFinder } from './provider-finder.ts';
 
 export interface QueueClientOptions {
   readonly core: CoreApi;
@@ -39,6 +41,12 @@ export interface QueueClientOptions {
   /** What could not be told by now is not told any more. */
   readonly hasGivenUp: () => boolean;
   readonly takeReports: (queue: string, reports: readonly Report[]) => void;
+  /** True once every node supports shaping. */
+  readonly isShaped: () => Promise<boolean>;
+  readonly findProvider: ProviderFinder['find'];
+  readonly countShaping: PermitsOptions['count'];
+  /** Called when a site did not answer, because it will not notify the queue either. */
+  readonly askAgainLater: (queue: string) => void;
 }
 
 /** A dialogue as its queue knows it. */
@@ -46,9 +54,10 @@ export interface Begun {
   readonly queue: string;
   readonly dialogue: string;
   readonly jobs: readonly Job[];
-  /** Null: the queue keeps its limits itself. */
-  readonly loan: Loan | null;
+  readonly permits: Permits;
 }
+
+const noMail: Allowance = { mailsMax: 0 };
 
 /** `handBack`: the message returns to the queue as not attempted. `defer`: asking again at once would fail in the same way. */
 export type DotAnswer = 'go' | 'handBack' | 'defer';
@@ -60,41 +69,63 @@ export class QueueClient {
     this.#o = options;
   }
 
-  /** Null: nothing to do, or no room for one more dialogue. @throws {OperationError} when the queue could not be asked */
-  async begin(queue: string): Promise<Begun | null> {
-    const { core, courier, limits, principal, settings, takeReports } = this.#o;
-    const loan = siteOf(queue) === queue ? null : new Loan((ask) => this.#askSite(queue, ask));
-    // Without a permit it is still asked for reports.
-    const mailsMax = loan === null ? limits.firstMailsMax : await loan.take(limits.firstMailsMax);
-    const command = { kind: 'begin', courier, policy: policyOf(queue, settings()), mailsMax } as const;
+  /**
+   * Returns null if there is nothing to do, or no room for another dialogue.
+   * @throws {OperationError} when the queue could not be asked
+   */
+  async begin(queue: string, mailsMax = this.#o.limits.firstMailsMax): Promise<Begun | null> {
+    const permits = await this.#permitsOf(queue);
+    if (permits === null) return null;
     let work: Work | null = null;
     try {
-      work = await core.ask(deliveryDomains.ref(queue), command, { principal });
-      takeReports(queue, work.reports);
+      // Without a permit the queue is still asked for reports, and for which mail is due.
+      work = await this.#begin(queue, permits, await permits.take(mailsMax));
+      if (work.dialogue === null && permits.canBorrow) {
+        const allowance = await permits.take(mailsMax);
+        if (allowance.mailsMax > 0) work = await this.#begin(queue, permits, allowance);
+      }
     } finally {
-      loan?.used(work?.jobs.length ?? 0);
-      if (work?.dialogue == null) await loan?.end();
+      if (work?.dialogue == null) await permits.end();
     }
     const { dialogue, jobs } = work;
-    return dialogue === null ? null : { queue, dialogue, jobs, loan };
+    return dialogue === null ? null : { queue, dialogue, jobs, permits };
+  }
+
+  /** Returns null while the provider of the domain is being looked up. */
+  async #permitsOf(queue: string): Promise<Permits | null> {
+    const { isShaped, findProvider, settings, countShaping: count } = this.#o;
+    const askSite: PermitsOptions['askSite'] = (site, policy, ask) => this.#askSite(site, policy, queue, ask);
+    if (!(await isShaped())) return new Permits(queue, null, { settings, askSite, count });
+    const membership = await findProvider(queue);
+    return membership === null ? null : new Permits(queue, membership, { settings, askSite, count });
+  }
+
+  async #begin(queue: string, permits: Permits, allowance: Allowance): Promise<Work> {
+    const { core, courier, principal, takeReports } = this.#o;
+    const command = { kind: 'begin', courier, policy: permits.policyOf(queue), ...allowance } as const;
+    const work = await core.ask(deliveryDomains.ref(queue), command, { principal });
+    takeReports(queue, work.reports);
+    permits.used(work);
+    return work;
   }
 
   async finish(begun: Begun, results: readonly AttemptResult[], mailsMax: number): Promise<Work | null> {
+    const { permits } = begun;
     const parts = [...partsOf(results, this.#o.limits)];
     const last = parts.pop()!;
-    for (const part of parts) await this.#tell(begun, part, 0);
-    const { loan } = begun;
-    if (loan === null) return await this.#tell(begun, last, mailsMax);
-    const work = await this.#tell(begun, last, await loan.take(mailsMax));
-    loan.used(work?.jobs.length ?? 0);
+    for (const part of parts) await this.#tell(begun, part, noMail);
+    permits.noteResults(results);
+    const work = await this.#tell(begun, last, await permits.take(mailsMax));
+    permits.used(work);
     return work;
   }
 
   /** Returns the ids of the attempts whose leases the queue extended. Never throws. */
-  async renew({ queue, dialogue, loan }: Begun, jobs: readonly Job[], leaseMs: number): Promise<readonly string[]> {
-    const place = loan?.place ?? null;
+  async renew({ queue, dialogue, permits }: Begun, jobs: readonly Job[], leaseMs: number): Promise<readonly string[]> {
     // Not awaited: a slow site must not cost the attempts their leases.
-    if (place !== null) void this.#report(siteOf(queue), { kind: 'renew', dialogue: place, attempts: [], leaseMs });
+    for (const { site, loan } of permits.loans) {
+      if (loan.place !== null) void this.#report(site, { kind: 'renew', dialogue: loan.place, attempts: [], leaseMs });
+    }
     const attempts = jobs.map(({ itemId, attemptId }) => ({ itemId, attemptId }));
     return (await this.#report(queue, { kind: 'renew', dialogue, attempts, leaseMs }))?.attemptIds ?? [];
   }
@@ -121,7 +152,7 @@ export class QueueClient {
   }
 
   /** Returns false only when the queue says that it has closed the dialogue. Never throws. */
-  async keepAlive({ queue, dialogue, loan }: Begun): Promise<boolean> {
+  async keepAlive({ queue, dialogue, permits }: Begun): Promise<boolean> {
     const { core, principal } = this.#o;
     // Failures are not logged: this runs every second, and the dialogue's other requests report an unreachable queue.
     const ask = (key: string, name: string): Promise<boolean> =>
@@ -129,7 +160,7 @@ export class QueueClient {
         ({ isOpen }) => isOpen,
         () => true,
       );
-    loan?.keepAlive((place) => ask(siteOf(queue), place));
+    for (const { site, loan } of permits.loans) loan.keepAlive((place) => ask(site, place));
     return await ask(queue, dialogue);
   }
 
@@ -158,14 +189,14 @@ export class QueueClient {
    * Repeated until it is taken, and in halves where it never would be: what was sent and is not told would be sent again.
    * Null: the last of them was not taken.
    */
-  async #tell(begun: Begun, results: readonly AttemptResult[], mailsMax: number): Promise<Work | null> {
-    const { core, courier, limits, log, principal, settings, isStopping, takeReports } = this.#o;
-    const { queue, dialogue } = begun;
+  async #tell(begun: Begun, results: readonly AttemptResult[], allowance: Allowance): Promise<Work | null> {
+    const { core, courier, limits, log, principal, isStopping, takeReports } = this.#o;
+    const { queue, dialogue, permits } = begun;
     let waitMs = limits.repeatMsMin;
     for (;;) {
-      const asksFor = isStopping() ? 0 : mailsMax;
-      const policy = policyOf(queue, settings());
-      const command = { kind: 'finish', courier, policy, dialogue, results, mailsMax: asksFor } as const;
+      const asksFor = isStopping() ? noMail : allowance;
+      const policy = permits.policyOf(queue);
+      const command = { kind: 'finish', courier, policy, dialogue, results, ...asksFor } as const;
       try {
         const work = await core.ask(deliveryDomains.ref(queue), command, { principal });
         takeReports(queue, work.reports);
@@ -173,7 +204,7 @@ export class QueueClient {
       } catch (error) {
         const isForGood = !errorData(error).transient;
         const isSplit = isForGood && results.length > 1;
-        const isLost = this.#o.hasGivenUp() || (isForGood && !isSplit && asksFor === 0);
+        const isLost = this.#o.hasGivenUp() || (isForGood && !isSplit && asksFor.mailsMax === 0);
         log.warn(
           { domain: queue, results: results.length, isLost, isSplit, err: error },
           'could not record delivery results in the queue',
@@ -181,25 +212,30 @@ export class QueueClient {
         if (isLost) return null;
         if (isSplit) {
           const half = results.length >> 1;
-          await this.#tell(begun, results.slice(0, half), 0);
-          return await this.#tell(begun, results.slice(half), mailsMax);
+          await this.#tell(begun, results.slice(0, half), noMail);
+          return await this.#tell(begun, results.slice(half), allowance);
         }
         // One alone may be refused for what comes with its answer.
-        if (isForGood) return await this.#tell(begun, results, 0);
+        if (isForGood) return await this.#tell(begun, results, noMail);
       }
       await this.#pause(waitMs);
       waitMs = Math.min(waitMs * 2, limits.repeatMsMax);
     }
   }
 
-  async #askSite(borrower: string, ask: Parameters<ConstructorParameters<typeof Loan>[0]>[0]) {
-    const { core, courier, principal, log, settings } = this.#o;
-    const site = siteOf(borrower);
-    const command = { kind: 'lend', courier, policy: policyOf(site, settings()), borrower, ...ask } as const;
+  async #askSite(
+    site: string,
+    policy: DeliveryPolicy,
+    borrower: string,
+    ask: Parameters<AskSite>[0],
+  ): ReturnType<AskSite> {
+    const { core, courier, principal, log, askAgainLater } = this.#o;
+    const command = { kind: 'lend', courier, policy, borrower, ...ask } as const;
     try {
       return await core.ask(deliveryDomains.ref(site), command, { principal });
     } catch (error) {
       log.warn({ domain: borrower, err: error }, `could not borrow a connection slot from the queue of ${site}`);
+      askAgainLater(borrower);
       return null;
     }
   }

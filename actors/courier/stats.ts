@@ -4,6 +4,7 @@ import { flatCounts } from '../../runtime/observe/flat-counts.ts';
 import { courierMetrics } from './metrics.ts';
 import type { EdgeStats } from '../../runtime/threads/control-channel.ts';
 import type { AttemptResult, Job, RecipientResult, Report } from '../delivery-domain/protocol.ts';
+import type { ShapingEvent } from './permits.ts';
 
 /** What became of a report: handed in, as what it is; or nobody takes it. */
 export type ReportFate = Report['kind'] | 'refused';
@@ -16,6 +17,16 @@ export class CourierCounts {
   readonly reports: Record<ReportFate, number> = { failure: 0, delay: 0, success: 0, refused: 0 };
   readonly attemptSeconds = new Histogram(courierMetrics.histograms.ringpost_attempt_seconds.bounds);
   readonly outboundSeconds = new Histogram(courierMetrics.histograms.ringpost_outbound_seconds.bounds);
+  /** By provider. */
+  readonly shaping: Record<ShapingEvent, CounterFamily> = {
+    attempted: new CounterFamily(),
+    throttled: new CounterFamily(),
+    refused: new CounterFamily(),
+  };
+
+  countShaping(event: ShapingEvent, provider: string | null, by: number): void {
+    if (by > 0) this.shaping[event].of(provider ?? 'none').add(by);
+  }
 
   countAttempt(job: Job, { recipients, tookMs }: AttemptResult, nowMs: number): void {
     if (recipients.length === 0) return;
@@ -53,11 +64,15 @@ export function flatStats({
   reportsInHand,
   openDots,
 }: CourierStats): EdgeStats {
-  const { attempts, deferrals, reports, attemptSeconds, outboundSeconds } = counts;
+  const { attempts, deferrals, reports, attemptSeconds, outboundSeconds, shaping } = counts;
+  const valuesOf = (family: CounterFamily) => [...family].map(([label, { value }]) => [label, value] as const);
   return flatCounts<typeof courierMetrics>({
     counters: {
       ringpost_attempts_total: Object.entries(attempts),
-      ringpost_deferrals_total: [...deferrals].map(([reason, { value }]) => [reason, value] as const),
+      ringpost_deferrals_total: valuesOf(deferrals),
+      ringpost_provider_attempts_total: valuesOf(shaping.attempted),
+      ringpost_provider_throttled_total: valuesOf(shaping.throttled),
+      ringpost_provider_waits_total: valuesOf(shaping.refused),
       ringpost_reports_total: Object.entries(reports),
     },
     histograms: { ringpost_attempt_seconds: attemptSeconds, ringpost_outbound_seconds: outboundSeconds },

@@ -7,6 +7,7 @@ import { CourierReports } from '../reports/courier-reports.ts';
 import type { SourceAddress } from './config.ts';
 import { threadLogger } from '../../runtime/observe/logger.ts';
 import { runEdgeWorker } from '../../runtime/threads/worker-main.ts';
+import { FeatureCheck } from '../feature-check.ts';
 import { startLearning } from '../inspect/learning/learning-service.ts';
 import { submit } from '../routing/submit.ts';
 import { startCourier } from './courier.ts';
@@ -57,6 +58,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
   // It runs here because every node has this thread, and no client waits for it.
   const stopLearning = startLearning({ ...context, log });
   const reports = new CourierReports({ ...context, dnsServers, log });
+  const shaping = new FeatureCheck(core, systemClock, 'sendingAtScale');
   const courier = startCourier({
     ...context,
     dnsServers,
@@ -64,6 +66,7 @@ runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
     connectionsMax,
     sources,
     submit: report,
+    isShaped: () => shaping.isOn(),
     onTlsResult: reports.onTlsResult,
     listening: doorsOf(config.listening, ownAddresses),
     courier: { node: nodeId, start: randomText(systemRandom, 26) },

@@ -33,10 +33,7 @@ export function domainOf(queue: string): string {
   return slash < 0 ? queue : queue.slice(0, slash);
 }
 
-/**
- * Whose limits a queue keeps to: of its domain. Domains behind one provider would share theirs by another answer here;
- * whoever is not his own site borrows from it.
- */
+/** Returns the queue that keeps the limits of this queue's domain. A provider has a further site (`providers.ts`). */
 export function siteOf(queue: string): string {
   return domainOf(queue);
 }

@@ -102,7 +102,9 @@ export function configuredProviderOf(domain: string, settings: ClusterSettings):
 /** Returns the provider whose limits a domain shares because of its MX hosts. Limits set for the domain replace built-in ones. */
 export function providerByMx(domain: string, hosts: readonly string[], settings: ClusterSettings): Provider | null {
   const provider = providerOfHosts(hosts, settings);
-  const hasOwnLimits = ['concurrency', 'perMinute'].some((name) => Object.hasOwn(settings, `domains.${domain}.${name}`));
+  const hasOwnLimits = ['concurrency', 'perMinute'].some((name) =>
+    Object.hasOwn(settings, `domains.${domain}.${name}`),
+  );
   return provider?.isDefault === true && hasOwnLimits ? null : provider;
 }
 

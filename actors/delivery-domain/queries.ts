@@ -94,7 +94,10 @@ export function summary(view: View): DeliveryDomainAnswers['summary'] {
 }
 
 function nextDueMs(view: View, head: HeadRow): number | null {
-  const indexes = head.flows === undefined ? (['d'] as const) : [timeIndexes, rankIndexes].flatMap((each) => [each.transactional, each.bulk]);
+  const indexes =
+    head.flows === undefined
+      ? (['d'] as const)
+      : [timeIndexes, rankIndexes].flatMap((each) => [each.transactional, each.bulk]);
   const times = indexes.flatMap((index) => {
     const [first] = view.range({ prefix: [index], from: [index, head.from[index] ?? 0], limit: 1 });
     return first === undefined ? [] : (view.get<StateRow>(stateKey(String(first.key[2])))?.dueMs ?? []);

@@ -6,7 +6,16 @@
  */
 import type { KeyPart } from '../../runtime/store/keys.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';
-import type { CourierId, DeliveryPolicy, InDoubtEntry, ItemId, ItemState, Priority, QueueState, Report } from './protocol.ts';
+import type {
+  CourierId,
+  DeliveryPolicy,
+  InDoubtEntry,
+  ItemId,
+  ItemState,
+  Priority,
+  QueueState,
+  Report,
+} from './protocol.ts';
 
 export type Key = readonly KeyPart[];
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };

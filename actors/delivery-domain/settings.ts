@@ -20,7 +20,10 @@ const retryInterval = duration('a duration', 100, 7 * dayMs);
 const hostDomains: SettingKind = {
   what: 'a list of 1 to 20 domain names, such as mx.example.net mail.example.com',
   canonical(text) {
-    const names = text.split(/[\s,]+/).filter((name) => name !== '').map((name) => domainOrNone.canonical(name));
+    const names = text
+      .split(/[\s,]+/)
+      .filter((name) => name !== '')
+      .map((name) => domainOrNone.canonical(name));
     return names.length >= 1 && names.length <= 20 && names.every(Boolean) ? names.join(' ') : null;
   },
 };

@@ -22,7 +22,9 @@ const averageMs = 10_000;
 
 /** True if a server answered 4xx and asked for less mail or fewer connections. */
 export function isThrottled({ recipients }: AttemptResult): boolean {
-  return recipients.some((reply) => reply.code >= 400 && reply.code < 500 && classifyReply(reply).class === 'rateLimited');
+  return recipients.some(
+    (reply) => reply.code >= 400 && reply.code < 500 && classifyReply(reply).class === 'rateLimited',
+  );
 }
 
 /** Returns the reduced limit, or null if only the configured limit applies. */

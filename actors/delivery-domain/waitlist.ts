@@ -43,7 +43,8 @@ export function mustYield(queue: Queue, borrower: string, priority: Priority, op
   const own = waiterOf(queue, borrower);
   const rivals = (of: Priority): number => waitlist[of] - (own?.priority === of ? 1 : 0);
   const isUrgent = (call: Call): boolean => call.priority === 'transactional' && call.borrower !== borrower;
-  if (priority === 'bulk' && (rivals('transactional') > 0 || callsWithin(queue, 2 * callMs).some(isUrgent))) return true;
+  if (priority === 'bulk' && (rivals('transactional') > 0 || callsWithin(queue, 2 * callMs).some(isUrgent)))
+    return true;
   if (rivals(priority) === 0) return false;
   if (openedMs !== null) return queue.turn.nowMs - openedMs >= sliceMs;
   return !callsWithin(queue, passMs).some((call) => call.borrower === borrower);
@@ -84,7 +85,10 @@ export function callWaiters(queue: Queue): void {
     if (head.waitlist[priority] === 0) continue;
     if (callAtMs(head, priority) > turn.nowMs) return;
     const expected = callsWithin(queue, callMs).filter((call) => priority === 'bulk' || call.priority === priority);
-    const room = Math.min(policy.concurrency - head.dialogues, Math.ceil(permitsAvailable(queue, policy) / permitsPerCall));
+    const room = Math.min(
+      policy.concurrency - head.dialogues,
+      Math.ceil(permitsAvailable(queue, policy) / permitsPerCall),
+    );
     const limit = Math.min(callsPerTurnMax, room - expected.length);
     if (limit <= 0) return;
     for (const { id: borrower, timeMs: sinceMs } of queue.earliest(waitIndexes[priority], limit)) {
@@ -109,6 +113,8 @@ function listOwnMail(queue: Queue, concurrency: number): void {
   const isBackingOff = head.unreached > 0 && mayTryAtMs(queue) > turn.nowMs;
   if (priority === undefined || isBackingOff) return leaveWaitlist(queue, turn.key);
   const isContended = head.dialogues >= concurrency || rateAtMs(head) > turn.nowMs || waitingCount(head) > 0;
-  const isCalled = callsWithin(queue, 2 * callMs).some((call) => call.borrower === turn.key && call.priority === priority);
+  const isCalled = callsWithin(queue, 2 * callMs).some(
+    (call) => call.borrower === turn.key && call.priority === priority,
+  );
   if (isContended && !isCalled) joinWaitlist(queue, turn.key, priority);
 }

@@ -81,7 +81,8 @@ export function finish(queue: Queue, { courier, policy, dialogue, results, mails
   const jobs = goesOn ? takeJobs(queue, request) : [];
   const inHand = held + jobs.length;
   if (inHand === 0) closeDialogue(queue, dialogue);
-  else keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, openedMs, ...(held > 0 ? { before: open } : {}) });
+  else
+    keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, openedMs, ...(held > 0 ? { before: open } : {}) });
   const reports = dueReports(queue, policy);
   return { dialogue: inHand === 0 ? null : dialogue, jobs, reports, ...dueOf(queue, openedMs) };
 }

@@ -35,6 +35,8 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
   ['actors/account/password.ts', 'hashing takes longer than a turn, so the caller does it'],
   ['actors/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
   ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
+  ['actors/delivery-domain/providers.ts', 'the courier looks up which provider runs the MX hosts of a domain'],
+  ['actors/delivery-domain/slowdown.ts', 'the courier tells a site about throttling replies'],
   ['actors/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
   ['actors/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
   ['actors/mailbox/sharing.ts', 'a grant changes two mailboxes, in the same order for IMAP and the admin API'],
