@@ -196,7 +196,7 @@ export class Transaction {
   }
 
   #all(reply: Reply): OfferEnd {
-    const results = this.#offered.map(({ address }) => resultOf(address, notDelivered(reply)));
+    const results = this.#offered.map(({ address }) => withCommand('mail', resultOf(address, notDelivered(reply))));
     return { results, isUntouched: false };
   }
 
@@ -210,13 +210,18 @@ export class Transaction {
     const hasAccepted = recipients.some(isPositive);
     const results = this.#offered.map(({ address }, at): RecipientResult => {
       const own = recipients[at]!;
-      if (isPositive(own)) return outcome === null ? resultOf(address, reply!) : resultOf(address, reply!, outcome);
+      if (isPositive(own)) return withCommand('data', resultOf(address, reply!, outcome ?? undefined));
       // RFC 5321 §4.5.3.1.10: too many recipients, said with the wrong code. The others go with the next attempt.
       return own.code === 552 && hasAccepted ? resultOf(address, own, 'deferred') : resultOf(address, own);
     });
     // Servers hang up after so many unknown recipients. If these were not settled now, each attempt would end at them.
     return { results, isUntouched: isUntouched && !results.some(({ outcome: its }) => its === 'failed') };
   }
+}
+
+/** Records which command failed, so that a refusal of the sender or the message does not suppress the recipient. */
+function withCommand(command: 'mail' | 'data', result: RecipientResult): RecipientResult {
+  return result.outcome === 'failed' ? { ...result, command } : result;
 }
 
 /** Text of the result when the queue took the mail back at the last moment. */

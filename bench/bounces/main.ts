@@ -70,6 +70,11 @@ function report(samples: readonly Sample[], listsDifferences: boolean): void {
   printShare('hard or not hard agrees, of recipients found', found, agrees);
   printShare('  hard only here', found, (each) => isHard(each) && !agrees(each));
   printShare('  hard only in Sisimai', found, (each) => !isHard(each) && !agrees(each));
+  const disputed = Map.groupBy(
+    found.filter((each) => !agrees(each)),
+    ({ reference }) => reference.reason,
+  );
+  console.log(`  by Sisimai's reason: ${[...disputed].map(([reason, each]) => `${reason} ${each.length}`).join(', ')}`);
   printShare('found and agrees, of all recipients', pairs, (each) => isFound(each) && agrees(each));
   printShare('automatic replies taken for bounces', autoReplies, isDeliveryReport);
   printShare('feedback, success reports and ordinary mail taken for bounces', others, isDeliveryReport);

@@ -1,6 +1,7 @@
 /** What becomes of a mail, by what the remote server does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { classifyReply } from '../../../actors/bounce/classify-reply.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import type { RemoteVerb } from '../../support/courier-remote.ts';
 import { courierWorld } from '../../support/courier-world.ts';
@@ -88,6 +89,20 @@ void test('552 to one recipient of several means too many, not never', async (t)
   await until(() => core.attemptOf(job) !== undefined);
   assert.equal(core.attemptOf(job)?.recipients[1]?.outcome, 'deferred');
 });
+
+for (const [verb, expected] of [
+  ['MAIL', 'blocked'],
+  ['RCPT', 'hard'],
+  ['DOT', 'soft'],
+] as const) {
+  void test(`"user unknown" in reply to ${verb} is classified as ${expected}`, async (t) => {
+    const { core, remote } = await courierWorld(t);
+    await remote('there.example', { [verb]: '550 user unknown' });
+    const job = core.mail('there.example', { to: 'bob@there.example' });
+    await until(() => core.resultOf(job) !== undefined);
+    assert.equal(classifyReply(core.resultOf(job)!).class, expected);
+  });
+}
 
 const refusals: readonly [RemoteVerb, string, string][] = [
   ['MAIL', '550 5.7.1 not from you', 'failed'],
