@@ -102,6 +102,8 @@ export interface RecipientResult {
   readonly enhanced: string;
   /** Cut at 300 characters, without control characters. */
   readonly text: string;
+  /** Set if the failure is the reply to MAIL FROM or to the message data, and so not about this recipient. */
+  readonly command?: 'mail' | 'data';
 }
 
 /** Plan §11: an attempt's result. */
