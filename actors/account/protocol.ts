@@ -114,9 +114,17 @@ export type AccountCommand =
    * `requestKeyReused` when the key stands for another payload, for a day.
    */
   | { readonly kind: 'beginRequest'; readonly key: string; readonly payloadHash: string }
-  | { readonly kind: 'finishRequest'; readonly key: string; readonly mailId: string }
+  | {
+      readonly kind: 'finishRequest';
+      readonly key: string;
+      readonly mailId: string;
+      readonly suppressed?: SuppressedRecipients;
+    }
   | { readonly kind: 'releaseRequest'; readonly key: string }
   | { readonly kind: 'remove' };
+
+/** Kept with an idempotency key, so that a replay names the same recipients. Absent if there were none. */
+export type SuppressedRecipients = readonly { readonly address: string; readonly reason: string }[];
 
 export type AccountQuery =
   | { readonly kind: 'facts' }
@@ -151,6 +159,7 @@ export interface AccountAnswers {
     readonly seed: string;
     readonly atMs: number;
     readonly mailId: string | null;
+    readonly suppressed?: SuppressedRecipients;
   };
   /** The id that was told first. */
   finishRequest: { readonly mailId: string };

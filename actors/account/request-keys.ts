@@ -11,7 +11,7 @@
  */
 import type { Turn } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
-import type { AccountAnswers, AccountCommand } from './protocol.ts';
+import type { AccountAnswers, AccountCommand, SuppressedRecipients } from './protocol.ts';
 
 interface RequestRow {
   readonly payloadHash: string;
@@ -19,6 +19,7 @@ interface RequestRow {
   readonly atMs: number;
   /** Null until it is known. */
   readonly mailId: string | null;
+  readonly suppressed?: SuppressedRecipients;
   /** It came again before its end was known: then one of them being refused says nothing of the others. */
   readonly isRepeated?: true;
 }
@@ -46,7 +47,8 @@ export function beginRequest(
   if (known !== null) {
     if (known.payloadHash !== payloadHash) throw requestKeyReused();
     if (known.mailId === null) turn.put(requestKey(key), { ...known, isRepeated: true } satisfies RequestRow);
-    return { isNew: false, seed: known.seed, atMs: known.atMs, mailId: known.mailId };
+    const { seed, atMs, mailId, suppressed } = known;
+    return { isNew: false, seed, atMs, mailId, ...(suppressed && { suppressed }) };
   }
   forget(turn, key);
   const count = turn.get<number>(countKey) ?? 0;
@@ -65,9 +67,13 @@ export function beginRequest(
 }
 
 /** The answer that every repetition gets. The first one that was told holds. */
-export function finishRequest(turn: Turn, { key, mailId }: Command<'finishRequest'>): AccountAnswers['finishRequest'] {
+export function finishRequest(
+  turn: Turn,
+  { key, mailId, suppressed }: Command<'finishRequest'>,
+): AccountAnswers['finishRequest'] {
   const known = liveRow(turn, key);
-  if (known !== null && known.mailId === null) turn.put(requestKey(key), { ...known, mailId } satisfies RequestRow);
+  if (known !== null && known.mailId === null)
+    turn.put(requestKey(key), { ...known, mailId, ...(suppressed && { suppressed }) } satisfies RequestRow);
   return { mailId: known?.mailId ?? mailId };
 }
 

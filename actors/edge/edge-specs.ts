@@ -71,11 +71,18 @@ function smtpListeners({ smtp, submission, submissions }: MailConfig): readonly 
   ];
 }
 
+/** Returns the URL of the public HTTPS listener, or ''. Behind a proxy only the operator knows it. */
+function ownOriginOf({ https, hostname }: MailConfig): string {
+  const listener = https.listen.find(({ port, tls }) => port !== 0 && tls !== 'none');
+  return listener === undefined ? '' : (URL.parse(`https://${hostname}:${listener.port}`)?.origin ?? '');
+}
+
 function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonly SmtpListener[]): SmtpWorkerConfig {
   const { hostname, smtp, limits } = config;
   return {
     listeners,
     hostname,
+    ownOrigin: ownOriginOf(config),
     limits: {
       messageBytesMax: limits.messageBytesMax,
       dataBytesMax: limits.dataBufferBytesMax,
@@ -154,6 +161,7 @@ function httpWorkerConfig({
     hostname,
     dnsServers: dnsServersOf(config),
     clientServices: clientServicesOf(config),
+    ownOrigin: ownOriginOf(config),
     isOpenToMail: isOpenToMail(config.smtp.listen),
     alerts: { dataPath, isWitness, listener: smtpListeners(config).find(({ role }) => role === undefined) ?? null },
     version,

@@ -46,7 +46,7 @@ export function headerLines(text: string): Uint8Array {
 export function localCopies(
   mail: CopiedMail,
   routed: readonly RoutedRecipient[],
-  linesOf: (given: string) => string,
+  linesOf: (given: string, index?: number) => string,
   folder: string,
 ): Recipient[] {
   const returnPath = returnPathLine(mail.message.envelope.reversePath);
@@ -56,7 +56,7 @@ export function localCopies(
     if (mailboxIds.length === 0) continue;
     let wishes = wishesOf(mail, recipient);
     let { index } = recipient;
-    const prefix = headerLines(returnPath + linesOf(given));
+    const prefix = headerLines(returnPath + linesOf(given, index));
     const fingerprint = fingerprintFor(mail, normalised);
     for (const mailboxId of mailboxIds) {
       if (byMailbox.has(mailboxId)) continue;

@@ -28,6 +28,7 @@ import type { RemoteShare } from '../spool/protocol.ts';
 import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient, sentCopyOf } from './copies.ts';
 import type { CorrespondentRecorder } from './correspondent-recorder.ts';
 import { dispatch, type Taken } from './dispatch.ts';
+import { withOwnFields } from './own-fields.ts';
 import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
@@ -82,6 +83,8 @@ export interface Submission {
   readonly tags?: readonly string[];
   /** Asks for the message to be tracked. Without it, `tracker.ts` decides by the stream and the settings. */
   readonly tracking?: TrackingRequest;
+  /** The automatic entries of the sender's suppression list that apply. Default: both kinds. */
+  readonly suppressionReasons?: readonly ('bounce' | 'complaint')[];
   readonly principal: Principal;
   /** The root span, or null if the edge did not sample the message. If it is absent, `submit` starts a trace of its own. */
   readonly span?: Span | null;
@@ -147,28 +150,33 @@ export async function submitResolved(
     ),
     receivedAtMs: nowMs,
   };
-  const tracked = tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes }, named);
+  const { suppressionReasons } = submission;
+  const tracked =
+    tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes, suppressionReasons }, named);
   const routed = tracked?.kept ?? named;
   const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
   const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
-  const local = localCopies(mail, routed, received, 'INBOX');
+  const fields = tracked?.ownFields;
+  const local = localCopies(mail, routed, (to, index = -1) => received(to) + (fields?.get(index) ?? ''), 'INBOX');
   const shares = remoteShares(mail, routed);
   if (submission.account !== undefined) await sendLimiter?.charge(submission.account, shares);
-  if (sentCopy !== null) local.push(sentCopyOf(mail, sentCopy));
-  const signatureOf = (whole: Uint8Array): Promise<string> =>
+  const isSuppressed = routed.length === 0 && tracked?.leftOut.every(({ type }) => type === 'suppressed');
+  if (sentCopy !== null && !isSuppressed) local.push(sentCopyOf(mail, sentCopy));
+  const signatureOf = (whole: Uint8Array, knownHash?: string): Promise<string> =>
     submission.signs
       ? endAfter(
           submission.span?.child('DKIM sign'),
-          sign(core, signingDomain(authors ?? authorsOf(given)), whole, nowMs),
+          sign(core, signingDomain(authors ?? authorsOf(given)), whole, nowMs, knownHash),
         )
       : Promise.resolve('');
   let signed: Promise<string> | undefined;
   const signature = (): Promise<string> => (signed ??= signatureOf(bytes));
-  const remote = (await tracked?.personalise(shares, signatureOf)) ?? shares;
+  const trace = received(onlyRecipient(routed, shares)) + seenByLine(message.header.messageId, routed);
+  const remote =
+    fields === undefined ? shares : await withOwnFields(shares, { fields, bytes, trace, sign: signatureOf });
   const accepted = tracked === undefined ? message : { ...message, acceptance: tracked.acceptance(local, remote) };
-  const dkimLines = remote.length > 0 ? await signature() : '';
-  const seenBy = seenByLine(message.header.messageId, routed);
-  const prefix = headerLines(dkimLines + received(onlyRecipient(routed, remote)) + seenBy);
+  const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
+  const prefix = headerLines((isPrefixShared ? await signature() : '') + trace);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
   const taken = await dispatch(
     core,

@@ -6,9 +6,10 @@ import type { OutcomeDetail } from '../event-log/protocol.ts';
 import type { SettingReader } from '../live-settings.ts';
 import type { IncomingMessage } from '../mail/message.ts';
 import type { Tracking } from '../mail/tracking.ts';
-import type { RemoteShare } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
 import { pauseStep } from './pause-step.ts';
+import { suppressionStep } from './suppression-step.ts';
+import { unsubscribeStep } from './unsubscribe-step.ts';
 
 export interface StepContext {
   readonly core: CoreApi;
@@ -16,6 +17,8 @@ export interface StepContext {
   readonly random: Random;
   /** The settings are loaded before a step runs. */
   readonly setting: SettingReader;
+  /** The URL of this node's public HTTPS listener, or ''. */
+  readonly ownOrigin: string;
 }
 
 export interface TrackedMail {
@@ -23,6 +26,8 @@ export interface TrackedMail {
   readonly tracking: Tracking;
   /** The message without the trace and signature lines. A step must not keep or change it. */
   readonly bytes: Uint8Array;
+  /** As in `Submission`. */
+  readonly suppressionReasons?: readonly ('bounce' | 'complaint')[] | undefined;
 }
 
 export interface TrackedRecipient extends RoutedRecipient {
@@ -41,16 +46,13 @@ export interface TrackedStep {
    * @throws {OperationError} to refuse the whole message
    */
   screen?(mail: TrackedMail, recipients: readonly TrackedRecipient[]): Promise<readonly LeftOut[]>;
-  /**
-   * Changes the remote recipients, such as by a header of their own. Those without `index` are the targets of forwards.
-   * @param sign returns the DKIM-Signature lines for a complete message, or '' if the submission is not signed
-   */
-  personalise?(
-    mail: TrackedMail,
-    remote: readonly RemoteShare[],
-    sign: (bytes: Uint8Array) => Promise<string>,
-  ): Promise<readonly RemoteShare[]>;
+  /** Returns header lines that only one recipient gets, by its index. They are signed for each remote recipient. */
+  ownFields?(mail: TrackedMail, recipients: readonly TrackedRecipient[]): Promise<ReadonlyMap<number, string>>;
 }
 
 /** Each step is created once per thread, so it can keep a cache. */
-export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [pauseStep];
+export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [
+  pauseStep,
+  suppressionStep,
+  unsubscribeStep,
+];

@@ -27,10 +27,8 @@ export interface Screened {
   readonly kept: readonly TrackedRecipient[];
   /** The events of the recipients that get no copy. */
   readonly leftOut: readonly Outcome[];
-  personalise(
-    remote: readonly RemoteShare[],
-    sign: (bytes: Uint8Array) => Promise<string>,
-  ): Promise<readonly RemoteShare[]>;
+  /** Header lines that only one recipient gets, by its index. */
+  readonly ownFields: ReadonlyMap<number, string>;
   acceptance(local: readonly Recipient[], remote: readonly RemoteShare[]): Acceptance;
 }
 
@@ -40,11 +38,17 @@ export class Tracker {
   readonly #settings: LiveSettings;
   readonly #steps: readonly TrackedStep[];
 
-  constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps) {
+  /** @param ownOrigin as in `StepContext` */
+  constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps, ownOrigin = '') {
     this.#core = core;
     this.#feature = new FeatureCheck(core, clock, featureName);
     this.#settings = new LiveSettings(core);
-    this.#steps = steps.map((create) => create({ core, clock, random, setting: this.#settings.read }));
+    this.#steps = steps.map((create) => create({ core, clock, random, setting: this.#settings.read, ownOrigin }));
+  }
+
+  /** False until all nodes support tracking and suppression. */
+  isOn(): Promise<boolean> {
+    return this.#feature.isOn();
   }
 
   /**
@@ -79,14 +83,16 @@ export class Tracker {
       const indexes = new Set(found.map(({ index }) => index));
       kept = kept.filter(({ index }) => !indexes.has(index));
     }
+    const ownFields = new Map<number, string>();
+    for (const step of this.#steps) {
+      for (const [index, lines] of (await step.ownFields?.(mail, kept)) ?? []) {
+        ownFields.set(index, (ownFields.get(index) ?? '') + lines);
+      }
+    }
     return {
       kept,
       leftOut,
-      personalise: async (shares, sign) => {
-        let remote = shares;
-        for (const step of this.#steps) remote = (await step.personalise?.(mail, remote, sign)) ?? remote;
-        return remote;
-      },
+      ownFields,
       acceptance: (local, remote) => ({
         recipients,
         outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],

@@ -25,6 +25,8 @@ export interface HttpWorkerConfig {
   /** URLs of modules that export `endpoints`: admin endpoints of other subsystems, served beside those for mail. */
   readonly endpointModules: readonly string[];
   readonly hostname: string;
+  /** The URL of this node's public HTTPS listener, for unsubscribe links. */
+  readonly ownOrigin?: string;
   readonly dnsServers: readonly string[];
   readonly clientServices: readonly ClientService[];
   readonly isOpenToMail: boolean;

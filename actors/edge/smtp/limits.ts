@@ -62,6 +62,8 @@ export interface SmtpSettings {
   readonly bareLineEnds: 'refuse' | 'normalise';
   /** A mailbox over quota answers 552 5.2.2 in place of 452 4.2.2. */
   readonly overQuotaIsPermanent: boolean;
+  /** RCPT refuses suppressed recipients (`suppression.appliesTo` is `all`). */
+  readonly suppressesAll: boolean;
   /** RFC 5321 §4.5.3.1.8 asks for 100 at least. One routed recipient is about 500 bytes until the commit. */
   readonly recipientsMax: number;
   /** RFC 5321 §6.3: Received lines at which a mail is taken to loop ("at least 100"). */
@@ -75,6 +77,7 @@ export const defaultSettings: SmtpSettings = {
   greetingDelayMs: 0,
   bareLineEnds: 'normalise',
   overQuotaIsPermanent: false,
+  suppressesAll: false,
   recipientsMax: 1000,
   receivedMax: 100,
   sendmailDomain: '',

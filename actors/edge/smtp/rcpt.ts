@@ -24,6 +24,7 @@ import { type EnvelopeAddress, envelopeAddress } from './envelope-address.ts';
 import { refuseIfObjected } from './inspection.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, refusalReply, type Reply, replies } from './replies.ts';
+import { refuseIfSuppressed } from './suppressed.ts';
 
 type Asked = Omit<TakenRecipient, 'mailboxIds' | 'remote'>;
 
@@ -73,7 +74,8 @@ export const rcptVerb: Verb = {
     if (isInbound && looksLikeSrs(given)) {
       return settle(dialogue, transaction, asked, address, routeRewritten(dialogue, transaction, recipient));
     }
-    if (known === null || (isInbound && known.kind === 'elsewhere') || dialogue.inspection !== null) {
+    const isChecked = known?.kind === 'elsewhere' && (isInbound || settings.suppressesAll);
+    if (known === null || isChecked || dialogue.inspection !== null) {
       const client = { heloName: dialogue.heloName, reversePath: transaction.reversePath };
       const route = isInbound ? router.routeInbound(address, client) : router.route(address);
       return settle(dialogue, transaction, asked, address, route);
@@ -137,7 +139,10 @@ function settle(
   transaction.recipientsWaiting++;
   const reply = dialogue.replyLater();
   const inspected = async (route: InboundRoute): Promise<InboundRoute | Reply> => {
-    const { inspection } = dialogue;
+    const { inspection, edge } = dialogue;
+    if (route.kind === 'elsewhere' && edge.settings.suppressesAll) {
+      return (await refuseIfSuppressed(dialogue, asked.normalised)) ?? route;
+    }
     const isUnknown = route.kind === 'refused' && route.why === 'unknownUser';
     if (inspection === null || (route.kind !== 'taken' && !isUnknown)) return route;
     const assessment = await (route.kind === 'taken'

@@ -19,6 +19,7 @@ import { RecipientRouter } from '../../routing/recipient-router.ts';
 import type { RelayVerifier } from '../../routing/relay.ts';
 import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
+import { trackedSteps } from '../../routing/tracked-steps.ts';
 import { Tracker } from '../../routing/tracker.ts';
 import { Admission } from '../listener/admission.ts';
 import { LoginLog } from '../listener/login-log.ts';
@@ -45,6 +46,8 @@ export interface SmtpEdgeOptions {
   readonly trustedNetworks?: readonly string[];
   /** Host name of this node, used in the greeting, EHLO, Received and loop detection. */
   readonly hostname: string;
+  /** The URL of this node's public HTTPS listener, for unsubscribe links. */
+  readonly ownOrigin?: string;
   /** Name servers for the inbound checks and for finding relay hosts. Default: those of the machine. */
   readonly dnsServers?: readonly string[];
   readonly limits?: Partial<SmtpLimits>;
@@ -174,7 +177,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     }),
     inspectsLoopback: inspectors !== undefined,
     sendLimiter: new SendLimiter(core, clock, log),
-    tracker: new Tracker(core, clock, random),
+    tracker: new Tracker(core, clock, random, trackedSteps, options.ownOrigin),
     correspondents: new CorrespondentRecorder(core, clock, log),
     throttle: new LoginThrottle(clock),
     logins: new LoginLog('smtp', log, clock),

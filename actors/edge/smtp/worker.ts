@@ -19,6 +19,7 @@ export interface SmtpWorkerConfig {
   readonly sendmailSocket?: string | null;
   readonly trustedNetworks: readonly string[];
   readonly hostname: string;
+  readonly ownOrigin?: string;
   readonly dnsServers: readonly string[];
   readonly limits: Partial<SmtpLimits>;
   readonly settings: Partial<SmtpSettings>;
@@ -34,6 +35,7 @@ function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
     receivedMax: number('smtp.hopsMax'),
     bareLineEnds: all['smtp.bareLineEnds']?.value === 'refuse' ? 'refuse' : 'normalise',
     overQuotaIsPermanent: all['smtp.overQuotaIsPermanent']?.value === 'true',
+    suppressesAll: all['suppression.appliesTo']?.value === 'all',
     sendmailDomain: all['sendmail.domain']?.value ?? '',
     defaultDomain: all['auth.defaultDomain']?.value ?? '',
   };
@@ -47,6 +49,7 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     sendmailSocket: config.sendmailSocket ?? null,
     trustedNetworks: config.trustedNetworks,
     hostname: config.hostname,
+    ownOrigin: config.ownOrigin ?? '',
     dnsServers: config.dnsServers,
     limits: config.limits,
     settings: config.settings,

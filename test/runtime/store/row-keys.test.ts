@@ -42,6 +42,7 @@ const reviewed: Readonly<Record<string, string>> = {
   'sign-in': 'linkHash secretHash',
   'spam-lessons': 'mailboxId',
   'spam-model': 'digest teacher',
+  suppression: 'accountId address',
   membership: 'authority node secretHash',
 };
 

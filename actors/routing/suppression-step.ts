@@ -1,0 +1,78 @@
+/**
+ * Leaves suppressed recipients out of the mail of applications, with a `suppressed` event for each.
+ *
+ * If the list cannot be read, the submission fails with a transient error: it is never sent unchecked. Only the address that the
+ * sender named is looked up, so the answer says nothing about the targets of an alias.
+ */
+import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import type { Outcome } from '../event-log/protocol.ts';
+import { isApplicationMail, isBulk } from '../mail/tracking.ts';
+import {
+  suppressedFormOrNull,
+  type Suppression,
+  type SuppressionReason,
+  suppressionReasons,
+} from '../suppression/protocol.ts';
+import { findSuppressions } from './suppression-list.ts';
+import type { StepContext, TrackedStep } from './tracked-steps.ts';
+
+/** A suppressed recipient, as a sender is told of it. */
+export interface SuppressedRecipient {
+  readonly address: string;
+  readonly reason: string;
+}
+
+const options = { principal: { kind: 'node', id: 'suppression' }, timeoutMs: 20_000 } as const;
+
+/**
+ * Returns, for each address, the entry that stops mail from the sender.
+ * @throws {OperationError} transient, if the list cannot be read
+ */
+export async function stoppingEntries(
+  core: CoreApi,
+  sender: string,
+  addresses: readonly string[],
+  applies: (entry: Suppression) => boolean,
+): Promise<(Suppression | undefined)[]> {
+  // SMTP also accepts a bare local part, such as "postmaster".
+  const forms = addresses.map(suppressedFormOrNull);
+  const found = await findSuppressions(
+    core,
+    sender,
+    forms.filter((form) => form !== null),
+    options,
+  );
+  const rank = ({ reason }: Suppression): number => suppressionReasons.indexOf(reason);
+  const byAddress = Map.groupBy(
+    found.filter(applies).sort((a, b) => rank(a) - rank(b)),
+    ({ address }) => address,
+  );
+  const entries = forms.map((form) => byAddress.get(form ?? '')?.[0]);
+  for (const entry of entries) {
+    if (entry !== undefined) core.count('ringpost_suppressed_recipients_total', { reason: entry.reason }, 1);
+  }
+  return entries;
+}
+
+export const suppressionStep = ({ core, setting }: StepContext): TrackedStep => ({
+  async screen({ message: { envelope }, tracking, suppressionReasons: chosen }, recipients) {
+    if (!isApplicationMail(envelope) || setting('suppression.appliesTo') === 'none') return [];
+    const isChosen = (reason: SuppressionReason): boolean => chosen?.some((each) => each === reason) ?? true;
+    // A sender can opt out of its own bounces and complaints, but not of the global list.
+    const applies = ({ reason, accountId }: Suppression): boolean =>
+      reason === 'unsubscribe' ? isBulk(envelope) : reason === 'manual' || accountId === null || isChosen(reason);
+    const addresses = recipients.map(({ normalised }) => normalised);
+    const entries = await stoppingEntries(core, tracking.sender, addresses, applies);
+    return recipients.flatMap(({ index }, at) => {
+      const entry = entries[at];
+      if (entry === undefined) return [];
+      const scope = entry.accountId === null ? 'global' : 'sender';
+      return [{ index, outcomes: [{ type: 'suppressed', reason: entry.reason, scope }] as const }];
+    });
+  },
+});
+
+export const suppressedOf = (leftOut: readonly Outcome[]): SuppressedRecipient[] =>
+  leftOut.flatMap(({ type, recipient, reason = '' }) =>
+    type === 'suppressed' ? [{ address: recipient, reason }] : [],
+  );
