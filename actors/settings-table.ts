@@ -21,7 +21,9 @@ import { inspectionSettings } from './inspect/settings.ts';
 import { mailboxSettings } from './mailbox/settings.ts';
 import { objectSettings } from './object-storage/settings.ts';
 import { oidcSettings } from './oidc/settings.ts';
+import { poolSettings } from './pools/settings.ts';
 import { reportSettings } from './reports/settings.ts';
+import { returnPathSettings } from './return-path/settings.ts';
 import { forwardSettings } from './routing/settings.ts';
 import { sendLimitSettings } from './send-limit/settings.ts';
 import type { SettingPattern, SettingTable } from './setting-kinds.ts';
@@ -47,6 +49,8 @@ export const settingsTable: SettingTable = {
   ...forwardSettings,
   ...relaySettings,
   ...queueSettings,
+  ...poolSettings,
+  ...returnPathSettings,
   ...ownStsSettings,
   ...reportSettings,
   ...replicationSettings,

@@ -14,9 +14,10 @@ import type { Random } from '../../runtime/base/random.ts';
 import type { SourceAddress } from './config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { domainOf } from '../delivery-domain/lanes.ts';
-import { type ClusterSettings, termsOf } from '../delivery-domain/policy.ts';
+import { domainOf, poolOfQueue } from '../delivery-domain/lanes.ts';
+import { type ClusterSettings, policyOf, termsOf } from '../delivery-domain/policy.ts';
 import { type CourierId, deliveryDueTopic, type Job } from '../delivery-domain/protocol.ts';
+import { providerOfKey } from '../delivery-domain/providers.ts';
 import { dnsResolver, type Resolver } from '../dns/resolver.ts';
 import { localDomains } from '../local-domain/protocol.ts';
 import { Dialogue } from './dialogue.ts';
@@ -25,10 +26,12 @@ import type { DialogueContext } from './message-sender.ts';
 import type { OwnNames } from './next-hops.ts';
 import { isLoopback } from './open-session.ts';
 import { type PolicyOptions, startPolicies } from './policy/start-policies.ts';
+import { PoolRouter, type PoolTicket } from './pools/pool-router.ts';
 import { ProviderFinder } from './provider-finder.ts';
 import { type Begun, QueueClient } from './queue-client.ts';
 import { noReply } from './reply.ts';
 import { ReportClient, type SubmitReport } from './report-client.ts';
+import { ReturnPathSigner } from './return-path-signer.ts';
 import { SenderRewriter } from './sender-rewriter.ts';
 import { followSettings } from './settings-feed.ts';
 import { Sources } from './sources.ts';
@@ -52,7 +55,7 @@ export interface CourierOptions extends PolicyOptions {
   readonly submit: SubmitReport;
   /** Where this node takes mail: an MX that leads there leads nowhere. */
   readonly listening?: OwnNames['listening'];
-  /** Returns true once every node supports shaping. Default: never. */
+  /** Returns true once every node supports shaping and IP pools. Default: never. */
   readonly isShaped?: () => Promise<boolean>;
   readonly limits?: CourierLimits;
   readonly resolver?: Resolver;
@@ -80,6 +83,9 @@ const turnMsMax = 10_000;
 /** The core publishes true while the node is drained or about to stop. */
 const closedTopic = 'closed';
 
+/** A dialogue that has begun, with its right to send from an IP pool if it needs one. */
+type Admitted = Begun & { readonly ticket: PoolTicket | null };
+
 class Courier implements CourierHandle {
   readonly #o: CourierOptions;
   readonly #limits: CourierLimits;
@@ -88,6 +94,8 @@ class Courier implements CourierHandle {
   readonly #reports: ReportClient;
   readonly #desk: QueueClient;
   readonly #rewriter: SenderRewriter;
+  readonly #signer: ReturnPathSigner;
+  readonly #pools: PoolRouter;
   readonly #context: DialogueContext;
   readonly #dialogues = new Map<Dialogue, { readonly domain: string; readonly sinceMs: number }>();
   readonly #counts = new CourierCounts();
@@ -109,6 +117,16 @@ class Courier implements CourierHandle {
     this.#principal = { kind: 'node', id: options.courier.node };
     this.#line = new DomainScheduler(limits.domainsWaitingMax);
     this.#rewriter = new SenderRewriter(options);
+    this.#signer = new ReturnPathSigner(options);
+    const isShaped = options.isShaped ?? (() => Promise.resolve(false));
+    this.#pools = new PoolRouter({
+      ...options,
+      node: options.courier.node,
+      sources: options.sources ?? [],
+      isOn: isShaped,
+      isClosed: () => this.#isClosed,
+      due: (queue) => this.#due(queue),
+    });
     this.#reports = new ReportClient({
       core,
       clock,
@@ -131,7 +149,7 @@ class Courier implements CourierHandle {
       isStopping: () => this.#isClosed,
       hasGivenUp: () => this.#hasGivenUp,
       takeReports: (queue, reports) => this.#reports.take(queue, reports),
-      isShaped: options.isShaped ?? (() => Promise.resolve(false)),
+      isShaped,
       findProvider: (queue) => providers.find(queue),
       countShaping: (event, provider, by) => this.#counts.countShaping(event, provider, by),
       askAgainLater: (queue) => void clock.after(limits.repeatMsMax, () => this.#due(queue)),
@@ -203,6 +221,7 @@ class Courier implements CourierHandle {
     this.#cancelLook?.();
     this.#reports.stop();
     this.#stopPolicies();
+    const poolsStopped = this.#pools.stop();
     for (const end of this.#unfollow.splice(0)) end();
     for (const dialogue of this.#dialogues.keys()) dialogue.handBack();
     const messages = this.#openDots();
@@ -215,6 +234,7 @@ class Courier implements CourierHandle {
     }
     await this.#until(() => this.#connections === 0, lastReportMsMax);
     this.#hasGivenUp = true;
+    await poolsStopped;
   }
 
   /** Waits until the condition holds after a report or the end of a dialogue, or until the timeout. */
@@ -291,10 +311,20 @@ class Courier implements CourierHandle {
     else this.#o.clock.after(waitMs, () => this.#due(domain));
   }
 
-  async #begin(queue: string): Promise<Begun | null> {
+  async #begin(queue: string): Promise<Admitted | null> {
+    const pool = providerOfKey(queue) === null ? (poolOfQueue(queue) ?? policyOf(queue, this.#settings!).source) : null;
+    const admission = pool === null ? 'unrestricted' : await this.#pools.admit(queue, pool, this.#limits.firstMailsMax);
+    if (admission === 'parked') return null;
+    const ticket = admission === 'unrestricted' ? null : admission;
+    const begun = await this.#fetchWork(queue, ticket?.firstMailsMax);
+    if (begun === null) await ticket?.close();
+    return begun === null ? null : { ...begun, ticket };
+  }
+
+  async #fetchWork(queue: string, mailsMax: number | undefined): Promise<Begun | null> {
     const { clock, log } = this.#o;
     try {
-      return await this.#desk.begin(queue);
+      return await this.#desk.begin(queue, mailsMax);
     } catch (error) {
       const { transient, text } = errorData(error);
       if (transient) clock.after(this.#limits.repeatMsMax, () => this.#due(queue));
@@ -303,10 +333,12 @@ class Courier implements CourierHandle {
     }
   }
 
-  async #converse(begun: Begun, isOpening: { value: boolean }): Promise<void> {
-    const { queue: domain, permits } = begun;
-    const rewritten = (jobs: readonly Job[]): Promise<readonly Job[]> =>
-      this.#rewriter.rewrite(domainOf(domain), jobs, this.#settings!);
+  async #converse(begun: Admitted, isOpening: { value: boolean }): Promise<void> {
+    const { queue: domain, permits, ticket } = begun;
+    const rewritten = async (jobs: readonly Job[]): Promise<readonly Job[]> => {
+      const signed = await this.#signer.sign(ticket?.assign(jobs) ?? jobs, this.#settings!);
+      return await this.#rewriter.rewrite(domainOf(domain), signed, this.#settings!);
+    };
     const jobs = await rewritten(begun.jobs);
     const sinceMs = this.#o.clock.monotonicMs();
     const terms = termsOf(domain, () => this.#settings!);
@@ -325,7 +357,8 @@ class Courier implements CourierHandle {
         if (go) this.#counts.countRecipients(job, finished, this.#o.clock.nowMs());
         return go;
       },
-      finish: async (results, mailsMax) => {
+      finish: async (results, wanted) => {
+        const mailsMax = ticket === null ? wanted : await ticket.take(wanted);
         const work = await this.#desk.finish(begun, results, mailsMax);
         isQueueEmpty = mailsMax > 0 && work?.dialogue == null;
         return work === null ? null : { ...work, jobs: await rewritten(work.jobs) };
@@ -340,7 +373,10 @@ class Courier implements CourierHandle {
         this.#line.opened(domain);
         this.#pump();
       },
-      ended: (job, result) => this.#counts.countAttempt(job, result, this.#o.clock.nowMs()),
+      ended: (job, result) => {
+        ticket?.ended(result);
+        this.#counts.countAttempt(job, result, this.#o.clock.nowMs());
+      },
       unreadable: ({ mailId, itemId }, err) =>
         this.#o.log.error(
           { domain, messageId: mailId, item: itemId, err },
@@ -355,7 +391,7 @@ class Courier implements CourierHandle {
       await dialogue.run(jobs);
     } finally {
       this.#dialogues.delete(dialogue);
-      await permits.end();
+      await Promise.all([permits.end(), ticket?.close()]);
     }
     // It ended for reasons of ours: there may be more.
     if (!isQueueEmpty && !isOpening.value) this.#due(domain);

@@ -33,6 +33,10 @@ export interface DialerContext extends HopContext {
 }
 
 const unreachable: Verdict = { outcome: 'deferred', reply: noReply('4.4.1', 'no server could be reached') };
+const noSourceAddress: Verdict = {
+  outcome: 'deferred',
+  reply: noReply('4.4.4', 'the IP pool has no usable address of the IP version of this server'),
+};
 
 export class Dialer {
   readonly #domain: string;
@@ -154,6 +158,10 @@ export class Dialer {
 
   async #open(hop: NextHop, ip: string): Promise<Session | null> {
     this.ip = ip;
+    if (!this.#context.sources.canReach(this.#source, ip)) {
+      if (this.#last === unreachable) this.#last = noSourceAddress;
+      return null;
+    }
     const policy = await this.#policyOf(hop);
     if (this.#context.isOver()) return null;
     if (policy?.isEnforced === true && policy.failure !== null) {

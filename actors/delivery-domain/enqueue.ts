@@ -9,7 +9,7 @@ import { withTraceId } from '../../runtime/observe/tracing/traceparent.ts';
 import { recordInspection } from '../mail/inspection-record.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../mail/outgoing.ts';
 import { duplicate, tellAccepted, tellOutcomes } from '../routing/tell-events.ts';
-import { laneKey, laneOf } from './lanes.ts';
+import { laneKey, laneOf, poolQueueKey } from './lanes.ts';
 import { knownMail, rememberMail } from './memory.ts';
 import { type DeliveryDomainAnswers, deliveryDomains, type ItemId, itemRecipientsMax } from './protocol.ts';
 import type { Queue } from './queue.ts';
@@ -55,6 +55,7 @@ export function enqueue(
   }
   for (const { fingerprint } of fresh) rememberMail(queue, fingerprint, message.mailId);
   for (const { message: own, recipients: part } of itemsOf(message, fresh)) {
+    if (isHandedToPool(queue, { message: own, recipients: part, isHeld })) continue;
     const itemId = turn.newId();
     if (!isHeld && isHandedOn(queue, itemId, own, part)) continue;
     queue.add(itemId, { message: own, recipients: part, enqueuedMs: turn.nowMs }, newState(turn.nowMs, isHeld));
@@ -78,6 +79,15 @@ function* itemsOf(message: OutgoingMessage, recipients: readonly RemoteRecipient
   for (let from = 0; from < recipients.length; from += itemRecipientsMax) {
     yield { message, recipients: recipients.slice(from, from + itemRecipientsMax) };
   }
+}
+
+/** Mail for an IP pool waits in a sub-queue, which only the nodes of that pool send from. */
+function isHandedToPool({ turn, domain }: Queue, arrival: Arrival): boolean {
+  const { envelope, body } = arrival.message;
+  const pool = envelope.tracking?.pool;
+  if (pool === undefined || turn.key !== domain) return false;
+  turn.tell(deliveryDomains.ref(poolQueueKey(domain, pool)), { kind: 'enqueue', ...arrival }, [body]);
+  return true;
 }
 
 /** To another lane of the domain, if it has some and this item is for one. */

@@ -4,6 +4,7 @@
  *
  *     one mailbox only          mailbox          deliver
  *     one remote domain only    delivery domain  enqueue
+ *     a time of sending         scheduled mail   hold, which passes it to the spool at that time
  *     anything else             spool            accept, which sends a notice to each destination
  *
  * Sieve scripts run here, before the commit, so that every path to a mailbox is filtered and their actions are part of it.
@@ -22,6 +23,7 @@ import { spoolFingerprintOf } from '../mail/fingerprint.ts';
 import type { IncomingMessage, Recipient } from '../mail/message.ts';
 import { packedStructureOf } from '../mail/mime/packed.ts';
 import type { OutgoingMessage } from '../mail/outgoing.ts';
+import { scheduleOf } from '../scheduled-mail/protocol.ts';
 import { type RemoteShare, type SpoolProtocol, spools } from '../spool/protocol.ts';
 import type { CopiedMail } from './copies.ts';
 
@@ -78,6 +80,13 @@ async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promi
 async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
   const { local, remote, outgoing } = parcel;
   const message = withStructure(parcel, options);
+  const sendAtMs = message.envelope.tracking?.notBeforeMs;
+  // Also for a time that has passed, so that a late resend is compared with the original.
+  if (sendAtMs !== undefined) {
+    const accept = { kind: 'accept', message, recipients: local, remote, ...(outgoing && { outgoing }) } as const;
+    const spoolKey = spoolFor(parcel).key;
+    return core.ask(scheduleOf(spoolKey), { kind: 'hold', sendAtMs, spoolKey, accept } as const, options);
+  }
   const [mailbox] = local;
   const [share] = remote;
   if (local.length === 1 && mailbox !== undefined && share === undefined) {

@@ -23,6 +23,8 @@ export type SpoolCommand = {
   readonly remote?: readonly RemoteShare[];
   /** Required with `remote`. */
   readonly outgoing?: Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
+  /** The message was restored from a backup, so it enters the queues as held. */
+  readonly isHeld?: true;
 };
 
 export interface SpoolAnswers {
@@ -33,7 +35,8 @@ export interface SpoolAnswers {
 export interface SpoolProtocol {
   command: SpoolCommand;
   query: never;
-  notice: never;
+  /** From the scheduled mail, when the time of a message has come. */
+  notice: SpoolCommand;
   answers: SpoolAnswers;
 }
 

@@ -31,7 +31,7 @@ const keptMs = 24 * 3_600_000;
 const structureCharactersMax = 1024 * 1024;
 
 const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
-  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing }) {
+  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing, isHeld }) {
     const known = turn.get<AcceptedRow>(acceptedKey);
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
@@ -56,9 +56,11 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
       const { structure: _shown, ...mail } = message;
       const leaving: OutgoingMessage = { ...mail, ...outgoing };
       for (const { domain, recipients: there } of parts) {
-        turn.tell(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients: there }, [
-          message.body,
-        ]);
+        turn.tell(
+          deliveryDomains.ref(domain),
+          { kind: 'enqueue', message: leaving, recipients: there, ...(isHeld && { isHeld }) },
+          [message.body],
+        );
       }
     }
     if (known !== undefined) return { mailId: known.mailId, resend: true };
@@ -79,6 +81,7 @@ export const spool: ActorKind<SpoolProtocol> = {
   rowVersion: 1,
   command: (turn, command) => runCommand(commands, turn, command),
   query: () => null,
+  notice: (turn, notice) => void runCommand(commands, turn, notice),
   timer: (turn) => turn.delete(acceptedKey),
 };
 

@@ -3,7 +3,9 @@ import { restoreAccount } from '../../actors/account/restore.ts';
 import { queueRestore } from '../../actors/delivery-domain/restore.ts';
 import type { MailboxOwner } from '../../actors/mailbox/restore-rebuild.ts';
 import { mailboxRestore } from '../../actors/mailbox/restore.ts';
+import { scheduledMailRestore } from '../../actors/scheduled-mail/restore.ts';
 import { signInRestore } from '../../actors/sign-in/restore.ts';
+import { spoolRestore } from '../../actors/spool/restore.ts';
 import { restoredLogRows } from '../../cluster/replication/recovery/restored-logs.ts';
 import type { ActorRestore, RestoredActor } from '../backup/restore/protocol.ts';
 import { type RestoredStore, restoreStore, type StoreRestore } from '../backup/restore/restore-store.ts';
@@ -20,6 +22,8 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['account', { actor: noteOwner }],
     ['mailbox', mailboxRestore((mailboxId) => owners.get(mailboxId))],
     ['delivery-domain', queueRestore],
+    ['scheduled-mail', scheduledMailRestore],
+    ['spool', spoolRestore],
     ['sign-in', signInRestore],
   ]);
   return restoreStore(restore, { kinds, steps, logStart: restoredLogRows });

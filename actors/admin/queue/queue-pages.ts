@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
 import { DomainView } from '../../access/domain-view.ts';
-import { domainOf, lanesMax } from '../../delivery-domain/lanes.ts';
+import { domainOf } from '../../delivery-domain/lanes.ts';
 import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
@@ -18,6 +18,8 @@ import type { AdminContext } from '../admin-context.ts';
 /** The rows that one page reads, so that it returns quickly even when few of them match. */
 export const rowsPerPage = 500;
 const domainsPerPage = 100;
+/** The lanes of one domain and its sub-queues for IP pools. */
+const subQueuesMax = 250;
 export const domainsAtOnceMax = 64;
 
 /** Where a page ended: behind `row` of `domain`; null: behind the domain. The row becomes part of a key. */
@@ -46,10 +48,10 @@ export function queueOf(text: string): string {
   return /^\[[^\]]+\]$/.test(text) ? text.toLowerCase() : parseDomain(text);
 }
 
-/** The queues of a domain: its own, and its other lanes, if it has some. */
+/** The queues of a domain: its own, and its sub-queues. */
 export async function queuesOf(context: AdminContext, text: string): Promise<readonly string[]> {
   const domain = queueOf(text);
-  const behind = await queueDomains(context, `${domain}/`, lanesMax);
+  const behind = await queueDomains(context, `${domain}/`, subQueuesMax);
   return [domain, ...behind.filter((queue) => domainOf(queue) === domain)];
 }
 

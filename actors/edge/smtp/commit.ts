@@ -25,6 +25,7 @@ import { inspectedBody } from './inspected-body.ts';
 import { refuseIfObjected } from './inspection.ts';
 import { needsSmtpUtf8 } from './mail.ts';
 import { acceptedReply, type Reply, replies } from './replies.ts';
+import { mayBeReport, takeReport } from './return-paths.ts';
 import { traceLine } from './trace-line.ts';
 
 /** The principal of unauthenticated SMTP clients. */
@@ -44,7 +45,12 @@ export async function commitMail(dialogue: Dialogue, given: Transaction, collect
   const { edge, inspection } = dialogue;
   const received = collector.finish();
   const header = headerFacts(received.bytes);
-  const routed = withoutDeliveredRecipients(header, given.recipients);
+  // Before the inspection: a report often quotes spam, and its signature alone decides whether it counts.
+  const wanted = mayBeReport(given, received.bytes)
+    ? await takeReport(dialogue, given, received.bytes)
+    : given.recipients;
+  if ('code' in wanted) return wanted;
+  const routed = withoutDeliveredRecipients(header, wanted);
   if (routed.length === 0) return deliveredBefore(dialogue, header.facts.messageId);
   if (routed === 'loops' || isLooping(edge, received.bytes, header.receivedCount)) return replies.tooManyHops;
   const transaction = routed === given.recipients ? given : { ...given, recipients: routed };

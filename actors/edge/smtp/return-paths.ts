@@ -1,0 +1,63 @@
+/** Routes the mail for signed return paths, and has its reports recorded before the message is acknowledged. */
+import { parseSender } from '../../mail/address.ts';
+import { looksSigned } from '../../return-path/address.ts';
+import type { BounceIntake } from '../../return-path/intake.ts';
+import type { InboundRoute } from '../../routing/recipient-router.ts';
+import type { Dialogue, Edge, TakenRecipient, Transaction } from './dialogue.ts';
+import type { EnvelopeAddress } from './envelope-address.ts';
+import { type Reply, replies } from './replies.ts';
+
+/** The header of a complaint names its report type, and ends well within this size. */
+const searchedBytesMax = 32 * 1024;
+
+/** The parsers are loaded when the first report arrives. */
+const intakes = new WeakMap<Edge, Promise<BounceIntake>>();
+
+function intakeOf(edge: Edge): Promise<BounceIntake> {
+  const intake =
+    intakes.get(edge) ??
+    import('../../return-path/intake.ts').then(({ BounceIntake }) => new BounceIntake(edge.core, edge.clock));
+  intakes.set(edge, intake);
+  return intake;
+}
+
+/** Routes a valid address like its original sender. A forged or expired one is routed like any other address. */
+export async function routeReturnPath(
+  { edge, heloName }: Dialogue,
+  { reversePath }: Transaction,
+  { text, address }: EnvelopeAddress,
+): Promise<InboundRoute> {
+  const sender = await (await intakeOf(edge)).senderOf(text);
+  const route = await edge.router.routeInbound(sender === null ? address : parseSender(sender), {
+    heloName,
+    reversePath,
+  });
+  // Applications often send from an address without a mailbox, and their bounces must count too.
+  const hasNoMailbox = sender !== null && route.kind === 'refused' && route.why === 'unknownUser';
+  return hasNoMailbox ? { kind: 'taken', mailboxIds: [], remote: [] } : route;
+}
+
+/** A cheap test that lets ordinary mail skip `takeReport`. */
+export function mayBeReport({ recipients }: Transaction, bytes: Uint8Array): boolean {
+  if (recipients.some(({ given, normalised }) => looksSigned(given) || normalised.startsWith('abuse@'))) return true;
+  const start = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, searchedBytesMax));
+  return start.includes('feedback-report') || start.includes('Feedback-Type:');
+}
+
+/**
+ * Returns the recipients that get a copy, or the reply if there is none.
+ * @throws {OperationError} transient, if the report could not be recorded
+ */
+export async function takeReport(
+  { edge }: Dialogue,
+  { recipients }: Transaction,
+  bytes: Uint8Array,
+): Promise<TakenRecipient[] | Reply> {
+  const addresses = recipients.map(({ given }) => given);
+  const { handled, isForwarded } = await (await intakeOf(edge)).take(bytes, addresses);
+  const kept = recipients.filter(
+    ({ given, mailboxIds, remote }) => mailboxIds.length + remote.length > 0 && (isForwarded || !handled.has(given)),
+  );
+  if (kept.length > 0) return kept;
+  return handled.size > 0 ? replies.ok : replies.unknownUser;
+}
