@@ -12,9 +12,12 @@ import { type Acceptance, logPolicyOf, type Outcome } from '../event-log/protoco
 import { FeatureCheck } from '../feature-check.ts';
 import { LiveSettings } from '../live-settings.ts';
 import type { Recipient } from '../mail/message.ts';
-import { isBulk, type Tracking } from '../mail/tracking.ts';
+import { sendTimeOf } from '../mail/send-time.ts';
+import { isBulk, type Tracking, type TrackingRequest } from '../mail/tracking.ts';
+import { poolNamePattern } from '../pools/protocol.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
+import { assignedPool } from './pool-choice.ts';
 import type { Submission } from './submit.ts';
 import { type TrackedMail, type TrackedRecipient, type TrackedStep, trackedSteps } from './tracked-steps.ts';
 
@@ -34,6 +37,7 @@ export interface Screened {
 
 export class Tracker {
   readonly #core: CoreApi;
+  readonly #clock: Clock;
   readonly #feature: FeatureCheck;
   readonly #settings: LiveSettings;
   readonly #steps: readonly TrackedStep[];
@@ -41,6 +45,7 @@ export class Tracker {
   /** @param ownOrigin as in `StepContext` */
   constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps, ownOrigin = '') {
     this.#core = core;
+    this.#clock = clock;
     this.#feature = new FeatureCheck(core, clock, featureName);
     this.#settings = new LiveSettings(core);
     this.#steps = steps.map((create) => create({ core, clock, random, setting: this.#settings.read, ownOrigin }));
@@ -53,12 +58,15 @@ export class Tracker {
 
   /**
    * Returns null if the submission is not tracked.
-   * @throws {OperationError} `tagsTooLarge`; `featureOff` if it asks for something that untracked mail cannot have
+   * @throws {OperationError} `tagsTooLarge`, `badSendTime`; `featureOff` if it asks for something that untracked mail cannot have
    */
   async trackingOf(submission: Submission): Promise<Tracking | null> {
-    const { tracking: request, submitter, account, stream = null } = submission;
+    const { submitter, account, reversePath, stream = null } = submission;
     // Neither the server's own mail nor inbound mail from a trusted gateway has a sender here.
-    if (submitter === null || (request === undefined && !submission.signs)) return null;
+    if (submitter === null || (submission.tracking === undefined && !submission.signs)) return null;
+    const notBeforeMs = submission.tracking?.notBeforeMs ?? sendTimeOf(submission.bytes, this.#clock.nowMs());
+    const request: TrackingRequest | undefined =
+      notBeforeMs === null ? submission.tracking : { origin: 'smtp', ...submission.tracking, notBeforeMs };
     if (!(await this.#feature.isOn())) {
       if (request?.origin !== 'ses' && request?.notBeforeMs === undefined && request?.pool === undefined) return null;
       await clusterPort.requireFeature.call(this.#core, featureName);
@@ -66,7 +74,16 @@ export class Tracker {
     await this.#settings.load();
     if (request === undefined && !isBulk({ stream }) && this.#settings.read('events.track') !== 'all') return null;
     checkTags(request?.tags);
-    return { origin: 'smtp', ...request, sender: submitter, ...(account && { account: account.address }) };
+    // The name becomes part of the key of a queue.
+    const { pool: asked = '', ...rest } = request ?? {};
+    const pool = poolNamePattern.test(asked) ? asked : assignedPool(this.#settings.read, { reversePath, stream });
+    return {
+      origin: 'smtp',
+      ...rest,
+      ...(pool !== undefined && { pool }),
+      sender: submitter,
+      ...(account && { account: account.address }),
+    };
   }
 
   /** @throws {OperationError} if a step refuses the message */

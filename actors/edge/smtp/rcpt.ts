@@ -15,6 +15,7 @@ import {
   remoteAddress,
   type RouteRefusal,
 } from '../../routing/recipient-router.ts';
+import { looksSigned } from '../../return-path/address.ts';
 import { looksLikeSrs } from '../../routing/srs-address.ts';
 import { routeSrsBounce } from '../../routing/srs-route.ts';
 import { mayRelay, mayUseRoutes } from './client.ts';
@@ -25,6 +26,7 @@ import { refuseIfObjected } from './inspection.ts';
 import { type PathArgument, parsePathArgument } from './parameters.ts';
 import { errorReply, refusalReply, type Reply, replies } from './replies.ts';
 import { refuseIfSuppressed } from './suppressed.ts';
+import { routeReturnPath } from './return-paths.ts';
 
 type Asked = Omit<TakenRecipient, 'mailboxIds' | 'remote'>;
 
@@ -75,6 +77,9 @@ export const rcptVerb: Verb = {
       return settle(dialogue, transaction, asked, address, routeRewritten(dialogue, transaction, recipient));
     }
     const isChecked = known?.kind === 'elsewhere' && (isInbound || settings.suppressesAll);
+    if (isInbound && looksSigned(given)) {
+      return settle(dialogue, transaction, asked, address, routeReturnPath(dialogue, transaction, recipient));
+    }
     if (known === null || isChecked || dialogue.inspection !== null) {
       const client = { heloName: dialogue.heloName, reversePath: transaction.reversePath };
       const route = isInbound ? router.routeInbound(address, client) : router.route(address);
