@@ -16,6 +16,7 @@ import { sesResources } from './ses-resources/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 import { sharedDirectory } from './shared-directory/protocol.ts';
 import { signIns } from './sign-in/protocol.ts';
+import { webhookProgress, webhookRegistry } from './webhooks/protocol.ts';
 
 type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
 
@@ -59,4 +60,7 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   [sesResources.kind, (command) => command === 'erase' || command.startsWith('delete')],
   [sharedDirectory.kind, only('remove')],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
+  // Its rows are bounded, and without them the same events would be sent again and again.
+  [webhookProgress.kind, () => true],
+  [webhookRegistry.kind, only('update', 'rotate', 'remove')],
 ]);

@@ -29,6 +29,8 @@ import { spamModelKind } from './spam-model/spam-model.ts';
 import { spool } from './spool/spool.ts';
 import { stsCache } from './sts-cache/sts-cache.ts';
 import { suppressionKind } from './suppression/suppression.ts';
+import { webhookProgressKind } from './webhooks/progress.ts';
+import { webhookRegistryKind } from './webhooks/registry.ts';
 
 export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
   [
@@ -60,5 +62,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     spool,
     stsCache,
     suppressionKind,
+    webhookProgressKind,
+    webhookRegistryKind,
   ].map((kind) => [kind.kind, { ...(kind as ActorKind), runsOnFullDisk: fullDiskCommands.get(kind.kind) }]),
 );

@@ -13,6 +13,7 @@ import { localDomains } from './local-domain/protocol.ts';
 import { defaultSettings } from './settings/lookup.ts';
 import { clusterSettings, type SettingsAnswers } from './settings/protocol.ts';
 import { lessonsAnnounceMs, lessonsDueTopic, spamLessons } from './spam-lessons/protocol.ts';
+import { type RegistryAnswers, webhookRegistry, webhooksTopic } from './webhooks/protocol.ts';
 
 export interface TopicSources {
   /** Reports changes of the actors that this node leads. */
@@ -33,6 +34,7 @@ export const hintedKinds: readonly string[] = [
   accounts.kind,
   localDomains.kind,
   clusterCertificates.kind,
+  webhookRegistry.kind,
 ];
 
 const settingsRetryMs = 2_000;
@@ -40,6 +42,7 @@ const settingsRetryMs = 2_000;
 export function mailTopics(sources: TopicSources): ReadonlyMap<string, Topic> {
   return new Map<string, Topic>([
     [settingsTopic, currentSettings(sources)],
+    [webhooksTopic, enabledWebhooks(sources)],
     [addressChangedTopic, changedKeys(sources, addresses.kind)],
     [accountChangedTopic, changedKeys(sources, accounts.kind)],
     [domainChangedTopic, changedKeys(sources, localDomains.kind)],
@@ -63,6 +66,24 @@ export function currentSettings({ engine, hints, router, clock }: TopicSources):
       (changed) => hints.listen(clusterSettings.kind, changed),
     ],
     // The settings may have no leader, and no event signals that one has been elected.
+    againMs: settingsRetryMs,
+  });
+}
+
+function enabledWebhooks({ engine, hints, router, clock }: TopicSources): Topic {
+  const principal = { kind: 'node', id: 'webhooks' } as const;
+  return followed({
+    clock,
+    read: (done) =>
+      router.query({ ...webhookRegistry, query: { kind: 'list' }, principal }, (outcome) => {
+        if (outcome.ok) done((outcome.answer as RegistryAnswers['list']).filter(({ isEnabled }) => isEnabled).length);
+        // No webhook exists while an older node can lead the shard.
+        else done(outcome.error.code === 'unknownActorKind' ? 0 : undefined);
+      }),
+    changes: [
+      (changed) => engine.watch(webhookRegistry, changed),
+      (changed) => hints.listen(webhookRegistry.kind, changed),
+    ],
     againMs: settingsRetryMs,
   });
 }

@@ -38,15 +38,19 @@ import {
 import { isOutboundPassed, runOutboundDrill } from './outbound/outbound-drill.ts';
 import { outboundRows } from './outbound/outbound-report.ts';
 import { type DrillOutcome, formatJson, formatTable, inboundRows, type ReportRow } from './report.ts';
+import { parseSendingOptions, type SendingOptions, sendingUsage } from './sending/options.ts';
+import { formatSendingJson, formatSendingTable, isSendingPassed, type SendingResult } from './sending/report.ts';
+import { runSendingDrill } from './sending/sending-drill.ts';
 
 async function main(words: readonly string[]): Promise<number> {
   if (words.includes('--help')) {
-    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${backupUsage}\n`);
+    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${sendingUsage}\n\n${backupUsage}\n`);
     return 0;
   }
   if (words.includes('--outbound-failover'))
     return withOwnOptions(words, parseFailoverOptions, failoverUsage, failoverDrill);
   if (words.includes('--backup')) return withOwnOptions(words, parseBackupOptions, backupUsage, backupDrill);
+  if (words.includes('--sending')) return withOwnOptions(words, parseSendingOptions, sendingUsage, sendingDrill);
   let options: DrillOptions;
   try {
     options = parseOptions(words, randomInt(1_000_000));
@@ -156,6 +160,13 @@ const backupDrill: Told<BackupDrillResult, BackupDrillOptions> = {
   json: formatBackupJson,
   table: formatBackupTable,
   isPassed: isBackupPassed,
+};
+
+const sendingDrill: Told<SendingResult, SendingOptions> = {
+  run: runSendingDrill,
+  json: formatSendingJson,
+  table: formatSendingTable,
+  isPassed: isSendingPassed,
 };
 
 function progress(line: string): void {

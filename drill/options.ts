@@ -175,7 +175,7 @@ function kindsOf(given = ''): FaultKind[] {
     });
 }
 
-function wholeNumber(name: string, given: string | undefined, byDefault: number, min: number): number {
+export function wholeNumber(name: string, given: string | undefined, byDefault: number, min: number): number {
   if (given === undefined) return byDefault;
   const value = Number(given);
   if (/^\d+$/.test(given) && Number.isSafeInteger(value) && value >= min) return value;

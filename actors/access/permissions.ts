@@ -63,6 +63,8 @@ export const permissionCatalogue = {
   'reroute.write': { summary: 'Send queued messages to another host', exposes: 'content' },
   'suppression.read': { summary: 'See and export suppressed addresses' },
   'suppression.write': { summary: 'Add, import and remove suppressed addresses' },
+  'webhook.read': { summary: 'See webhooks and their backlog, without secrets' },
+  'webhook.write': { summary: 'Manage webhooks; they receive subjects only if you have mail.read' },
   'spam.read': { summary: 'See the state of the spam classifier' },
   'spam.write': { summary: 'Train, test and reset the spam classifier' },
   'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },

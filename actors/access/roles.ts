@@ -21,6 +21,7 @@ const lookups: readonly KnownPermission[] = [
   'queue.read',
   'suppression.read',
   'logs.read',
+  'webhook.read',
 ];
 
 export const builtInRoles: readonly Role[] = [
@@ -60,6 +61,7 @@ export const builtInRoles: readonly Role[] = [
       'account.write',
       'password.write',
       'address.write',
+      'webhook.write',
       'queue.write',
       'suppression.write',
     ],

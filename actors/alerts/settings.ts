@@ -123,6 +123,11 @@ export const alertSettings = {
     4 * hourMs,
     'QueueOld fires when a message has waited this long for delivery. Held messages do not count. With none, it is off.',
   ),
+  'alerts.webhookBacklogAge': setting(
+    duration('a duration of up to 30 days, such as 1h, or none', 0, 30 * dayMs),
+    hourMs,
+    'WebhookBacklog fires when an event has waited this long for the receiver of a webhook. With none, only dropped events fire it.',
+  ),
   'alerts.bouncePercent': setting(
     percent,
     10,

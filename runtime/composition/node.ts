@@ -64,6 +64,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     async setUp(core) {
       await setUp(core);
       services.start(core);
+      services.webhooks.start(wholeTarget!);
       scrub!.start();
     },
     async openLog(parts) {

@@ -1,14 +1,16 @@
-/** Connects the services that follow the cluster settings in the background: scheduled backups, ACME and object storage. */
+/** Connects the services that run in the background: scheduled backups, ACME, object storage and webhooks. */
 import { resolve } from 'node:path';
 import { acmeOptionsOf } from '../../actors/admin/certificate/node-options.ts';
 import { BackupService } from '../../actors/backup/service.ts';
 import { AcmeService } from '../../actors/certificates/service.ts';
 import { ObjectService } from '../../actors/object-storage/service.ts';
 import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
+import { WebhookService } from '../../actors/webhooks/service.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { acmeViewOf, backupViewOf } from '../../cluster/node/backup-view.ts';
 import { systemClock } from '../base/clock.ts';
 import { systemRandom } from '../base/random.ts';
+import { dnsServersOf } from '../config/host-ports.ts';
 import { backupPort } from '../node/backup-port.ts';
 import type { NodeProblem } from '../node/cluster-port.ts';
 import type { Core } from '../node/core.ts';
@@ -29,6 +31,7 @@ interface ServiceParts {
 
 interface Services {
   readonly inspections: readonly [string, (argument: unknown) => unknown][];
+  readonly webhooks: Pick<WebhookService, 'start'>;
   /** Call this when the core is open. */
   attach(core: Core): void;
   start(core: CoreApi): void;
@@ -51,9 +54,19 @@ export function composeServices({ config, version, isWitness, log, map, currentM
   });
   const acme = new AcmeService({ ...shared, ...acmeOptionsOf(config), version, cluster: () => acmeViewOf(map()) });
   const objects = new ObjectService({ ...shared, random: systemRandom, cluster: currentMap });
+  const webhooks = new WebhookService({
+    ...shared,
+    config: { node: config.node.id, dnsServers: dnsServersOf(config), logLevel: config.log.level },
+  });
   const all = [backups, acme, objects];
   return {
-    inspections: [backupPort.status.handledBy(() => backups.status()), ...acme.inspections, ...objects.inspections],
+    inspections: [
+      backupPort.status.handledBy(() => backups.status()),
+      ...acme.inspections,
+      ...objects.inspections,
+      ...webhooks.inspections,
+    ],
+    webhooks,
     attach: (core) => objects.attach(core),
     problems: () => objects.problems(),
     close: () => objects.close(),
@@ -63,7 +76,8 @@ export function composeServices({ config, version, isWitness, log, map, currentM
       ...(await backups.readings()),
       ...(await acme.readings()),
       ...(await objects.readings()),
+      ...(await webhooks.readings()),
     }),
-    stop: () => Promise.all(all.map((service) => service.stop())),
+    stop: () => Promise.all([...all, webhooks].map((service) => service.stop())),
   };
 }

@@ -29,6 +29,7 @@ import { spamModel } from '../../actors/spam-model/protocol.ts';
 import { spools } from '../../actors/spool/protocol.ts';
 import { stsCaches } from '../../actors/sts-cache/protocol.ts';
 import { suppressions } from '../../actors/suppression/protocol.ts';
+import { webhookProgress, webhookRegistry } from '../../actors/webhooks/protocol.ts';
 
 void test('every kind that a protocol names is in the table, under that name', () => {
   const named = [
@@ -60,6 +61,8 @@ void test('every kind that a protocol names is in the table, under that name', (
     reportOutbox,
     backupSchedule,
     clusterCertificates,
+    webhookProgress,
+    webhookRegistry,
   ].map(({ kind }) => kind);
   assert.deepEqual([...kinds.keys()].sort(), named.sort());
   for (const [name, { kind, rowVersion }] of kinds) {

@@ -195,6 +195,7 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'actors/alerts/local-copy.ts', effects: ['files'], because: 'it keeps the alerts and their settings' },
   { place: 'actors/alerts/http-request.ts', effects: ['network'], because: 'it calls webhooks and Alertmanager' },
+  { place: 'actors/webhooks/http-post.ts', effects: ['network'], because: 'it posts events to webhooks' },
   { place: 'actors/alerts/canary-probe.ts', effects: ['network'], because: "it connects to this node's SMTP listener" },
   { place: 'actors/edge/http/web/assets.ts', effects: ['files'], because: 'it reads the files of the web pages' },
   { place: 'actors/dns/resolver.ts', effects: ['network'], because: 'it queries DNS' },

@@ -67,6 +67,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'oxc-parser': 'test/tidy/syntax.ts',
   'playwright-core': 'test/',
   'postal-mime': 'test/',
+  standardwebhooks: 'test/',
   watr: 'test/',
 };
 

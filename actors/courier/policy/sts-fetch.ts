@@ -11,7 +11,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Resolver } from '../../dns/resolver.ts';
 import type { TlsFailure } from '../../mail/tls-result.ts';
 import type { StsPolicy } from '../../sts-cache/protocol.ts';
-import { isPublicAddress } from './public-address.ts';
+import { isPublicAddress } from '../../dns/public-address.ts';
 import { parsePolicy } from './sts-syntax.ts';
 
 export interface FetchContext {

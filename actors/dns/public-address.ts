@@ -1,4 +1,4 @@
-/** Decides which addresses an MTA-STS policy may be fetched from. A remote domain must not direct requests into a private network. */
+/** Tells public addresses from private ones. A remote domain or a tenant must not direct requests into a private network. */
 import { BlockList, isIPv4 } from 'node:net';
 
 /** RFC 6890: unspecified, private, shared, loopback, link-local, protocol, benchmark, multicast and reserved addresses. */
