@@ -43,6 +43,7 @@ const reviewed: Readonly<Record<string, string>> = {
   'spam-lessons': 'mailboxId',
   'spam-model': 'digest teacher',
   suppression: 'accountId address',
+  webhooks: 'id',
   membership: 'authority node secretHash',
 };
 
