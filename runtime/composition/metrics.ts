@@ -4,6 +4,7 @@ import { backupMetrics } from '../../actors/backup/metrics.ts';
 import { acmeMetrics } from '../../actors/certificates/metrics.ts';
 import { courierMetrics } from '../../actors/courier/metrics.ts';
 import { queueMetrics } from '../../actors/delivery-domain/metrics.ts';
+import { sesMetrics } from '../../actors/edge/http/ses/metrics.ts';
 import { edgeMetrics } from '../../actors/edge/metrics.ts';
 import { learningMetrics } from '../../actors/inspect/learning/metrics.ts';
 import { inspectionMetrics } from '../../actors/inspect/metrics.ts';
@@ -21,6 +22,7 @@ import { scrubMetrics } from '../store/scrub/metrics.ts';
 
 export const metrics = mergeMetrics([
   edgeMetrics,
+  sesMetrics,
   inspectionMetrics,
   learningMetrics,
   scannerMetrics,

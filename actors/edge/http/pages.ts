@@ -6,6 +6,7 @@ import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
 import { mailEventLogOf } from '../../mail-log/edge-log.ts';
 import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
+import { Tracker } from '../../routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
 import type { ReportBug } from './admin-call.ts';
@@ -15,7 +16,9 @@ import { authApp } from './auth/auth-app.ts';
 import { setupApp } from './client-setup/setup-app.ts';
 import { mtaStsApp } from './mta-sts-app.ts';
 import { selfServiceRoutes } from './self-service/routes.ts';
+import { sesRoutes } from './ses/routes.ts';
 import { unsubscribeApp } from './unsubscribe-app.ts';
+import type { ApiContext } from './v1/api-context.ts';
 import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import { webApp } from './web/web-app.ts';
@@ -27,20 +30,18 @@ export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug
   const common = { core, clock, random, hostname };
   const throttle = new LoginThrottle(clock);
   const logins = new LoginLog('http', log, clock);
-  const api = apiApp(
-    {
-      ...common,
-      messageBytesMax: limits.messageBytesMax,
-      throttle,
-      logins,
-      mailEvents: mailEventLogOf('http'),
-      sendLimiter: new SendLimiter(core, clock, log),
-      correspondents: new CorrespondentRecorder(core, clock, log),
-      budget: new ByteBudget(limits.requestBytesMax),
-      bug,
-    },
-    version,
-  );
+  const apiContext: ApiContext = {
+    ...common,
+    messageBytesMax: limits.messageBytesMax,
+    throttle,
+    logins,
+    mailEvents: mailEventLogOf('http'),
+    sendLimiter: new SendLimiter(core, clock, log),
+    tracker: new Tracker(core, clock, random),
+    correspondents: new CorrespondentRecorder(core, clock, log),
+    budget: new ByteBudget(limits.requestBytesMax),
+    bug,
+  };
   const apps: readonly Hono<any>[] = [
     adminNetworkGuard(config.adminNetworks),
     setupApp({ core, services: clientServices, bug }),
@@ -49,8 +50,9 @@ export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug
     adminApp({ commands, throttle, logins, bug }),
     selfServiceRoutes({ node: commands, throttle, logins, bug }),
     unsubscribeApp(core, bug),
+    sesRoutes(apiContext),
     webApp(core),
-    api,
+    apiApp(apiContext, version),
   ];
   return apps.reduce((all, app) => all.route('/', app), new Hono());
 }

@@ -110,6 +110,9 @@ export function acceptedReply(mailId: string, [have, of]: Copies): Reply {
   return reply(250, '2.0.0', `Ok id=${mailId} copies=${have}/${of}`);
 }
 
+/** Clients of Amazon SES read the message id from a reply of exactly this form. */
+export const sesAcceptedReply = (mailId: string): Reply => reply(250, '', `Ok ${mailId}`);
+
 /** Error codes of actors and of the core that have a better reply than the general one. */
 const repliesByErrorCode: ReadonlyMap<string, Reply> = new Map<string, Reply>([
   ['storageFull', replies.storageFull],

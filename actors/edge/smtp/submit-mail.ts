@@ -23,7 +23,7 @@ import { isLooping } from './hops.ts';
 import { withQualifiedHeader } from './local/qualify-header.ts';
 import { needsSmtpUtf8 } from './mail.ts';
 import { authorRefusal, freshAccount } from './sender-rights.ts';
-import { acceptedReply, type Reply, replies } from './replies.ts';
+import { acceptedReply, type Reply, replies, sesAcceptedReply } from './replies.ts';
 import { traceLine } from './trace-line.ts';
 
 type Submitter = Exclude<Client, { readonly kind: 'anonymous' }>;
@@ -63,7 +63,15 @@ export async function submitMail(
   const refusal = account === null ? null : await authorRefusal(edge, account, authors, repaired);
   if (refusal !== null) return refusal;
   const messageId = `${timeOrderedId(nowMs, edge.random)}@${ownAddress.slice(ownAddress.lastIndexOf('@') + 1)}`;
-  const bytes = completeHeader(repaired, { nowMs, messageId });
+  const ses = account?.credential.scopes.includes('ses')
+    ? await (await import('../ses-submission.ts')).sesMessageOf(
+        edge.core,
+        account,
+        repaired,
+        authors.from?.[0] ?? author,
+      )
+    : null;
+  const bytes = completeHeader(ses?.bytes ?? repaired, { nowMs, messageId });
   const sizeBytes = bytes.length;
   if (routed.length > 1) routed.sort((a, b) => a.order - b.order);
   const { mailId, copies } = await submitResolved(
@@ -78,6 +86,7 @@ export async function submitMail(
       received: (id, recipient) => traceLine(dialogue, transaction, { mailId: id, recipient, nowMs }),
       signs: !isInbound,
       stream: isInbound ? null : streamOf(bytes),
+      ...ses?.fields,
       contentHash: body.hash,
       span: dialogue.tracing?.span ?? null,
     },
@@ -91,7 +100,7 @@ export async function submitMail(
   edge.stats.accepted++;
   edge.stats.acceptedBytes += sizeBytes;
   edge.stats.deliverySeconds.observe((edge.clock.nowMs() - nowMs) / 1_000);
-  return acceptedReply(mailId, copies);
+  return ses === null ? acceptedReply(mailId, copies) : sesAcceptedReply(mailId);
 }
 
 /** False for a recipient that only a client with the right to relay can reach. */

@@ -64,6 +64,7 @@ const exceptions: ReadonlyMap<string, AwsException> = new Map(
     aliasLoops: rejected,
     aliasTooWide: rejected,
     senderPaused: paused,
+    sesSendingPaused: { ...paused, v1: 'ConfigurationSetSendingPausedException' },
     aboveSendLimit: { status: 400, type: 'LimitExceededException', v1: 'MessageRejected' },
     sendLimitReached: throttled,
     tooManyFailures: throttled,

@@ -9,6 +9,8 @@ export interface SesRequest {
   /** The region that the client signed for. Any region is accepted. */
   readonly region: string;
   readonly isEncrypted: boolean;
+  /** A digest of the account and the content of the request. */
+  readonly contentId: string;
   /** Equal for the attempts of one SDK call, and different for any other request. */
   readonly callId: string;
 }

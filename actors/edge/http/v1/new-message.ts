@@ -21,7 +21,7 @@ const tagsMax = 20;
 /** Controls and what turns the direction of text, in a header of one line. */
 const unprintable = /[\p{Cc}\p{Zl}\p{Zp}\u202A-\u202E\u2066-\u2069]/u;
 /** What we write, or what only a server or the envelope may say. */
-const reservedHeaders =
+export const reservedHeaders =
   /^(from|sender|to|cc|bcc|reply-to|subject|date|message-id|mime-version|content-.*|return-path|received|resent-.*|delivered-to|authentication-results|arc-.*|dkim-signature)$/i;
 
 const headerText = (charactersMax: number) =>
@@ -132,7 +132,7 @@ export const newMessage = z
   .openapi('NewMessage');
 
 /** `Ann <ann@example.org>`, `"Example, Ann" <ann@example.org>` or the bare address. Never throws. */
-function splitMailbox(text: string): NamedAddress {
+export function splitMailbox(text: string): NamedAddress {
   const open = text.endsWith('>') ? text.lastIndexOf('<') : -1;
   if (open < 0) return { name: '', address: text.trim() };
   const before = text.slice(0, open).trim();
@@ -140,7 +140,7 @@ function splitMailbox(text: string): NamedAddress {
   return { name: isQuoted ? before.slice(1, -1).replace(/\\(.)/gu, '$1') : before, address: text.slice(open + 1, -1) };
 }
 
-function addressProblem(address: string): string | null {
+export function addressProblem(address: string): string | null {
   try {
     parseSender(address);
     return null;
@@ -151,7 +151,7 @@ function addressProblem(address: string): string | null {
 }
 
 /** RFC 4648 §4, with white space or without. Null when it is something else: Node would leave out what it cannot read. */
-function decodeBase64(text: string): Buffer | null {
+export function decodeBase64(text: string): Buffer | null {
   const digits = base64Digits(text);
   const bytes = Buffer.from(text, 'base64');
   return bytes.length === Math.floor((digits * 3) / 4) && digits % 4 !== 1 ? bytes : null;

@@ -11,7 +11,7 @@ import { statusOf } from './problem.ts';
 export function logRefusedRequest(
   { mailEvents, clock, random }: ApiContext,
   { facts, clientAddress }: Caller,
-  draft: Draft | undefined,
+  draft: Pick<Draft, 'reversePath' | 'recipients'> | undefined,
   error: ErrorData,
   span: Span | null,
 ): void {

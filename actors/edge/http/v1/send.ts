@@ -12,7 +12,7 @@ import { formatDate } from '../../../mail/received.ts';
 import { foreignAddress } from '../../../routing/own-address.ts';
 import { authorsToOwn } from '../../../routing/redirect.ts';
 import { routeLimits, RecipientRouter } from '../../../routing/recipient-router.ts';
-import { type ReceivedLine, type Submission, submit } from '../../../routing/submit.ts';
+import { type ReceivedLine, type Submission, type Submitted, submit } from '../../../routing/submit.ts';
 import { inTime } from '../in-time.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { answerUnknown, messageTooLarge, notYourAddress, unsupportedMediaType } from './codes.ts';
@@ -31,7 +31,7 @@ const memoryFactors: Readonly<Record<MediaType, number>> = { 'application/json':
 /** Beyond the mail: names of fields, quotes and escapes. */
 const jsonBytesMore = 1024 * 1024;
 /** Clients and proxies give up after a minute. */
-const answerMsMax = 45_000;
+export const answerMsMax = 45_000;
 const lookUpMsMax = 10_000;
 
 export async function send(context: ApiContext, c: Context<ApiEnv>) {
@@ -81,26 +81,42 @@ async function sent(context: ApiContext, c: Context<ApiEnv>, span: Span | null, 
     const draft =
       mediaType === 'application/json' ? draftOfJson(bytes, caller.facts) : draftOfRaw(bytes, url.searchParams);
     onParsed(draft);
-    const work = (seed: MailSeed): Promise<string> =>
-      submitDraft(context, caller, draft, seed, { isSecured: c.env.client.isEncrypted, span });
+    const work = async (seed: MailSeed): Promise<string> =>
+      (await submitDraft(context, caller, draft, seed, { isSecured: c.env.client.isEncrypted, span })).mailId;
     const done = once(context, caller.principal, key, payload, work);
     const { mailId, seed, isReplay } = await inTime(context.clock, answerMsMax, done, answerUnknown);
     return { mailId, messageId: draft.messageId(seed), isReplay };
   });
 }
 
-async function submitDraft(
+/** @throws {OperationError} `notYourAddress` */
+export async function requireOwnAddresses(
   context: ApiContext,
-  caller: Caller,
-  draft: Draft,
-  seed: MailSeed,
-  { isSecured, span }: { readonly isSecured: boolean; readonly span: Span | null },
-): Promise<string> {
-  const { principal, facts } = caller;
+  { principal, facts }: Caller,
+  draft: Pick<Draft, 'authors' | 'resenders' | 'reversePath'>,
+): Promise<void> {
   const router = new RecipientRouter(context.core, routeLimits, { principal, timeoutMs: lookUpMsMax }, null);
   const authors = await authorsToOwn(router, context.hostname, draft.authors, draft.resenders);
   const foreign = await foreignAddress(router, facts.mailboxId, [...authors, draft.reversePath], facts.sendAs);
   if (foreign !== null) throw notYourAddress(foreign, facts.address);
+}
+
+interface SubmitOptions {
+  readonly isSecured: boolean;
+  readonly span: Span | null;
+  /** Replaces fields of the submission. The SES API sets its own tracking. */
+  readonly fields?: Partial<Submission>;
+}
+
+export async function submitDraft(
+  context: ApiContext,
+  caller: Caller,
+  draft: Draft,
+  seed: MailSeed,
+  { isSecured, span, fields }: SubmitOptions,
+): Promise<Submitted> {
+  const { principal, facts } = caller;
+  await requireOwnAddresses(context, caller, draft);
   const bytes = await draft.bytes(seed);
   if (bytes.length > context.messageBytesMax) throw messageTooLarge(context.messageBytesMax);
   const { reversePath, smtpUtf8, stream, tags, contentHash } = draft;
@@ -121,9 +137,9 @@ async function submitDraft(
     ...(contentHash === null ? {} : { contentHash }),
     principal,
     span,
+    ...fields,
   };
-  const { mailId } = await submit(context, submission);
-  return mailId;
+  return await submit(context, submission);
 }
 
 /** RFC 5321 §4.4, without `from`: what stands behind the client is a person, whose address is nobody's business. */

@@ -3,18 +3,24 @@
  *
  * Two accounts, ann@example.org and bob@example.org, are there from the start.
  */
+import { Hono } from 'hono';
 import { hashPassword } from '../../../../../actors/account/password.ts';
 import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
 import { accounts, type Scope } from '../../../../../actors/account/protocol.ts';
 import { type Resolution, addresses } from '../../../../../actors/address/protocol.ts';
 import { startHttpEdge } from '../../../../../actors/edge/http/http-edge.ts';
 import { noProxies, type ProxyRules } from '../../../../../actors/edge/http/request-client.ts';
+import { sesRoutes } from '../../../../../actors/edge/http/ses/routes.ts';
+import type { ApiContext } from '../../../../../actors/edge/http/v1/api-context.ts';
 import { apiApp } from '../../../../../actors/edge/http/v1/api.ts';
 import { ByteBudget } from '../../../../../actors/edge/http/v1/byte-budget.ts';
 import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
 import { mailboxes } from '../../../../../actors/mailbox/protocol.ts';
+import { SendLimiter } from '../../../../../actors/routing/send-limiter.ts';
+import { Tracker } from '../../../../../actors/routing/tracker.ts';
 import { systemClock } from '../../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
+import { clusterPort } from '../../../../../runtime/node/cluster-port.ts';
 import type { CertificatePem } from '../../../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../../../runtime/threads/core-api.ts';
 import { type AdminWorld, adminWorld } from '../../../admin/admin-world.ts';
@@ -68,9 +74,11 @@ export async function apiWorld(
     readonly requestBytesMax?: number;
     readonly tls?: CertificatePem;
     readonly proxies?: ProxyRules;
+    /** Also serves the SES API, with tracking and sending limits. */
+    readonly hasSes?: boolean;
   } = {},
 ): Promise<ApiWorld> {
-  const admin = await adminWorld();
+  const admin = await adminWorld(bounds.hasSes ? { [clusterPort.requireFeature.name]: () => undefined } : {});
   const bugs: unknown[] = [];
   let decide: Decide | null = null;
   const counted: Record<string, string>[] = [];
@@ -92,20 +100,24 @@ export async function apiWorld(
     },
   });
   const bug = (what: string, error: unknown): void => void bugs.push({ what, error });
-  const api = apiApp(
-    {
-      core,
-      clock: systemClock,
-      random: systemRandom,
-      hostname: 'mail.test',
-      messageBytesMax: bounds.messageBytesMax ?? 1024 * 1024,
-      throttle: new LoginThrottle(systemClock, { ...quickFailures, failureMsMin: 1, failureMsMax: 1 }),
-      logins: new LoginLog('http', { info: () => {} }, systemClock),
-      budget: new ByteBudget(bounds.requestBytesMax ?? 64 * 1024 * 1024),
-      bug,
-    },
-    '1.2.3',
-  );
+  const log = { warn: () => {} };
+  const context = {
+    core,
+    clock: systemClock,
+    random: systemRandom,
+    hostname: 'mail.test',
+    messageBytesMax: bounds.messageBytesMax ?? 1024 * 1024,
+    throttle: new LoginThrottle(systemClock, { ...quickFailures, failureMsMin: 1, failureMsMax: 1 }),
+    logins: new LoginLog('http', { info: () => {} }, systemClock),
+    budget: new ByteBudget(bounds.requestBytesMax ?? 64 * 1024 * 1024),
+    bug,
+    ...(bounds.hasSes && {
+      tracker: new Tracker(core, systemClock, systemRandom),
+      sendLimiter: new SendLimiter(core, systemClock, log),
+    }),
+  } as ApiContext;
+  const v1 = apiApp(context, '1.2.3');
+  const api = bounds.hasSes ? new Hono().route('/', sesRoutes(context)).route('/', v1) : v1;
   const edge = await startHttpEdge({
     core,
     listeners: [{ host: '127.0.0.1', port: 0, tls: bounds.tls === undefined ? 'none' : 'implicit' }],

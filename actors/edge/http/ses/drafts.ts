@@ -1,0 +1,115 @@
+/** Turns the content of a sending operation into a draft of the HTTP API, with the options that SES adds. */
+import { conformantAddress, formatAddress, hasNonAsciiLocalPart, parseSender } from '../../../mail/address.ts';
+import { authorsOf, resendersOf } from '../../../mail/authors.ts';
+import { completeHeader } from '../../../mail/complete-header.ts';
+import { compose, type MailParts, type MailSeed, type NamedAddress } from '../../../mail/compose.ts';
+import { headerFields } from '../../../mail/header-fields.ts';
+import { addressesOf } from '../../../mail/mime/addresses.ts';
+import { readRawMessage } from '../../../mail/raw-message.ts';
+import { fieldText, type SesOptions, takeSesOptions, withoutFields } from '../../../mail/ses-headers.ts';
+import type { Draft } from '../v1/draft.ts';
+import { invalidRequest } from './errors.ts';
+import { type Destination, recipientsMax, recipientsOf } from './shapes.ts';
+
+export interface SesDraft extends Omit<Draft, 'stream' | 'tags' | 'savesSent' | 'contentHash'> {
+  /** The address in From, whose identity may have a default configuration set. */
+  readonly from: string;
+  readonly options: SesOptions;
+}
+
+export interface ComposedMessage extends Omit<MailParts, 'to' | 'cc'> {
+  readonly destination: Destination;
+  /** Receives bounces in place of `from`. */
+  readonly returnPath: NamedAddress | undefined;
+}
+
+/** @throws {OperationError} `badRequest` */
+export function composedDraft(message: ComposedMessage, options: SesOptions): SesDraft {
+  const { from, replyTo, destination, returnPath = from } = message;
+  const recipients = checkedCount(recipientsOf(destination));
+  const parts = { ...message, to: destination.ToAddresses, cc: destination.CcAddresses };
+  const messageId = messageIdIn(from.address);
+  const named = [from, returnPath, ...replyTo].map(({ address }) => address);
+  return {
+    from: from.address,
+    options,
+    reversePath: returnPath.address,
+    authors: [from.address],
+    resenders: [],
+    recipients,
+    smtpUtf8: [...named, ...recipients].some(hasNonAsciiLocalPart),
+    messageId,
+    bytes: (seed) => compose(parts, messageId(seed), seed),
+  };
+}
+
+export interface RawEnvelope {
+  /** Without it, the Return-Path field counts, and then the author. */
+  readonly returnPath: NamedAddress | undefined;
+  /** If this is empty, the To, Cc and Bcc fields count. */
+  readonly recipients: readonly string[];
+}
+
+/**
+ * @param given the options of the request, which take precedence over the `X-SES-*` fields
+ * @throws {OperationError} `badRequest`, `sesInvalidTag`, and what `readRawMessage` refuses
+ */
+export function rawDraft(data: Uint8Array, envelope: RawEnvelope, given: SesOptions): SesDraft {
+  const mail = readRawMessage(new Uint8Array(data));
+  const { bytes: message, options } = takeSesOptions(mail.bytes);
+  const { from, sender, resent } = authorsOf(message);
+  const [author] = from ?? [];
+  if (from === null || author === undefined || sender === null || resent === null) {
+    throw invalidRequest({
+      problem: 'The From, Sender or Resent- fields of the raw message are missing or malformed.',
+      fix: 'use exactly one From field and at most one Sender field, with addresses and no groups.',
+    });
+  }
+  const { fields } = headerFields(message);
+  const named = (...names: string[]) => fields.filter(({ name }) => names.includes(name));
+  const addresses = (...names: string[]) => named(...names).flatMap((field) => addressesIn(fieldText(message, field)));
+  const recipients = checkedCount(envelope.recipients.length > 0 ? envelope.recipients : addresses('to', 'cc', 'bcc'));
+  const resenders = resendersOf(message);
+  const responsible = resenders[0] ?? author;
+  const reversePath = conformantAddress(envelope.returnPath?.address ?? addresses('return-path')[0] ?? responsible);
+  const newMessageId = messageIdIn(responsible);
+  const messageId = (seed: MailSeed): string => mail.messageId ?? newMessageId(seed);
+  // A Message-ID that cannot be parsed is replaced, because a retry is recognised only with one.
+  const replaced = mail.messageId === null ? named('return-path', 'message-id') : named('return-path');
+  const bytes = withoutFields(message, replaced);
+  return {
+    from: responsible,
+    options: {
+      ...options,
+      configurationSet: given.configurationSet ?? options.configurationSet,
+      tags: Object.keys(given.tags).length > 0 ? given.tags : options.tags,
+      isList: given.isList || options.isList,
+    },
+    reversePath,
+    authors: [...from, ...sender, ...resent],
+    resenders,
+    recipients,
+    smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasNonAsciiLocalPart),
+    messageId,
+    bytes: (seed) => Promise.resolve(completeHeader(bytes, { nowMs: seed.atMs, messageId: messageId(seed) })),
+  };
+}
+
+function messageIdIn(address: string): (seed: MailSeed) => string {
+  const { domain } = parseSender(address);
+  return ({ id }) => `${id}@${domain}`;
+}
+
+/** Includes the members of groups. A malformed address is kept, so that the error of the submission names it. */
+const addressesIn = (value: string): string[] =>
+  addressesOf(value).flatMap(({ mailbox, host }) =>
+    host === null || (mailbox === '' && host === '') ? [] : [formatAddress(mailbox ?? '', host)],
+  );
+
+function checkedCount(recipients: readonly string[]): readonly string[] {
+  if (recipients.length > 0 && recipients.length <= recipientsMax) return recipients;
+  throw invalidRequest({
+    problem: `A message needs 1 to ${recipientsMax} recipients, but has ${recipients.length}.`,
+    fix: recipients.length === 0 ? 'add a To, Cc or Bcc address.' : 'send it in several calls.',
+  });
+}
