@@ -1,0 +1,178 @@
+/** Signed return paths, warm-up and scheduled mail with real processes. `POOLS_CLUSTER=1` adds the run with three nodes. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { startCluster } from '../../drill/harness/process-cluster.ts';
+import { expectDone } from '../../drill/harness/process-command.ts';
+import type { RingpostNode } from '../../drill/harness/process-node.ts';
+import { SmtpClient } from '../../drill/harness/smtp-client.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
+import { startRemote } from '../support/courier-remote.ts';
+import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
+
+type Node = Pick<RingpostNode, 'cli' | 'httpPort' | 'smtpPort'>;
+
+const waitMsMax = 60_000;
+
+async function run<T = any>(node: Node, line: string): Promise<T> {
+  return JSON.parse(expectDone(await node.cli([...line.split(' '), '--json']), line).toString('utf8')) as T;
+}
+
+/** A relay that notes the client address of each recipient. */
+async function startSink(t: TestContext) {
+  const arrivals: { readonly to: string; readonly source: string }[] = [];
+  const remote = await startRemote({
+    RCPT(socket, line) {
+      arrivals.push({ to: /<(.*?)>/.exec(line)![1]!, source: socket.remoteAddress! });
+      socket.write('250 2.1.5 ok\r\n');
+    },
+  });
+  atEnd(t, () => remote.stop());
+  const sourcesOf = (prefix: string) => arrivals.filter(({ to }) => to.startsWith(prefix)).map(({ source }) => source);
+  return {
+    relay: `127.0.0.1:${remote.port}`,
+    sourcesOf,
+    async received(prefix: string, count: number): Promise<string[]> {
+      await until(`${count} messages for ${prefix} arrive`, () => sourcesOf(prefix).length >= count, waitMsMax);
+      return sourcesOf(prefix);
+    },
+    async returnPathOf(recipient: string): Promise<string> {
+      const find = () => remote.mails.find(({ to }) => to[0]?.includes(`<${recipient}>`));
+      await until(`the message for ${recipient} arrives`, () => find() !== undefined, waitMsMax);
+      return /<(.*?)>/.exec(find()!.from)![1]!;
+    },
+  };
+}
+
+async function apiOf(node: Node) {
+  const { token } = await run(node, `token create ${ann} --scope api`);
+  return async (method: string, path: string, body?: object) => {
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const message = body === undefined ? null : JSON.stringify({ from: ann, subject: 'hello', text: 'hello', ...body });
+    const answer = await fetch(`http://127.0.0.1:${node.httpPort}${path}`, { method, headers, body: message });
+    const text = await answer.text();
+    return { status: answer.status, json: text === '' ? null : JSON.parse(text) };
+  };
+}
+
+/** Returns the last reply. */
+async function sendReport(node: Node, to: string, text: string): Promise<string> {
+  const client = new SmtpClient({ port: node.smtpPort });
+  await client.hello();
+  let reply = '';
+  for (const line of ['MAIL FROM:<>', `RCPT TO:<${to}>`, 'DATA', `${text}.`]) {
+    reply = (await client.ask(line)).text;
+    if (!/^[23]/.test(reply)) break;
+  }
+  await client.quit();
+  return reply;
+}
+
+const addresses = (prefix: string, count: number, domains = 1): string[] =>
+  Array.from({ length: count }, (_, i) => `${prefix}${i}@far${i % domains}.example`);
+
+void test('one node: return paths, warm-up and scheduled mail', async (t) => {
+  const sink = await startSink(t);
+  const sets = [`relay=${sink.relay}`, 'courier.sources=news=127.0.0.21,news=127.0.0.22', 'pools.streams=bulk=news'];
+  const node = await nodeFor(t, { sets });
+  const api = await apiOf(node);
+  const inboxCount = async (): Promise<number> => (await api('GET', '/v1/folders/1/messages')).json.messages.length;
+
+  await t.test('only a report with a valid signature suppresses its recipient', async () => {
+    await api('POST', '/v1/messages', { to: addresses('r', 3) });
+    const [r0, r1, r2] = await Promise.all(addresses('r', 3).map((one) => sink.returnPathOf(one)));
+    assert.match(r0!, /^ann\+rp-\w+@example\.org$/);
+    const forged = r2!.replace('2@', '1@');
+    assert.match(await sendReport(node, forged, dsnAbout('r1@far0.example')), /^250 .* id=/);
+    assert.match(await sendReport(node, forged.slice('ann+'.length), dsnAbout('r1@far0.example')), /^550 /);
+    assert.match(await sendReport(node, r0!.toUpperCase(), dsnAbout('r1@far0.example')), /^250 .* id=/);
+    assert.match(await sendReport(node, 'postmaster@example.org', complaintAbout(r2!)), /^250 .* id=/);
+    await run(node, 'set bounces.forward false');
+    const isDropped = async () =>
+      (await sendReport(node, r0!, dsnAbout('r0@far0.example'))).includes('report recorded');
+    await until('the setting applies', isDropped, waitMsMax);
+    assert.match(await sendReport(node, r1!, 'Subject: Thank you\r\n\r\nIt arrived.\r\n'), /^250 .* id=/);
+    const listed = async () =>
+      (await run<any[]>(node, 'suppression list')).map((one) => `${one.address} ${one.reason}`);
+    await until('both are suppressed', async () => (await listed()).length >= 2, waitMsMax);
+    assert.deepEqual((await listed()).sort(), ['r0@far0.example bounce', 'r2@far0.example complaint']);
+  });
+
+  await t.test('each address keeps to its allowance, and the rest waits for the overflow', async () => {
+    await run(node, 'pool set news --warm-up 3,6');
+    // The courier reads the policy with its next report, which is also when it is listed as up.
+    await api('POST', '/v1/messages', {
+      to: addresses('b', 10, 2),
+      stream: 'bulk',
+      sendAt: new Date(Date.now() + 3_000),
+    });
+    const sources = await sink.received('b', 6);
+    assert.deepEqual(
+      sources.sort(),
+      [21, 21, 21, 22, 22, 22].map((host) => `127.0.0.${host}`),
+    );
+    await run(node, 'pool set news --overflow default');
+    assert.deepEqual((await sink.received('b', 10)).slice(6), Array(4).fill('127.0.0.1'));
+  });
+
+  await t.test('scheduled mail waits for local recipients too, survives a crash, and can be cancelled', async () => {
+    const before = await inboxCount();
+    const sendAtMs = Date.now() + 3_000;
+    const later = { to: 'cancelled@far0.example', sendAt: new Date(sendAtMs + 3_600_000) };
+    const cancelled = (await api('POST', '/v1/messages', later)).json.id;
+    assert.equal((await api('DELETE', `/v1/scheduled/${cancelled}`)).status, 204);
+    assert.equal((await api('DELETE', `/v1/scheduled/${cancelled}`)).status, 404);
+    assert.equal((await api('POST', '/v1/messages', { ...later, sendAt: 'soon' })).json.code, 'badSendTime');
+    const headers = { 'X-Ringpost-Send-At': new Date(sendAtMs) };
+    const { id } = (await api('POST', '/v1/messages', { to: [ann, 'later@far0.example'], headers })).json;
+    await node.kill();
+    ownedBy(t, await node.restart());
+    await sink.received('later', 1);
+    await until('the local copy arrives', async () => (await inboxCount()) === before + 1, waitMsMax);
+    const [scheduled, ...rest] = (await api('GET', `/v1/messages/${id}`)).json.events;
+    assert.equal(scheduled.kind, 'scheduled');
+    assert.ok(rest.length >= 3 && rest.every(({ at }: { at: string }) => Date.parse(at) >= sendAtMs));
+    assert.deepEqual(await run(node, 'scheduled list'), []);
+  });
+});
+
+if (process.env['POOLS_CLUSTER'] === '1') {
+  void test('three nodes: the nodes of a pool send its mail, within its allowance, until they fail', async (t) => {
+    const sink = await startSink(t);
+    const setsOf = { n2: ['courier.sources=news=127.0.0.12'], n3: ['courier.sources=spare=127.0.0.13'] };
+    const cluster = await startCluster({ nodes: 3, directory: tempDir(t), proxies: false, setsOf });
+    atEnd(t, () => cluster.close());
+    const [n1, n2] = [cluster.node('n1'), cluster.node('n2')];
+    for (const line of ['domain add example.org', `account add ${ann}`, `set relay ${sink.relay}`]) await run(n1, line);
+    await run(n1, 'set pools.streams bulk=news');
+    await until('both pools are listed', async () => (await run(n1, 'pool list')).length === 2, waitMsMax);
+    await run(n1, 'pool set news --fallback pool:spare --warm-up 100 --overflow default');
+    const api = await apiOf(n1);
+    const send = async (prefix: string, count: number): Promise<Record<string, number>> => {
+      const startMs = Date.now();
+      const sent = await api('POST', '/v1/messages', { to: addresses(prefix, count, 12), stream: 'bulk' });
+      assert.equal(sent.status, 202, JSON.stringify(sent.json));
+      const bySource = Map.groupBy(await sink.received(prefix, count), (source) => source);
+      t.diagnostic(`${count} messages for "${prefix}" took ${Date.now() - startMs} ms`);
+      await until('the queue is empty', async () => (await run(n1, 'queue list')).length === 0, waitMsMax);
+      return Object.fromEntries([...bySource].map(([source, all]) => [source, all.length]));
+    };
+    await until('n2 is up', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
+    assert.deepEqual(await send('up', 60), { '127.0.0.12': 60 });
+    await n2.kill();
+    await cluster.waitServed({ through: [n1] });
+    assert.deepEqual(await send('down', 60), { '127.0.0.13': 60 });
+    await n2.start();
+    await until('n2 is back', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
+    await run(n1, 'pool set news --overflow wait');
+    const back = send('back', 60);
+    await sink.received('back', 30);
+    await until(
+      'the allowance is used',
+      () => sink.sourcesOf('').filter((one) => one === '127.0.0.12').length >= 100,
+      waitMsMax,
+    );
+    await run(n1, 'pool set news --overflow default');
+    assert.equal((await back)['127.0.0.12'], 40);
+  });
+}
