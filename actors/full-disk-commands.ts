@@ -13,6 +13,8 @@ import { mailboxes } from './mailbox/protocol.ts';
 import { objectKeys } from './object-storage/protocol.ts';
 import { clusterOperators } from './operators/protocol.ts';
 import { sesResources } from './ses-resources/protocol.ts';
+import { ipPools } from './pools/protocol.ts';
+import { scheduledMail } from './scheduled-mail/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 import { sharedDirectory } from './shared-directory/protocol.ts';
 import { signIns } from './sign-in/protocol.ts';
@@ -33,6 +35,9 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   [auditLogs.kind, only('store')],
   // Every step of a delivery leads to the removal of the message from its queue.
   [deliveryDomains.kind, (command) => command !== 'enqueue'],
+  // The couriers need it to empty the queues.
+  [ipPools.kind, () => true],
+  [scheduledMail.kind, only('cancel')],
   [localDomains.kind, only('forget', 'remove', 'removeKey', 'clearRelayRecipients')],
   // SELECT claims recent messages, and many clients delete a message by moving it to the trash.
   [

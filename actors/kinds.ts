@@ -15,9 +15,11 @@ import { loginFailuresKind } from './login-failures/login-failures.ts';
 import { mailbox } from './mailbox/mailbox.ts';
 import { objectKeysKind } from './object-storage/object-keys.ts';
 import { operatorsKind } from './operators/operators.ts';
+import { ipPoolsKind } from './pools/pools.ts';
 import { refusalLog } from './refusal-log/refusal-log.ts';
 import { reportArchive } from './report-archive/report-archive.ts';
 import { reportOutboxKind } from './report-outbox/report-outbox.ts';
+import { scheduledMailKind } from './scheduled-mail/scheduled-mail.ts';
 import { sendLimit } from './send-limit/send-limit.ts';
 import { sesResourcesKind } from './ses-resources/ses-resources.ts';
 import { sendersKind } from './senders/senders.ts';
@@ -42,6 +44,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     deliveryDomain,
     eventLogKind,
     greylist,
+    ipPoolsKind,
     localDomain,
     loginFailuresKind,
     mailbox,
@@ -51,6 +54,7 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     reportArchive,
     reportOutboxKind,
     schedule,
+    scheduledMailKind,
     sendLimit,
     sesResourcesKind,
     sendersKind,

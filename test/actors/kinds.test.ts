@@ -15,9 +15,11 @@ import { loginFailures } from '../../actors/login-failures/protocol.ts';
 import { mailboxes } from '../../actors/mailbox/protocol.ts';
 import { objectKeys } from '../../actors/object-storage/protocol.ts';
 import { clusterOperators } from '../../actors/operators/protocol.ts';
+import { ipPools } from '../../actors/pools/protocol.ts';
 import { refusalLogs } from '../../actors/refusal-log/protocol.ts';
 import { reportArchives } from '../../actors/report-archive/protocol.ts';
 import { reportOutbox } from '../../actors/report-outbox/protocol.ts';
+import { scheduledMail } from '../../actors/scheduled-mail/protocol.ts';
 import { sendLimits } from '../../actors/send-limit/protocol.ts';
 import { sesResources } from '../../actors/ses-resources/protocol.ts';
 import { senders } from '../../actors/senders/protocol.ts';
@@ -50,6 +52,8 @@ void test('every kind that a protocol names is in the table, under that name', (
     spamModel,
     correspondents,
     spools,
+    ipPools,
+    scheduledMail,
     stsCaches,
     suppressions,
     loginFailures,

@@ -18,6 +18,7 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['dns', 'the resolver of the courier and the inbound checks'],
   ['reports', 'the writing and parsing of DMARC and TLS reports, which runs in worker threads'],
   ['bounce', 'pure functions that classify failure replies and parse bounces and complaints'],
+  ['return-path', 'the signed return path: the courier signs it, and the SMTP threads record its reports'],
   ['courier', 'the outbound SMTP client'],
   ['dkim', 'DKIM signing, which runs in the submitting thread'],
   ['routing', 'recipient routing, and the commit that accepts a message'],

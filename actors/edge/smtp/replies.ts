@@ -23,6 +23,7 @@ export const replies = {
   ok: reply(250, '2.0.0', 'Ok'),
   loggedIn: reply(235, '2.7.0', 'Authentication successful'),
   senderOk: reply(250, '2.1.0', 'Ok'),
+  reportRecorded: reply(250, '2.0.0', 'Ok, report recorded'),
   deliveredBefore: reply(250, '2.0.0', 'Ok, already delivered to these recipients'),
   recipientOk: reply(250, '2.1.5', 'Ok'),
   bye: reply(221, '2.0.0', 'Bye'),

@@ -59,5 +59,5 @@ export async function takeReport(
     ({ given, mailboxIds, remote }) => mailboxIds.length + remote.length > 0 && (isForwarded || !handled.has(given)),
   );
   if (kept.length > 0) return kept;
-  return handled.size > 0 ? replies.ok : replies.unknownUser;
+  return handled.size > 0 ? replies.reportRecorded : replies.unknownUser;
 }
