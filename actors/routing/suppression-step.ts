@@ -5,6 +5,7 @@
  * sender named is looked up, so the answer says nothing about the targets of an alias.
  */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import type { SuppressedRecipients } from '../account/protocol.ts';
 import type { Outcome } from '../event-log/protocol.ts';
 import { isApplicationMail, isBulk } from '../mail/tracking.ts';
 import {
@@ -15,12 +16,6 @@ import {
 } from '../suppression/protocol.ts';
 import { findSuppressions } from './suppression-list.ts';
 import type { StepContext, TrackedStep } from './tracked-steps.ts';
-
-/** A suppressed recipient, as a sender is told of it. */
-export interface SuppressedRecipient {
-  readonly address: string;
-  readonly reason: string;
-}
 
 const options = { principal: { kind: 'node', id: 'suppression' }, timeoutMs: 20_000 } as const;
 
@@ -72,7 +67,7 @@ export const suppressionStep = ({ core, setting }: StepContext): TrackedStep => 
   },
 });
 
-export const suppressedOf = (leftOut: readonly Outcome[]): SuppressedRecipient[] =>
+export const suppressedOf = (leftOut: readonly Outcome[]): SuppressedRecipients =>
   leftOut.flatMap(({ type, recipient, reason = '' }) =>
     type === 'suppressed' ? [{ address: recipient, reason }] : [],
   );

@@ -6,6 +6,7 @@ import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
 import { mailEventLogOf } from '../../mail-log/edge-log.ts';
 import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../routing/send-limiter.ts';
+import { trackedSteps } from '../../routing/tracked-steps.ts';
 import { Tracker } from '../../routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
@@ -37,7 +38,7 @@ export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug
     logins,
     mailEvents: mailEventLogOf('http'),
     sendLimiter: new SendLimiter(core, clock, log),
-    tracker: new Tracker(core, clock, random),
+    tracker: new Tracker(core, clock, random, trackedSteps, config.ownOrigin),
     correspondents: new CorrespondentRecorder(core, clock, log),
     budget: new ByteBudget(limits.requestBytesMax),
     bug,

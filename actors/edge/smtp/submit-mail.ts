@@ -23,7 +23,8 @@ import { isLooping } from './hops.ts';
 import { withQualifiedHeader } from './local/qualify-header.ts';
 import { needsSmtpUtf8 } from './mail.ts';
 import { authorRefusal, freshAccount } from './sender-rights.ts';
-import { acceptedReply, type Reply, replies, sesAcceptedReply } from './replies.ts';
+import { type Reply, replies, sesAcceptedReply } from './replies.ts';
+import { submittedReply, submitterOf } from './suppressed.ts';
 import { traceLine } from './trace-line.ts';
 
 type Submitter = Exclude<Client, { readonly kind: 'anonymous' }>;
@@ -74,7 +75,7 @@ export async function submitMail(
   const bytes = completeHeader(ses?.bytes ?? repaired, { nowMs, messageId });
   const sizeBytes = bytes.length;
   if (routed.length > 1) routed.sort((a, b) => a.order - b.order);
-  const { mailId, copies } = await submitResolved(
+  const submitted = await submitResolved(
     edge,
     {
       ...identityOf(client, dialogue.clientAddress),
@@ -97,10 +98,12 @@ export async function submitMail(
       ...(bytes === body.bytes ? { bodyHash: body.hash, header: header.facts } : {}),
     },
   );
+  const reply = ses === null ? submittedReply(submitted, routed) : sesAcceptedReply(submitted.mailId);
+  if (reply.code !== 250) return reply;
   edge.stats.accepted++;
   edge.stats.acceptedBytes += sizeBytes;
   edge.stats.deliverySeconds.observe((edge.clock.nowMs() - nowMs) / 1_000);
-  return ses === null ? acceptedReply(mailId, copies) : sesAcceptedReply(mailId);
+  return reply;
 }
 
 /** False for a recipient that only a client with the right to relay can reach. */
@@ -112,11 +115,11 @@ function identityOf(
   client: Submitter,
   address: string,
 ): Pick<Submission, 'submitter' | 'account' | 'principal' | 'sentCopy'> {
+  const submitter = submitterOf(client, address);
   if (client.kind === 'authenticated') {
     const { facts, principal } = client.account;
     const sentCopy = facts.savesSent ? { mailboxId: facts.mailboxId, folder: sentFolder } : null;
-    return { submitter: facts.accountId, account: facts, principal, sentCopy };
+    return { submitter, account: facts, principal, sentCopy };
   }
-  const submitter = client.kind === 'trusted' ? `network:${address}` : `uid:${client.user?.uid ?? 'unknown'}`;
   return { submitter, principal: { kind: 'anonymous', id: submitter }, sentCopy: null };
 }

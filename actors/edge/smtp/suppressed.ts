@@ -1,6 +1,8 @@
 /** Tells an SMTP client about suppressed recipients. */
-import type { Copies } from '../../../runtime/actor/request.ts';
-import { stoppingEntries, type SuppressedRecipient } from '../../routing/suppression-step.ts';
+import type { RoutedRecipient } from '../../routing/copies.ts';
+import type { Submitted } from '../../routing/submit.ts';
+import { stoppingEntries, suppressedOf } from '../../routing/suppression-step.ts';
+import { suppressedFormOrNull } from '../../suppression/protocol.ts';
 import type { Client } from './client.ts';
 import type { Dialogue } from './dialogue.ts';
 import { acceptedReply, refusalReply, type Reply } from './replies.ts';
@@ -34,15 +36,14 @@ export async function refuseIfSuppressed(
 }
 
 /** SMTP has one reply for all recipients at the end of data, so it is a refusal only if the message goes to none of them. */
-export function replyWithSuppressed(
-  { mailId, copies }: { readonly mailId: string; readonly copies: Copies },
-  suppressed: readonly SuppressedRecipient[],
-  isRefused: boolean,
-): Reply {
+export function submittedReply({ mailId, copies, leftOut }: Submitted, routed: readonly RoutedRecipient[]): Reply {
+  const suppressed = suppressedOf(leftOut);
   const accepted = acceptedReply(mailId, copies);
   if (suppressed.length === 0) return accepted;
   const named = suppressed.slice(0, namedMax).map(({ address, reason }) => `${address} (${reason})`);
   const list = named.join(', ') + (suppressed.length > namedMax ? ', ...' : '');
-  if (isRefused) return refusalReply(550, '5.7.1', `All recipients are on the suppression list, id=${mailId}: ${list}`);
+  const stopped = new Set(suppressed.map(({ address }) => suppressedFormOrNull(address)));
+  if (routed.every(({ given }) => stopped.has(suppressedFormOrNull(given))))
+    return refusalReply(550, '5.7.1', `All recipients are on the suppression list, id=${mailId}: ${list}`);
   return { ...accepted, lines: [`${accepted.lines.join(' ')} suppressed=${suppressed.length}: ${list}`] };
 }

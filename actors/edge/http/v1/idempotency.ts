@@ -14,7 +14,7 @@ import { hash } from 'node:crypto';
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
-import { accounts } from '../../../account/protocol.ts';
+import { accounts, type SuppressedRecipients } from '../../../account/protocol.ts';
 import type { ApiContext } from './api-context.ts';
 import { badRequest } from './codes.ts';
 import type { MailSeed } from '../../../mail/compose.ts';
@@ -30,10 +30,14 @@ export interface Payload {
 }
 
 /** What happens, once or again. `seed` is for the first time and every repetition. */
-type Work = (seed: MailSeed) => Promise<string>;
+type Work = (seed: MailSeed) => Promise<Sent>;
 
-export interface Done {
+export interface Sent {
   readonly mailId: string;
+  readonly suppressed: SuppressedRecipients;
+}
+
+export interface Done extends Sent {
   readonly seed: MailSeed;
   /** The mail was accepted before, by a request that had finished. */
   readonly isReplay: boolean;
@@ -67,17 +71,17 @@ export async function once(
   if (key === null) {
     const atMs = clock.nowMs();
     const seed = { id: timeOrderedId(atMs, random), atMs };
-    return { mailId: await work(seed), seed, isReplay: false };
+    return { ...(await work(seed)), seed, isReplay: false };
   }
   const account = accounts.ref(principal.id);
   const options = { principal, timeoutMs: askMsMax };
   const named = { key: hash('sha256', key, 'base64url') };
   const begun = await core.ask(account, { kind: 'beginRequest', ...named, payloadHash: digestOf(payload) }, options);
   const seed = { id: begun.seed, atMs: begun.atMs };
-  if (begun.mailId !== null) return { mailId: begun.mailId, seed, isReplay: true };
-  let mailId: string;
+  if (begun.mailId !== null) return { mailId: begun.mailId, suppressed: begun.suppressed ?? [], seed, isReplay: true };
+  let sent: Sent;
   try {
-    mailId = await work(seed);
+    sent = await work(seed);
   } catch (error) {
     // Only where it is certain that nothing came of this key, now or before.
     if (begun.isNew && error instanceof OperationError && !error.transient) {
@@ -85,8 +89,10 @@ export async function once(
     }
     throw error;
   }
-  const answer = await settled(context, core.ask(account, { kind: 'finishRequest', ...named, mailId }, options));
-  return { mailId: answer?.mailId ?? mailId, seed, isReplay: false };
+  const { mailId, suppressed } = sent;
+  const finish = { kind: 'finishRequest', ...named, mailId, ...(suppressed.length > 0 && { suppressed }) } as const;
+  const answer = await settled(context, core.ask(account, finish, options));
+  return { mailId: answer?.mailId ?? mailId, suppressed, seed, isReplay: false };
 }
 
 /** The mail is committed (or refused) already; without this a repetition does it again and the fingerprint knows it. */

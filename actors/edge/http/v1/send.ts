@@ -13,12 +13,13 @@ import { foreignAddress } from '../../../routing/own-address.ts';
 import { authorsToOwn } from '../../../routing/redirect.ts';
 import { routeLimits, RecipientRouter } from '../../../routing/recipient-router.ts';
 import { type ReceivedLine, type Submission, type Submitted, submit } from '../../../routing/submit.ts';
+import { suppressedOf } from '../../../routing/suppression-step.ts';
 import { inTime } from '../in-time.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { answerUnknown, messageTooLarge, notYourAddress, unsupportedMediaType } from './codes.ts';
 import type { MailSeed } from '../../../mail/compose.ts';
 import { type Draft, draftOfJson, draftOfRaw } from './draft.ts';
-import { idempotencyKeyOf, once } from './idempotency.ts';
+import { idempotencyKeyOf, once, type Sent } from './idempotency.ts';
 import { mediaTypeOf } from './json-body.ts';
 import { statusOf } from './problem.ts';
 import { received } from './receive.ts';
@@ -39,13 +40,13 @@ export async function send(context: ApiContext, c: Context<ApiEnv>) {
   let draft: Draft | undefined;
   const span = requestSpan(c);
   try {
-    const { mailId, messageId, isReplay } = await sent(context, c, span, (parsed) => (draft = parsed));
+    const { mailId, messageId, isReplay, suppressed } = await sent(context, c, span, (parsed) => (draft = parsed));
     span?.set({ 'http.response.status_code': 202, 'messaging.message.id': mailId });
     span?.end();
     if (isReplay) c.header('idempotency-replayed', 'true');
     else core.count('ringpost_mails_accepted_total', { edge: 'http' }, 1);
     c.header('location', `/v1/messages/${mailId}`);
-    return c.json({ id: mailId, messageId }, 202);
+    return c.json({ id: mailId, messageId, ...(suppressed.length > 0 && { suppressed: [...suppressed] }) }, 202);
   } catch (error) {
     span?.set({ 'http.response.status_code': statusOf(errorData(error)) });
     span?.end(errorData(error).code);
@@ -81,11 +82,16 @@ async function sent(context: ApiContext, c: Context<ApiEnv>, span: Span | null, 
     const draft =
       mediaType === 'application/json' ? draftOfJson(bytes, caller.facts) : draftOfRaw(bytes, url.searchParams);
     onParsed(draft);
-    const work = async (seed: MailSeed): Promise<string> =>
-      (await submitDraft(context, caller, draft, seed, { isSecured: c.env.client.isEncrypted, span })).mailId;
+    const work = async (seed: MailSeed): Promise<Sent> => {
+      const { mailId, leftOut } = await submitDraft(context, caller, draft, seed, {
+        isSecured: c.env.client.isEncrypted,
+        span,
+      });
+      return { mailId, suppressed: suppressedOf(leftOut) };
+    };
     const done = once(context, caller.principal, key, payload, work);
-    const { mailId, seed, isReplay } = await inTime(context.clock, answerMsMax, done, answerUnknown);
-    return { mailId, messageId: draft.messageId(seed), isReplay };
+    const { seed, ...outcome } = await inTime(context.clock, answerMsMax, done, answerUnknown);
+    return { ...outcome, messageId: draft.messageId(seed) };
   });
 }
 
