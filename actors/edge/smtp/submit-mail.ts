@@ -25,6 +25,7 @@ import { needsSmtpUtf8 } from './mail.ts';
 import { authorRefusal, freshAccount } from './sender-rights.ts';
 import { type Reply, replies, sesAcceptedReply } from './replies.ts';
 import { submittedReply, submitterOf } from './suppressed.ts';
+import { mayBeReport, takeReport } from './return-paths.ts';
 import { traceLine } from './trace-line.ts';
 
 type Submitter = Exclude<Client, { readonly kind: 'anonymous' }>;
@@ -54,7 +55,10 @@ export async function submitMail(
   const name = account?.facts.address === author.toLowerCase() ? account.facts.displayName : '';
   const repaired = withRepairedAuthors(qualified, author, name);
   const header = headerFacts(repaired);
-  const { recipients } = transaction;
+  // A gateway in a trusted network passes on the bounces from outside.
+  const isReport = client.kind === 'trusted' && mayBeReport(transaction, repaired);
+  const recipients = isReport ? await takeReport(dialogue, transaction, repaired) : transaction.recipients;
+  if ('code' in recipients) return recipients;
   const isInbound = client.kind === 'trusted' && header.receivedCount > 0 && recipients.every(isHosted);
   const routed = isInbound ? withoutDeliveredRecipients(header, recipients) : recipients;
   if (routed.length === 0) return deliveredBefore(dialogue, header.facts.messageId);

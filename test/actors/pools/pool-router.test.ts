@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'node:test';
 import { PoolRouter, type PoolTicket } from '../../../actors/courier/pools/pool-router.ts';
 import { Sources } from '../../../actors/courier/sources.ts';
 import type { Job } from '../../../actors/delivery-domain/protocol.ts';
 import { ipPools, type PoolPolicy } from '../../../actors/pools/protocol.ts';
 import { openLogger } from '../../../runtime/observe/logger.ts';
-import { BenchCore } from '../../support/bench-core.ts';
+import { BenchCore, nextTurn } from '../../support/bench-core.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { resultOf, to } from '../../support/queue-bench.ts';
 

@@ -16,6 +16,7 @@ function setUp() {
   const [core, clock] = [new BenchCore(), new FakeClock()];
   const mailId = `${timeText(clock.nowMs())}0123456789abcdef`;
   const log = core.bench(eventLogOf(mailId));
+  core.bench(clusterSettings).principal = { kind: 'node', id: 'n1' };
   core.bench(clusterSettings).ask({ kind: 'set', key: 'bounces.secret', value: 'secret' });
   const intake = new BounceIntake(core, clock);
   return {

@@ -9,6 +9,7 @@ import { errorData } from '../../../../runtime/base/errors.ts';
 import type { Span } from '../../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../../runtime/observe/tracing/tracer.ts';
 import { formatDate } from '../../../mail/received.ts';
+import { parseSendTime } from '../../../mail/send-time.ts';
 import { foreignAddress } from '../../../routing/own-address.ts';
 import { authorsToOwn } from '../../../routing/redirect.ts';
 import { routeLimits, RecipientRouter } from '../../../routing/recipient-router.ts';
@@ -123,7 +124,9 @@ export async function submitDraft(
 ): Promise<Submitted> {
   const { principal, facts } = caller;
   await requireOwnAddresses(context, caller, draft);
-  const bytes = await draft.bytes(seed);
+  const notBeforeMs = draft.sendAt === undefined ? undefined : parseSendTime(draft.sendAt, seed.atMs);
+  // The Date field gives the time of sending.
+  const bytes = await draft.bytes({ ...seed, atMs: Math.max(seed.atMs, notBeforeMs ?? 0) });
   if (bytes.length > context.messageBytesMax) throw messageTooLarge(context.messageBytesMax);
   const { reversePath, smtpUtf8, stream, tags, contentHash } = draft;
   const submission: Submission = {
@@ -139,7 +142,7 @@ export async function submitDraft(
     signs: true,
     stream,
     tags,
-    tracking: { origin: 'api' },
+    tracking: { origin: 'api', ...(notBeforeMs !== undefined && { notBeforeMs }) },
     ...(contentHash === null ? {} : { contentHash }),
     principal,
     span,
