@@ -31,8 +31,9 @@ export function rememberMail(queue: Queue, fingerprint: string | null, mailId: s
   willForget(queue);
 }
 
-/** These recipients will not get it: when its sender hands the same mail in again, it is a new one. */
+/** Forgets failed recipients, so that the sender can submit the same message to them again. */
 export function forgetMail(queue: Queue, { row }: Item, positions: readonly number[]): void {
+  if (row.message.envelope.tracking?.isSingleCall) return;
   const prints = positions.map((position) => row.recipients[position]!.fingerprint).filter((each) => each !== null);
   if (prints.length === 0) return;
   const { turn } = queue;

@@ -6,7 +6,8 @@ import { type SesOptions, takeSesOptions } from '../mail/ses-headers.ts';
 import type { Submission } from '../routing/submit.ts';
 import { sendingOptionsFor, streamTag } from './http/ses/resources/sending.ts';
 
-type SesFields = Pick<Submission, 'tracking'> & { readonly stream: string | null };
+type SesFields = Required<Pick<Submission, 'tracking'>> &
+  Pick<Submission, 'suppressionReasons'> & { readonly stream: string | null };
 
 interface Sender {
   readonly principal: Principal;

@@ -54,13 +54,13 @@ async function commit(request: SesRequest, draft: SesDraft, entry: number, span:
   const call = Object.hasOwn(draft.options.tags, idempotencyTag) ? contentId : callId;
   const contentHash = hash('sha256', `${call} ${entry}`, 'base64url');
   const seed = { id: hash('sha256', contentHash, 'hex').slice(0, 32), atMs: context.clock.nowMs() };
-  const { stream, ...fields } = await sesSubmissionFields(context.core, caller, draft.options, draft.from);
+  const { stream, tracking, ...fields } = await sesSubmissionFields(context.core, caller, draft.options, draft.from);
   const { mailId, resend } = await submitDraft(
     context,
     caller,
     { ...draft, stream, tags: [], savesSent: undefined, contentHash },
     seed,
-    { isSecured: isEncrypted, span, fields },
+    { isSecured: isEncrypted, span, fields: { ...fields, tracking: { ...tracking, isSingleCall: true } } },
   );
   if (resend) context.core.count('ringpost_ses_retries_total', {}, 1);
   else context.core.count('ringpost_mails_accepted_total', { edge: 'http' }, 1);
