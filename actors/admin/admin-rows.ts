@@ -28,6 +28,7 @@ import { queueAdmin } from './queue/queue-admin.ts';
 import { queueChange } from './queue/queue-change.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
+import { senderAdmin } from './sender/sender-admin.ts';
 import { settingsAdmin } from './settings/settings.ts';
 import { settingsDescribe } from './settings/settings-describe.ts';
 import { setupAdmin } from './setup/setup-admin.ts';
@@ -79,6 +80,7 @@ export const adminRows: readonly AdminRow[] = [
   ...mailboxSyncAdmin,
   ...mailboxRecoveryAdmin,
   ...sendAdmin,
+  ...senderAdmin,
   ...queueAdmin,
   ...queueControlAdmin,
   queueChange,

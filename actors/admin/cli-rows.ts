@@ -24,6 +24,7 @@ import { operatorCli } from './operator/commands.ts';
 import { queueCli } from './queue/queue-cli.ts';
 import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
+import { senderCli } from './sender/sender-cli.ts';
 import { sendmailCli } from './sendmail/sendmail-cli.ts';
 import { settingsCli } from './settings/settings.ts';
 import { sharedCli } from './shared/shared-cli.ts';
@@ -71,6 +72,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...mailboxRecoveryCli,
   ...sendCli,
   ...sendmailCli,
+  ...senderCli,
   ...queueCli,
   ...queueControlCli,
   ...suppressionCli,
@@ -112,6 +114,7 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'Manage the outbound queue: list, show, domains, in-doubt, pause, resume, retry, hold, release, drop, undrop, reroute',
   ],
   ['suppression', 'Manage the addresses that get no mail: list, add, remove, import, export'],
+  ['sender', 'Manage the senders of tracked mail: list, pause, resume'],
   ['spam', 'Manage the spam classifier: train, status, check, reset'],
   ['reports', 'Read the DMARC and TLS reports about your domains: summary, list, show, import'],
   ['log-shipping', 'Check the log destinations of a node: test'],

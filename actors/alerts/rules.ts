@@ -6,6 +6,7 @@
 import { formatSize } from '../../runtime/base/sizes.ts';
 import { formatCount, formatDuration, formatPlural } from '../../runtime/cli/units.ts';
 import type { ClusterProblem } from '../../runtime/node/cluster-port.ts';
+import type { SenderState } from '../senders/protocol.ts';
 import type { Bulletin, Reading } from './bulletin.ts';
 import type { alertSettings } from './settings.ts';
 import type { WindowTotals } from './window.ts';
@@ -24,6 +25,8 @@ export interface Facts {
   /** False if a node that is up has not reported its queues. */
   readonly areQueuesKnown: boolean;
   readonly window: WindowTotals;
+  /** The senders that were paused for their rates. Absent or null if that is unknown. */
+  readonly pausedSenders?: readonly SenderState[] | null;
 }
 
 export interface Finding {
@@ -197,6 +200,20 @@ export const rules = {
     words: 'outbound recipients failed permanently',
     fix: 'look for a stolen account, an outdated mailing list or a blocklist entry; "ringpost doctor" checks the blocklists',
   }),
+  SenderPaused: {
+    severity: 'warning',
+    find({ pausedSenders }) {
+      const [first, ...others] = pausedSenders ?? [];
+      if (first?.pause == null) return [];
+      const name = first.account ?? first.sender;
+      const what = first.pause.cause === 'complaintRate' ? 'complained' : 'bounced';
+      const more = others.length === 0 ? '' : `; also paused: ${formatPlural(others.length, 'other sender')}`;
+      const summary = `${name} is paused because ${first.pause.percent} % of its recipients ${what}${more}`;
+      const fix = `run "ringpost sender list --paused", correct the mailing list, then run "ringpost sender resume ${name}"`;
+      return [{ node: null, summary, fix }];
+    },
+    isKnown: ({ pausedSenders }) => pausedSenders != null,
+  },
   ErrorRate: rateRule({
     bad: 'errors',
     all: 'requests',

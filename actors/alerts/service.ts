@@ -8,6 +8,7 @@ import { clusterPort } from '../../runtime/node/cluster-port.ts';
 import { kpiPort } from '../../runtime/node/kpi-port.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
+import { FeatureCheck } from '../feature-check.ts';
 import { settingsTopic } from '../topics.ts';
 import type { Reading } from './bulletin.ts';
 import type { CanaryListener } from './canary-probe.ts';
@@ -18,6 +19,7 @@ import type { Episode } from './ledger.ts';
 import { localCopyIn } from './local-copy.ts';
 import { Monitor } from './monitor.ts';
 import { type Notification, testAlert } from './notification.ts';
+import { pausedSenders } from './paused-senders.ts';
 import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
 
@@ -62,6 +64,7 @@ export class AlertService {
       everyMs: () => (listener === null ? 0 : this.#settings.number('alerts.canaryEvery')),
       probe: (node, round) => this.#probe(node, round),
     });
+    const tracking = new FeatureCheck(core, clock, 'sendingAtScale');
     this.monitor = new Monitor({
       ...options,
       actors: core,
@@ -69,6 +72,7 @@ export class AlertService {
       copy: localCopyIn(dataPath, log),
       exchange: (bulletin) => alertsPort.exchange.call(core, bulletin),
       problems: async () => (await clusterPort.summary.call(core)).problems,
+      pausedSenders: () => pausedSenders(core, tracking),
       reading: () => readingOf(core),
       canary: (node) => canary.check(node, this.#isDrained),
       request: requestUrl,

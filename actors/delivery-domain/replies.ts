@@ -5,19 +5,15 @@ import type { StateRow } from './rows.ts';
 
 export const replyCharactersMax = 300;
 
-type KeptReplies = Pick<StateRow, 'lastReply'> & {
-  readonly replies?: { readonly attempts: number; readonly others: readonly (readonly [number, string])[] };
-};
-
 /** @param attempts the attempts that the item has had, including the one that brought these results */
-export function keptReplies(left: readonly Settled[], attempts: number): KeptReplies {
+export function keptReplies(left: readonly Settled[], attempts: number): Pick<StateRow, 'lastReply' | 'replies'> {
   const replies = left.map(({ position, result }) => [position, replyText(result)] as const);
   const lastReply = replies[0]![1];
   const others = replies.filter(([, text]) => text !== lastReply);
   return others.length === 0 ? { lastReply } : { lastReply, replies: { attempts, others } };
 }
 
-export function lastReplyOf({ lastReply, replies, attempts }: StateRow & KeptReplies, position: number): string | null {
+export function lastReplyOf({ lastReply, replies, attempts }: StateRow, position: number): string | null {
   if (replies?.attempts !== attempts) return lastReply;
   return replies.others.find(([each]) => each === position)?.[1] ?? lastReply;
 }

@@ -138,7 +138,7 @@ function deferApart(queue: Queue, item: Item, left: readonly Settled[], policy: 
   queue.add(apart.id, apart.row, { ...apart.state, state: 'queued', attempt: null, dueMs: turn.nowMs });
   const added = queue.item(apart.id)!;
   if (isTooOld(queue, added, policy)) expire(queue, added, own);
-  else queue.change(added, { ...deferredState(queue, added, own, policy), left: null });
+  else queue.change(added, deferredState(queue, added, own, policy));
 }
 
 function deferredState(queue: Queue, item: Item, left: readonly Settled[], policy: DeliveryPolicy): Partial<StateRow> {

@@ -161,6 +161,11 @@ export interface StateRow {
   /** Positions in `ItemRow.recipients` that are not settled; null: all. */
   readonly left: readonly number[] | null;
   readonly lastReply: string | null;
+  /**
+   * The replies that differ from `lastReply`, by position. They apply only while `attempts` is unchanged, because an older leader
+   * replaces `lastReply` without removing them.
+   */
+  readonly replies?: { readonly attempts: number; readonly others: readonly (readonly [number, string])[] };
   readonly route: string | null;
   readonly isWarned: boolean;
   /** Dropped by an operator: gone at that time; `state` is held meanwhile. */

@@ -9,6 +9,7 @@ import { closeDialogue, endLostDialogues, keepDialogue } from './dialogues.ts';
 import { timeOut } from './doubt.ts';
 import { retryMs } from './expiry.ts';
 import { advanceFlow, dueCounts, nextDue, rankDue } from './flows.ts';
+import { tellDropped } from './events.ts';
 import { forgetMail } from './memory.ts';
 import type {
   AttemptResult,
@@ -150,6 +151,7 @@ export function endDrops(queue: Queue): void {
     const item = queue.item(String(key[2]));
     if (item === null || !queue.mayGoOn(item)) continue;
     // Until now it could be brought back, and a resend was the same mail.
+    tellDropped(queue, item);
     forgetMail(queue, item, item.state.left ?? [...item.row.recipients.keys()]);
     queue.remove(item);
   }

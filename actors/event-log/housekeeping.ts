@@ -41,7 +41,8 @@ export function keepHouse(turn: Turn): void {
   const before = headOf(turn);
   const policy = before.policy ?? firstPolicy;
   const counted = { ...before, wakeMs: null, countedSeq: count(turn, before, policy) };
-  const { head, nextMs } = trim(turn, counted, policy);
+  const { head, nextMs, evicted } = trim(turn, counted, policy);
+  if (evicted > 0) recordTotals(turn, { evicted });
   const dueMs = head.countedSeq < head.lastSeq ? turn.nowMs + 1 : nextMs;
   turn.put(headKey, dueMs === null ? head : withTimer(turn, head, dueMs));
 }
@@ -50,13 +51,24 @@ export function keepHouse(turn: Turn): void {
 function count(turn: Turn, { countedSeq, lastSeq }: HeadRow, { pause }: LogPolicy): number {
   const rows = turn.range<EntryRow>({ prefix: ['e'], from: entryKey(countedSeq), limit: rowsPerTurnMax });
   const totals = new Map<string, SendersNotice['totals'][number]>();
+  const byType: Record<string, number> = {};
   for (const { value } of rows) {
+    const outcomes = outcomesOf(value);
+    for (const { type } of outcomes) byType[type] = (byType[type] ?? 0) + 1;
     const { sender, account = null } = value.mail.tracking;
     const before = totals.get(sender)?.counts ?? noCounts;
-    totals.set(sender, { sender, account, counts: outcomesOf(value).map(countsOf).reduce(addCounts, before) });
+    totals.set(sender, { sender, account, counts: outcomes.map(countsOf).reduce(addCounts, before) });
   }
-  if (totals.size > 0) turn.tell(senders, { kind: 'count', totals: [...totals.values()], rule: pause });
+  if (totals.size > 0) {
+    turn.tell(senders, { kind: 'count', totals: [...totals.values()], rule: pause });
+    recordTotals(turn, byType);
+  }
   return rows.length < rowsPerTurnMax ? lastSeq : Number(rows.at(-1)!.key[1]);
+}
+
+/** For `metrics.ts`, which sees what committed turns record. */
+function recordTotals(turn: Turn, detail: Readonly<Record<string, number>>): void {
+  turn.record({ subject: `event log ${turn.key}`, kind: 'counted', detail });
 }
 
 function countsOf({ type, class: bounceClass, isLate, isSimulated }: Outcome): SenderCounts {
@@ -70,26 +82,27 @@ function countsOf({ type, class: bounceClass, isLate, isSimulated }: Outcome): S
   };
 }
 
-/** @returns the new head, and when to continue; null if no event is left */
-function trim(turn: Turn, head: HeadRow, policy: LogPolicy): { head: HeadRow; nextMs: number | null } {
+/** @returns the new head, when to continue (null if no event is left), and how many events were deleted early */
+function trim(turn: Turn, head: HeadRow, policy: LogPolicy): { head: HeadRow; nextMs: number | null; evicted: number } {
   const storedMax = Math.ceil(policy.eventsMax / partitionCount);
   let { trimmedSeq, stored } = head;
-  let nextMs = turn.nowMs + 1;
+  let evicted = 0;
   // Most runs delete nothing, so the first read is of one row.
   for (const limit of [1, rowsPerTurnMax]) {
     for (const { key, value } of turn.range<EntryRow>({ prefix: ['e'], from: entryKey(trimmedSeq), limit })) {
       const seq = Number(key[1]);
       const expiresMs = value.atMs + policy.retentionMs;
       if (seq > head.countedSeq || (stored <= storedMax && expiresMs > turn.nowMs)) {
-        nextMs = Math.max(expiresMs, turn.nowMs + trimStepMs);
-        return { head: { ...head, trimmedSeq, stored }, nextMs };
+        const nextMs = Math.max(expiresMs, turn.nowMs + trimStepMs);
+        return { head: { ...head, trimmedSeq, stored }, nextMs, evicted };
       }
       turn.delete(key);
       turn.delete(senderKey(value.mail.tracking.sender, seq));
       if (value.recipients !== undefined) turn.delete(messageKey(value.mail.mailId));
       trimmedSeq = seq;
       stored -= eventCount(value);
+      if (expiresMs > turn.nowMs) evicted += eventCount(value);
     }
   }
-  return { head: { ...head, trimmedSeq, stored }, nextMs: stored === 0 ? null : nextMs };
+  return { head: { ...head, trimmedSeq, stored }, nextMs: stored === 0 ? null : turn.nowMs + 1, evicted };
 }

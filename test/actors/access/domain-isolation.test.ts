@@ -106,6 +106,7 @@ void describe('a domain admin', () => {
     await local('address-add', newAlias('zebra-team@zebra.example', 'leaver@alpha.example', other.user));
     await local('domain-set', { domain: other.domain, policy: { catchAll: 'leaver@alpha.example' } });
     for (const { domain } of [own, other]) await local('shared-create', { address: `info@${domain}` });
+    for (const { user } of [own, other]) await local('sender-pause', { sender: user });
     await local('shared-grant', { address: own.user, user: other.user, rights: 'read' });
     sharedIds = [
       await world.send('fan@outside.test', [other.user, own.user]),
@@ -143,6 +144,7 @@ void describe('a domain admin', () => {
       ['logs', { limit: 1_000, after: { n1: { segment: 0, offset: 0 } } }, /alpha-friend@shared/],
       ['audit', { limit: 1_000 }, /token-create/],
       ['shared-list', {}, /info@alpha/],
+      ['sender-list', {}, /alpha\.example/],
       ['whoami', {}, /alpha\.example/],
     ];
     for (const [name, args, expected] of lists) {

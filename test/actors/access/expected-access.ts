@@ -11,7 +11,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
      account-list account-search account-show account-send-as account-limit address-list token-list app-password-list
-     account-session-list account-second-factor-show shared-list shared-show
+     account-session-list account-second-factor-show sender-list shared-list shared-show
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
   [
@@ -41,7 +41,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin',
     `alerts-silence alerts-test log-shipping-test settings-set setup-settings setup-account certificate-renew reports-import
-     account-switch token-create app-password-create send shared-grant
+     account-switch token-create app-password-create send sender-pause sender-resume event-list shared-grant
      sieve-put sieve-get sieve-list sieve-activate sieve-remove sieve-test
      mailbox-summary mailbox-list mailbox-message mailbox-raw mailbox-import mailbox-import-folders mailbox-export mailbox-owner
      mailbox-sync-state mailbox-sync-link mailbox-sync-origins mailbox-sync-digests mailbox-sync-append mailbox-sync-update

@@ -93,6 +93,9 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run(`account set cy@example.org --forward ${ann} --keep --name Cy`);
   await cli.run(`account send-as cy@example.org --grant ${ann}`);
   await cli.run('account limit cy@example.org --per-hour 10');
+  await cli.run('sender pause cy@example.org');
+  await cli.run('sender list');
+  await cli.run('sender resume cy@example.org');
   await cli.run('account vacation cy@example.org --text Away --subject Away --from 2999-01-01 --until 2999-01-02');
   await cli.run('sieve put cy@example.org -', [], 'keep;');
   await cli.run('sieve get cy@example.org');

@@ -8,6 +8,7 @@ import { createRoute, OpenAPIHono, z } from '@hono/zod-openapi';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { malformed, noSuchRoute } from './codes.ts';
+import { addEvents } from './event-routes.ts';
 import { guard } from './guard.ts';
 import { addMailbox } from './mailbox-routes.ts';
 import { messageHistory, historyFor } from './message-events.ts';
@@ -64,6 +65,7 @@ export function apiApp(context: ApiContext, version: string): OpenAPIHono<ApiEnv
     return problemResponse(c, error);
   });
   addSending(app, context);
+  addEvents(app, context);
   addMailbox(app, context);
   app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });
   app.openAPIRegistry.registerComponent('securitySchemes', 'bearer', { type: 'http', scheme: 'bearer' });

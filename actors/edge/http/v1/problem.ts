@@ -20,6 +20,7 @@ const otherwise = 422;
 
 const statuses: ReadonlyMap<string, ContentfulStatusCode> = new Map<string, ContentfulStatusCode>([
   ['badRequest', 400],
+  ['badEventCursor', 400],
   ['notAMail', 400],
   ['badAddress', 400],
   ['addressTooLong', 400],
