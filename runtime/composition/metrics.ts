@@ -6,12 +6,14 @@ import { courierMetrics } from '../../actors/courier/metrics.ts';
 import { queueMetrics } from '../../actors/delivery-domain/metrics.ts';
 import { sesMetrics } from '../../actors/edge/http/ses/metrics.ts';
 import { edgeMetrics } from '../../actors/edge/metrics.ts';
+import { eventMetrics } from '../../actors/event-log/metrics.ts';
 import { learningMetrics } from '../../actors/inspect/learning/metrics.ts';
 import { inspectionMetrics } from '../../actors/inspect/metrics.ts';
 import { scannerMetrics } from '../../actors/inspect/scanners/metrics.ts';
 import { objectMetrics } from '../../actors/object-storage/metrics.ts';
 import { reportMetrics } from '../../actors/reports/metrics.ts';
 import { suppressionMetrics } from '../../actors/suppression/metrics.ts';
+import { senderMetrics } from '../../actors/senders/metrics.ts';
 import { clusterMetrics } from '../../cluster/node/metrics.ts';
 import { runtimeMetrics } from '../node/metrics.ts';
 import { logMetrics } from '../observe/logs/metrics.ts';
@@ -29,6 +31,8 @@ export const metrics = mergeMetrics([
   accountMetrics,
   courierMetrics,
   queueMetrics,
+  eventMetrics,
+  senderMetrics,
   suppressionMetrics,
   reportMetrics,
   backupMetrics,

@@ -2,6 +2,8 @@
 import type { queueMetrics } from '../../actors/delivery-domain/metrics.ts';
 import { outcomeCounter } from '../../actors/delivery-domain/outcome-counts.ts';
 import { queueReadings } from '../../actors/delivery-domain/queue-readings.ts';
+import { eventCounter, type eventMetrics } from '../../actors/event-log/metrics.ts';
+import { senderReadings } from '../../actors/senders/metrics.ts';
 import { systemClock } from '../base/clock.ts';
 import type { NodeOptions } from '../node/node.ts';
 import type { Logger } from '../observe/logger.ts';
@@ -12,6 +14,10 @@ export function mailReadings(log: Logger, others: () => Promise<Readings>): NonN
   return (core, counts) => {
     const queues = queueReadings(core, systemClock, log);
     core.engine.watchEvents(outcomeCounter(counts as NodeCounts<typeof queueMetrics>, systemClock));
-    return { read: async () => ({ ...(await queues.read()), ...(await others()) }), close: () => queues.close() };
+    core.engine.watchEvents(eventCounter(counts as NodeCounts<typeof eventMetrics>));
+    return {
+      read: async () => ({ ...(await queues.read()), ...(await senderReadings(core)), ...(await others()) }),
+      close: () => queues.close(),
+    };
   };
 }

@@ -4,6 +4,7 @@ import type { Bulletin, Reading } from '../../../actors/alerts/bulletin.ts';
 import { notificationFailed } from '../../../actors/alerts/codes.ts';
 import { Monitor } from '../../../actors/alerts/monitor.ts';
 import { SettingsCopy } from '../../../actors/alerts/settings-copy.ts';
+import type { SenderState } from '../../../actors/senders/protocol.ts';
 import { BulletinBoard } from '../../../cluster/admin/status/bulletin-board.ts';
 import type { Actors } from '../../../runtime/actor/actor.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
@@ -43,6 +44,7 @@ export class World {
   readonly cuts = new Set<string>();
   readonly errors: unknown[] = [];
   problems: ClusterProblem[] = [];
+  pausedSenders: readonly SenderState[] | null = [];
   /** The settings shard is led by an older release. */
   isLeaderOld = false;
   /** The core of a node cannot tell the id of the cluster. */
@@ -124,6 +126,7 @@ export class World {
         write: async (text) => void (life.isOver || this.#files.set(name, text)),
       },
       exchange: (text) => alertsPort.exchange.call(target, text),
+      pausedSenders: () => Promise.resolve(this.pausedSenders),
       problems: async () => this.#problemsAt(name),
       reading: async () => structuredClone(this.readings.get(name)!),
       canary: () => this.canaries.get(name) ?? { state: 'off', error: '' },

@@ -112,11 +112,8 @@ export const newMessage = z
       .array(word)
       .max(tagsMax)
       .default([])
-      .openapi({ description: 'Labels for the message. They currently have no effect' }),
-    stream: word
-      .nullable()
-      .default(null)
-      .openapi({ description: 'Traffic class, such as transactional. It currently has no effect' }),
+      .openapi({ description: 'Labels for the message, which its events repeat' }),
+    stream: word.nullable().default(null).openapi({ description: 'Traffic class, such as transactional or bulk' }),
     saveToSent: z
       .boolean()
       .optional()

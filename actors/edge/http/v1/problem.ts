@@ -63,7 +63,7 @@ export function problems(...codes: readonly (400 | 401 | 403 | 404 | 408 | 413 |
 }
 
 export function statusOf({ code, transient }: ErrorData): ContentfulStatusCode {
-  if (code === 'sendLimitReached') return 429;
+  if (code === 'sendLimitReached' || code === 'senderPaused') return 429;
   return transient ? 503 : (statuses.get(code) ?? otherwise);
 }
 

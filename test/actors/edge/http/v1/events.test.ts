@@ -6,7 +6,7 @@ import { type ApiWorld, apiWorld } from './api-world.ts';
 
 let world: ApiWorld;
 before(async () => {
-  world = await apiWorld({ tracks: true });
+  world = await apiWorld({ hasSes: true });
 });
 after(() => world.stop());
 
@@ -47,7 +47,7 @@ void test('an operator pauses and resumes a sender, also after its account is re
     auth: await world.token('app@example.org', 'submit'),
     body,
   });
-  assert.deepEqual([refusal.status, refusal.json.code], [503, 'senderPaused']);
+  assert.deepEqual([refusal.status, refusal.json.code], [429, 'senderPaused']);
   assert.match((await admin.cli(['sender', 'list', '--paused'])).text, /app@example\.org .* paused at .* \(operator\)/);
   assert.match((await admin.cli(['sender', 'pause', 'typo'])).err, /noSuchSender/);
   await admin.json(['account', 'remove', 'app@example.org', '--yes']);
