@@ -10,7 +10,7 @@ import type { QueueItem } from '../delivery-domain/protocol.ts';
 import { domainOfAddress } from './scope.ts';
 
 /** A queue item or an entry of the in-doubt ledger. */
-export type QueueRow = Pick<QueueItem, 'sender' | 'recipients' | 'via' | 'isMixed'>;
+export type QueueRow = Pick<QueueItem, 'sender' | 'recipients' | 'via' | 'isMixed' | 'replies'>;
 
 const hiddenName = '[another domain]';
 
@@ -63,7 +63,7 @@ export class DomainView {
     const owned = this.#ownedRecipients(queue, row);
     if (!owned.includes(true)) return null;
     const isOwned = (_: unknown, index: number): boolean => owned[index] === true;
-    const { via: all, isMixed, ...rest } = row;
+    const { via: all, isMixed, replies, ...rest } = row;
     const via = all?.filter(isOwned) ?? [];
     return {
       ...rest,
@@ -71,6 +71,7 @@ export class DomainView {
       sender: this.masked(row.sender),
       recipients: row.recipients.filter(isOwned),
       ...(via.some((each) => each !== null) && { via }),
+      ...(replies && { replies: replies.filter(isOwned) }),
       ...(isMixed === true && { lastReply: null }),
     } as unknown as Row;
   }

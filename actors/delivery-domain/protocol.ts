@@ -260,6 +260,8 @@ export interface QueueItem extends RecipientsVia {
   readonly nextAttemptAtMs: number | null;
   readonly expiresAtMs: number | null;
   readonly lastReply: string | null;
+  /** The last reply of each of `recipients`. Absent if all have `lastReply`. */
+  readonly replies?: readonly string[];
   /** Set if the item has or had recipients that came through different domains, so `lastReply` can be about any of them. */
   readonly isMixed?: true;
   readonly sizeBytes: number;

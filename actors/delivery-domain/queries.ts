@@ -24,6 +24,7 @@ import {
   timeIndexes,
 } from './rows.ts';
 import { slowedPerMinute } from './slowdown.ts';
+import { replyList } from './replies.ts';
 import { isMixed, viaList } from './via.ts';
 import { waitingCount } from './waitlist.ts';
 
@@ -158,6 +159,7 @@ function queueItem(itemId: ItemId, row: ItemRow, state: StateRow, expireMs: numb
     nextAttemptAtMs: state.droppedUntilMs === null ? state.dueMs : null,
     expiresAtMs: expireMs === null ? null : enqueuedMs + expireMs,
     lastReply: state.lastReply,
+    ...replyList(state),
     ...(isMixed(recipients) && { isMixed: true }),
     sizeBytes: message.prefix.byteLength + message.body.sizeBytes,
   };

@@ -1,6 +1,6 @@
 /** Keeps the last reply of each deferred recipient of an item. Most items have one reply for all, which is `lastReply`. */
 import type { Settled } from './expiry.ts';
-import type { RecipientResult } from './protocol.ts';
+import type { QueueItem, RecipientResult } from './protocol.ts';
 import type { StateRow } from './rows.ts';
 
 export const replyCharactersMax = 300;
@@ -16,6 +16,12 @@ export function keptReplies(left: readonly Settled[], attempts: number): Pick<St
 export function lastReplyOf({ lastReply, replies, attempts }: StateRow, position: number): string | null {
   if (replies?.attempts !== attempts) return lastReply;
   return replies.others.find(([each]) => each === position)?.[1] ?? lastReply;
+}
+
+/** Returns the replies of the remaining recipients in their order, if they differ. */
+export function replyList(state: StateRow): Pick<QueueItem, 'replies'> {
+  if (state.replies?.attempts !== state.attempts || state.left === null) return {};
+  return { replies: state.left.map((position) => lastReplyOf(state, position) ?? '') };
 }
 
 function replyText({ code, enhanced, text }: RecipientResult): string {

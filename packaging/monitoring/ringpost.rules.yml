@@ -111,6 +111,16 @@ groups:
           summary: A message has waited {{ $value | humanizeDuration }} for delivery.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#queueold
 
+      - alert: RingpostSenderPaused
+        expr: sum by (job, cluster) (ringpost_senders_paused{cause!="operator"}) > 0
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A sender is paused because of its bounce or complaint rate.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#senderpaused
+
       - alert: RingpostBounceRate
         expr: |
           sum by (job, cluster) (increase(ringpost_outbound_recipients_total{outcome=~"failed|expired"}[15m]))

@@ -232,3 +232,20 @@ tests:
               summary: The result of an outbound delivery is unknown.
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#indoubt
       - { eval_time: 20m, alertname: RingpostInDoubt, exp_alerts: [] }
+
+  - name: a sender is paused for its bounces, and an operator's pause raises no alert
+    interval: 1m
+    input_series:
+      - series: ringpost_senders_paused{job="ringpost", instance="mx1", node="n1", cause="bounceRate"}
+        values: 1x9 0x10
+      - series: ringpost_senders_paused{job="ringpost", instance="mx1", node="n1", cause="operator"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RingpostSenderPaused
+        exp_alerts:
+          - exp_labels: { job: ringpost, severity: warning }
+            exp_annotations:
+              summary: A sender is paused because of its bounce or complaint rate.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#senderpaused
+      - { eval_time: 15m, alertname: RingpostSenderPaused, exp_alerts: [] }
