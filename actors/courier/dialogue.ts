@@ -7,6 +7,7 @@
  * reported results in between. `courier.ts` decides when a dialogue may start, and `queue-client.ts` repeats a failed `finish`.
  */
 import type { AttemptResult, Job, Work } from '../delivery-domain/protocol.ts';
+import { isBulk } from '../mail/tracking.ts';
 import { recordAttemptSpans } from './attempt-spans.ts';
 import { type LeaseOptions, Leases } from './leases.ts';
 import { type DialogueContext, MessageSender, type SenderCallbacks } from './message-sender.ts';
@@ -110,7 +111,11 @@ export class Dialogue {
 
   #take(jobs: readonly Job[]): void {
     this.#leases.add(jobs);
-    this.#jobs.push(...jobs);
+    for (const job of jobs) {
+      // Transactional mail passes waiting bulk mail, except the next message, whose envelope may be pipelined already.
+      const at = isBulk(job.envelope) ? -1 : this.#jobs.findIndex(({ envelope }, i) => i > 0 && isBulk(envelope));
+      this.#jobs.splice(at < 0 ? this.#jobs.length : at, 0, job);
+    }
     if (this.#isHandingBack) this.#handBackWaiting();
   }
 

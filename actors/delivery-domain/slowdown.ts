@@ -22,9 +22,11 @@ const averageMs = 10_000;
 
 /** True if a server answered 4xx and asked for less mail or fewer connections. */
 export function isThrottled({ recipients }: AttemptResult): boolean {
-  return recipients.some(
-    (reply) => reply.code >= 400 && reply.code < 500 && classifyReply(reply).class === 'rateLimited',
-  );
+  return recipients.some((reply) => {
+    // RFC 5321 §4.5.3.1.10: this limits the recipients of one transaction, not the rate.
+    const isRecipientLimit = reply.enhanced === '4.5.3' || (reply.code === 452 && recipients.length > 1);
+    return reply.code >= 400 && reply.code < 500 && !isRecipientLimit && classifyReply(reply).class === 'rateLimited';
+  });
 }
 
 /** Returns the reduced limit, or null if only the configured limit applies. */

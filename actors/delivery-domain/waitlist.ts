@@ -87,7 +87,7 @@ export function callWaiters(queue: Queue): void {
     const expected = callsWithin(queue, callMs).filter((call) => priority === 'bulk' || call.priority === priority);
     const room = Math.min(
       policy.concurrency - head.dialogues,
-      Math.ceil(permitsAvailable(queue, policy) / permitsPerCall),
+      Math.max(1, Math.floor(permitsAvailable(queue, policy) / permitsPerCall)),
     );
     const limit = Math.min(callsPerTurnMax, room - expected.length);
     if (limit <= 0) return;

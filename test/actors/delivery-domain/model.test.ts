@@ -5,16 +5,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { firstHead, type HeadRow } from '../../../actors/delivery-domain/rows.ts';
+import { type BusyIndex, firstHead, type HeadRow } from '../../../actors/delivery-domain/rows.ts';
 import type { Job, RecipientResult, Work } from '../../../actors/delivery-domain/protocol.ts';
-import { minuteMs, QueueBench, resultOf, sampleOutgoing } from '../../support/queue-bench.ts';
+import { minuteMs, QueueBench, resultOf } from '../../support/queue-bench.ts';
+import { streamMail } from '../../support/shaping-bench.ts';
 
 type Outcome = RecipientResult['outcome'];
 const outcomes: readonly Outcome[] = ['delivered', 'deferred', 'failed', 'inDoubt'];
 const inDoubtPolicies = ['retry', 'hold', 'drop'] as const;
 
 const step = fc.oneof(
-  { weight: 4, arbitrary: fc.record({ do: fc.constant('send' as const), count: fc.integer({ min: 1, max: 3 }) }) },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      do: fc.constant('send' as const),
+      count: fc.integer({ min: 1, max: 3 }),
+      sender: fc.constantFrom('ann', 'bob'),
+      stream: fc.constantFrom('transactional', 'bulk'),
+    }),
+  },
+  { weight: 1, arbitrary: fc.record({ do: fc.constant('shape' as const) }) },
   { weight: 5, arbitrary: fc.record({ do: fc.constant('begin' as const), mails: fc.integer({ min: 0, max: 4 }) }) },
   {
     weight: 6,
@@ -97,12 +107,15 @@ class Run {
       held: count('held'),
     });
     assert.equal(dropped, items.filter((item) => item.droppedUntilMs !== null).length);
-    const indexed = queue.rows().filter(({ key }) => ['d', 'a', 'x'].includes(String(key[0])));
-    const { from } = queue.rows<HeadRow>().find(({ key }) => key[0] === 'h')?.value ?? firstHead;
+    const indexed = queue.rows().filter(({ key }) => ['d', 'b', 'r', 'q', 'a', 'x'].includes(String(key[0])));
+    const { from, flows } = queue.rows<HeadRow>().find(({ key }) => key[0] === 'h')?.value ?? firstHead;
     for (const { key } of indexed) {
-      const isBehind = key[0] === 'x' || Number(key[1]) >= from[key[0] as 'd' | 'a'];
+      const isBehind = key[0] === 'x' || Number(key[1]) >= (from[key[0] as BusyIndex] ?? 0);
       assert.ok(isBehind, 'no item lies in front of where an index is read from');
     }
+    assert.equal(queue.rows('r').length, flows?.transactional.ready ?? 0);
+    assert.equal(queue.rows('q').length, flows?.bulk.ready ?? 0);
+    assert.ok(queue.rows('k').length <= queue.rows('r').length + queue.rows('q').length, 'no rank outlives its mail');
     const waiting = items.filter((item) => item.state !== 'held' || item.droppedUntilMs !== null);
     assert.equal(indexed.length, waiting.length, 'one index row for each that waits for a time');
     assert.equal(queue.holds.size, items.length + queue.summary().reports, 'bodies are held by what is there');
@@ -122,8 +135,9 @@ void test('whatever happens, every mail is accounted for and none is delivered t
         for (const each of steps) {
           if (each.do === 'send') {
             const addresses = Array.from({ length: each.count }, (_, i) => `u${i}@example.net`);
-            ledger.sent.set(queue.send(addresses, sampleOutgoing()), addresses);
-          } else if (each.do === 'begin') run.took(queue.begin(each.mails));
+            ledger.sent.set(queue.send(addresses, streamMail(each.sender, each.stream)), addresses);
+          } else if (each.do === 'shape') queue.policy = { ...queue.policy, isShaped: true };
+          else if (each.do === 'begin') run.took(queue.begin(each.mails));
           else if (each.do === 'finish') {
             const work = run.open.splice(each.which % Math.max(1, run.open.length), 1)[0];
             if (work === undefined) continue;
