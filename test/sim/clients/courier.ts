@@ -1,9 +1,11 @@
 /**
  * A courier without sockets: asks the delivery domains for work, reports results and writes DSNs. It lives and dies with a machine.
- * Some couriers behave as those of the release before dot records. `courier-dialogue.ts` runs the attempts.
+ * Some couriers behave as those of the release before dot records. In half of the seeds the others shape: all domains then share
+ * one provider. `courier-dialogue.ts` runs the attempts.
  */
 import { hash } from 'node:crypto';
-import { type AskSite, Loan } from '../../../actors/courier/loan.ts';
+import type { AskSite } from '../../../actors/courier/loan.ts';
+import { type Allowance, Permits } from '../../../actors/courier/permits.ts';
 import { siteOf } from '../../../actors/delivery-domain/lanes.ts';
 import {
   type AttemptResult,
@@ -13,6 +15,7 @@ import {
   type Report,
   type Work,
 } from '../../../actors/delivery-domain/protocol.ts';
+import { type Provider, providerKey } from '../../../actors/delivery-domain/providers.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { shareName } from '../oracle/outbound-ledger.ts';
 import type { Life, Machine } from '../world/machine.ts';
@@ -24,6 +27,9 @@ import type { Remote } from './remote.ts';
 import { indexOfAddress, lanesOf, mailboxIdOf, remoteQueues } from './setup.ts';
 import { handIn } from './smtp-client.ts';
 
+const provider: Provider = { name: 'provider.example', mx: [], concurrency: 3, perMinute: 1_200, isDefault: false };
+const providerSite = providerKey(provider.name);
+
 export class Courier {
   readonly #world: SimWorld;
   readonly #machine: Machine;
@@ -32,6 +38,7 @@ export class Courier {
   readonly #parts: CourierParts;
   readonly #dice: Dice;
   readonly #policy: DeliveryPolicy;
+  readonly #isShaped: boolean;
 
   constructor(world: SimWorld, machine: Machine, life: Life, edge: Edge, remote: Remote) {
     this.#world = world;
@@ -41,7 +48,9 @@ export class Courier {
     this.#dice = world.dice.split(`courier ${machine.id} ${life.number}`);
     const pause = (delayMs: number): Promise<void> => this.#pause(delayMs);
     this.#parts = { world, core: edge.core, remote, dice: this.#dice, recordsDots: this.#dice.chance(0.8), pause };
+    this.#isShaped = this.#parts.recordsDots && world.plan.seed % 2 === 0;
     this.#policy = {
+      ...(this.#isShaped && { isShaped: true, slowsDown: true }),
       concurrency: 2,
       perMinute: 0,
       retryMs: [1_000, 3_000],
@@ -55,36 +64,48 @@ export class Courier {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    await Promise.all(remoteQueues.map((queue) => this.#serve(queue, isOver)));
+    // Only a request to the site frees the slots of a courier that has died.
+    const queues = this.#isShaped ? [...remoteQueues, providerSite] : remoteQueues;
+    await Promise.all(queues.map((queue) => this.#serve(queue, isOver)));
   }
 
   async #serve(domain: string, isOver: () => boolean): Promise<void> {
-    const isLane = siteOf(domain) !== domain;
+    const membership = { provider: domain === providerSite ? null : provider, by: 'settings' } as const;
     while (!isOver() && !this.#life.isOver) {
       try {
         await this.#pause(this.#dice.spread(200, 1_500));
-        const loan = isLane ? new Loan((ask) => this.#askSite(domain, ask)) : null;
-        const permits = async (mailsMax: number): Promise<number> =>
-          loan === null ? mailsMax : await loan.take(mailsMax);
-        await this.#work(domain, loan, permits);
-        await loan?.end();
+        const permits = new Permits(domain, this.#isShaped ? membership : null, {
+          settings: () => ({}),
+          askSite: (site, _policy, ask) => this.#askSite(site, domain, ask),
+          count: () => undefined,
+        });
+        await this.#work(domain, permits);
+        await permits.end();
       } catch (error) {
         if (!(error instanceof OperationError || error instanceof Died)) throw error;
       }
     }
   }
 
-  async #work(domain: string, loan: Loan | null, permits: (mailsMax: number) => Promise<number>): Promise<void> {
-    let work = await this.#ask(domain, { kind: 'begin', mailsMax: await permits(this.#dice.whole(1, 4)) });
+  async #work(domain: string, permits: Permits): Promise<void> {
+    const mailsMax = this.#dice.whole(1, 4);
+    let work = await this.#ask(domain, { kind: 'begin', ...(await permits.take(mailsMax)) });
+    permits.used(work);
+    if (work.dialogue === null && permits.canBorrow) {
+      await orNull(this.#report(domain, work.reports));
+      work = await this.#ask(domain, { kind: 'begin', ...(await permits.take(mailsMax)) });
+      permits.used(work);
+    }
     const name = work.dialogue;
     const dialogue = name === null ? null : new SimDialogue(this.#parts, domain, name);
     try {
       for (;;) {
         await orNull(this.#report(domain, work.reports));
-        loan?.used(work.jobs.length);
         if (name === null || dialogue === null || work.jobs.length === 0) return;
         const results = await dialogue.send(work.jobs);
-        work = await this.#finish(domain, name, results, (await orNull(permits(this.#dice.whole(0, 3)))) ?? 0);
+        const allowance = await orNull(permits.take(this.#dice.whole(0, 3)));
+        work = await this.#finish(domain, name, results, allowance ?? { mailsMax: 0 });
+        permits.used(work);
       }
     } finally {
       dialogue?.end();
@@ -92,9 +113,9 @@ export class Courier {
   }
 
   /** Repeats the results until the queue accepts them, as the real courier does. */
-  async #finish(domain: string, dialogue: string, results: AttemptResult[], mailsMax: number): Promise<Work> {
+  async #finish(domain: string, dialogue: string, results: AttemptResult[], allowance: Allowance): Promise<Work> {
     for (;;) {
-      const work = await orNull(this.#ask(domain, { kind: 'finish', dialogue, results, mailsMax }));
+      const work = await orNull(this.#ask(domain, { kind: 'finish', dialogue, results, ...allowance }));
       if (work !== null) {
         for (const result of results) this.#world.oracle.outbound.committed(result);
         return work;
@@ -120,9 +141,8 @@ export class Courier {
   }
 
   /** A place among those of the whole domain. One that is not given back, since this life ends, is free again in time. */
-  #askSite(borrower: string, ask: Parameters<AskSite>[0]): ReturnType<AskSite> {
+  #askSite(site: string, borrower: string, ask: Parameters<AskSite>[0]): ReturnType<AskSite> {
     this.#requireLife();
-    const site = siteOf(borrower);
     const command = { kind: 'lend', courier: this.#id, policy: this.#policyOf(site), borrower, ...ask } as const;
     return this.#edge.core.ask(deliveryDomains.ref(site), command, options);
   }
@@ -136,6 +156,8 @@ export class Courier {
   }
 
   #policyOf(queue: string): DeliveryPolicy {
+    if (queue === providerSite)
+      return { ...this.#policy, concurrency: provider.concurrency, perMinute: provider.perMinute };
     const isSite = siteOf(queue) === queue;
     return isSite ? { ...this.#policy, lanes: lanesOf(queue) } : { ...this.#policy, concurrency: 1_000 };
   }
