@@ -18,12 +18,18 @@ async function run<T = any>(node: Node, line: string): Promise<T> {
   return JSON.parse(expectDone(await node.cli([...line.split(' '), '--json']), line).toString('utf8')) as T;
 }
 
-/** A relay that notes the client address of each recipient. */
+/** A relay that notes the client address and the sender of each recipient. */
 async function startSink(t: TestContext) {
-  const arrivals: { readonly to: string; readonly source: string }[] = [];
+  const arrivals: { readonly to: string; readonly source: string; readonly from: string }[] = [];
+  const senders = new WeakMap<object, string>();
+  const pathIn = (line: string): string => /<(.*?)>/.exec(line)![1]!;
   const remote = await startRemote({
+    MAIL(socket, line) {
+      senders.set(socket, pathIn(line));
+      socket.write('250 2.1.0 ok\r\n');
+    },
     RCPT(socket, line) {
-      arrivals.push({ to: /<(.*?)>/.exec(line)![1]!, source: socket.remoteAddress! });
+      arrivals.push({ to: pathIn(line), source: socket.remoteAddress!, from: senders.get(socket)! });
       socket.write('250 2.1.5 ok\r\n');
     },
   });
@@ -37,9 +43,9 @@ async function startSink(t: TestContext) {
       return sourcesOf(prefix);
     },
     async returnPathOf(recipient: string): Promise<string> {
-      const find = () => remote.mails.find(({ to }) => to[0]?.includes(`<${recipient}>`));
+      const find = () => arrivals.find(({ to }) => to === recipient);
       await until(`the message for ${recipient} arrives`, () => find() !== undefined, waitMsMax);
-      return /<(.*?)>/.exec(find()!.from)![1]!;
+      return find()!.from;
     },
   };
 }
@@ -100,7 +106,7 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
 
   await t.test('each address keeps to its allowance, and the rest waits for the overflow', async () => {
     await run(node, 'pool set news --warm-up 3,6');
-    // The courier reads the policy with its next report, which is also when it is listed as up.
+    // The delay gives the courier time to read the new policy.
     await api('POST', '/v1/messages', {
       to: addresses('b', 10, 2),
       stream: 'bulk',

@@ -15,6 +15,7 @@ import { messageHistory, historyFor } from './message-events.ts';
 import { newMessage } from './new-message.ts';
 import { problemResponse, problems } from './problem.ts';
 import { always, json, security } from './route-parts.ts';
+import { addScheduling } from './schedule-routes.ts';
 import { send } from './send.ts';
 
 const description = `Send messages, follow their delivery, and read and modify the mailbox of the account.
@@ -66,6 +67,7 @@ export function apiApp(context: ApiContext, version: string): OpenAPIHono<ApiEnv
   });
   addSending(app, context);
   addEvents(app, context);
+  addScheduling(app, context);
   addMailbox(app, context);
   app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });
   app.openAPIRegistry.registerComponent('securitySchemes', 'bearer', { type: 'http', scheme: 'bearer' });

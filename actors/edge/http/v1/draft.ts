@@ -25,6 +25,8 @@ export interface Draft {
   readonly smtpUtf8: boolean;
   readonly stream: string | null;
   readonly tags: readonly string[];
+  /** As the client wrote it. A raw message has it in its header. */
+  readonly sendAt: string | undefined;
   /** Undefined: as the account is set. */
   readonly savesSent: boolean | undefined;
   readonly contentHash: string | null;
@@ -52,6 +54,7 @@ export function draftOfJson(bytes: Uint8Array, account?: Pick<AccountFacts, 'add
     smtpUtf8: [from, ...to, ...cc, ...bcc, ...parts.replyTo].some(({ address }) => hasNonAsciiLocalPart(address)),
     stream,
     tags,
+    sendAt: parts.sendAt,
     savesSent: parts.saveToSent,
     contentHash: null,
     messageId,
@@ -89,6 +92,7 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
     smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasNonAsciiLocalPart),
     stream: streamOf(mail.bytes),
     tags: [],
+    sendAt: undefined,
     savesSent: undefined,
     contentHash: hash('sha256', given, 'base64url'),
     messageId,
