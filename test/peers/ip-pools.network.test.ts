@@ -1,5 +1,6 @@
 /** Signed return paths, warm-up and scheduled mail with real processes. `POOLS_CLUSTER=1` adds the run with three nodes. */
 import assert from 'node:assert/strict';
+import type { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
@@ -7,7 +8,7 @@ import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
-import { startRemote } from '../support/courier-remote.ts';
+import { Remote, type RemoteVerb } from '../support/courier-remote.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 
 type Node = Pick<RingpostNode, 'cli' | 'httpPort' | 'smtpPort'>;
@@ -19,20 +20,23 @@ async function run<T = any>(node: Node, line: string): Promise<T> {
 }
 
 /** A relay that notes the client address and the sender of each recipient. */
+class Sink extends Remote {
+  readonly arrivals: { readonly to: string; readonly source: string; readonly from: string }[] = [];
+  readonly #senders = new WeakMap<Socket, string>();
+
+  override act(socket: Socket, verb: RemoteVerb, line: string, usual: string): boolean {
+    const path = /<(.*?)>/.exec(line)?.[1] ?? '';
+    if (verb === 'MAIL') this.#senders.set(socket, path);
+    if (verb === 'RCPT')
+      this.arrivals.push({ to: path, source: socket.remoteAddress!, from: this.#senders.get(socket)! });
+    return super.act(socket, verb, line, usual);
+  }
+}
+
 async function startSink(t: TestContext) {
-  const arrivals: { readonly to: string; readonly source: string; readonly from: string }[] = [];
-  const senders = new WeakMap<object, string>();
-  const pathIn = (line: string): string => /<(.*?)>/.exec(line)![1]!;
-  const remote = await startRemote({
-    MAIL(socket, line) {
-      senders.set(socket, pathIn(line));
-      socket.write('250 2.1.0 ok\r\n');
-    },
-    RCPT(socket, line) {
-      arrivals.push({ to: pathIn(line), source: socket.remoteAddress!, from: senders.get(socket)! });
-      socket.write('250 2.1.5 ok\r\n');
-    },
-  });
+  const remote = new Sink({}, {});
+  await remote.listen();
+  const { arrivals } = remote;
   atEnd(t, () => remote.stop());
   const sourcesOf = (prefix: string) => arrivals.filter(({ to }) => to.startsWith(prefix)).map(({ source }) => source);
   return {
