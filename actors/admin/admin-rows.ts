@@ -48,6 +48,7 @@ import { tokenAdmin } from './token/token.ts';
 import { logsAdmin } from './logs/logs.ts';
 import { mailSearchAdmin } from './logs/mail-search.ts';
 import { traceAdmin } from './status/trace.ts';
+import { webhookAdmin } from './webhook/webhook-admin.ts';
 
 export const adminRows: readonly AdminRow[] = [
   ...statusAdmin,
@@ -85,6 +86,7 @@ export const adminRows: readonly AdminRow[] = [
   ...queueControlAdmin,
   queueChange,
   ...suppressionAdmin,
+  ...webhookAdmin,
   ...spamAdmin,
   ...traceAdmin,
   ...mailSearchAdmin,

@@ -43,6 +43,7 @@ import { suppressionCli } from './suppression/suppression-cli.ts';
 import { tokenCli } from './token/token.ts';
 import { logsCli } from './logs/logs.ts';
 import { traceCli } from './status/trace.ts';
+import { webhookCli } from './webhook/webhook-cli.ts';
 
 export const mailCliRows: readonly CliRow[] = [
   ...statusCli,
@@ -76,6 +77,7 @@ export const mailCliRows: readonly CliRow[] = [
   ...queueCli,
   ...queueControlCli,
   ...suppressionCli,
+  ...webhookCli,
   ...spamCli,
   ...traceCli,
   ...logsCli,
@@ -115,6 +117,10 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
   ],
   ['suppression', 'Manage the addresses that get no mail: list, add, remove, import, export'],
   ['sender', 'Manage the senders of tracked mail: list, pause, resume'],
+  [
+    'webhook',
+    'Manage the webhooks for mail events: add, list, show, failures, set, rotate, test, replay, retry, remove',
+  ],
   ['spam', 'Manage the spam classifier: train, status, check, reset'],
   ['reports', 'Read the DMARC and TLS reports about your domains: summary, list, show, import'],
   ['log-shipping', 'Check the log destinations of a node: test'],

@@ -192,6 +192,21 @@ export const rules = {
     },
     isKnown: areQueuesKnown,
   },
+  WebhookBacklog: {
+    severity: 'warning',
+    find(facts) {
+      const fix = 'run "ringpost webhook list", and "ringpost webhook show" for the error of the receiver';
+      const dropAges = [...facts.readings.values()].flatMap(({ levels }) => levels['webhookDropAgeSeconds'] ?? []);
+      if (1_000 * Math.min(...dropAges) < facts.setting('alerts.window')) {
+        return [{ node: null, summary: 'a webhook has dropped events that its receiver never accepted', fix }];
+      }
+      const ageMs = 1_000 * Math.max(0, ...levelsOf(facts, 'webhookDelaySeconds'));
+      const ageMsMax = facts.setting('alerts.webhookBacklogAge');
+      if (ageMsMax === 0 || ageMs < ageMsMax) return [];
+      return [{ node: null, summary: `the oldest event of a webhook has waited ${formatDuration(ageMs)}`, fix }];
+    },
+    isKnown: areQueuesKnown,
+  },
   BounceRate: rateRule({
     bad: 'bounced',
     all: 'finished',

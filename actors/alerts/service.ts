@@ -22,6 +22,7 @@ import { type Notification, testAlert } from './notification.ts';
 import { pausedSenders } from './paused-senders.ts';
 import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
+import { webhookLevels } from '../webhooks/protocol.ts';
 
 /** Plain data: it crosses a thread. */
 export interface AlertsConfig {
@@ -155,7 +156,11 @@ async function readingOf(core: CoreApi): Promise<Reading | null> {
   try {
     const { counts, levels } = await kpiPort.reading.call(core);
     const { bounced, delivered, errors, requests, inDoubt } = counts;
-    return { counts: { bounced, finished: bounced + delivered, errors, requests, inDoubt }, levels };
+    const webhooks = await webhookLevels.call(core);
+    return {
+      counts: { bounced, finished: bounced + delivered, errors, requests, inDoubt },
+      levels: { ...levels, ...webhooks },
+    };
   } catch (error) {
     // The other alerts must go on, and those that need the reading keep their state.
     if (error instanceof OperationError) return null;

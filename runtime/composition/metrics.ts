@@ -14,6 +14,7 @@ import { objectMetrics } from '../../actors/object-storage/metrics.ts';
 import { reportMetrics } from '../../actors/reports/metrics.ts';
 import { suppressionMetrics } from '../../actors/suppression/metrics.ts';
 import { senderMetrics } from '../../actors/senders/metrics.ts';
+import { webhookMetrics } from '../../actors/webhooks/metrics.ts';
 import { clusterMetrics } from '../../cluster/node/metrics.ts';
 import { runtimeMetrics } from '../node/metrics.ts';
 import { logMetrics } from '../observe/logs/metrics.ts';
@@ -35,6 +36,7 @@ export const metrics = mergeMetrics([
   senderMetrics,
   suppressionMetrics,
   reportMetrics,
+  webhookMetrics,
   backupMetrics,
   objectMetrics,
   acmeMetrics,

@@ -271,6 +271,30 @@ void describe('a domain admin', () => {
     for (const [name, args] of requests) assert.equal((await clean(name, args)).error?.code, 'notAllowed', name);
   });
 
+  void test('it reaches only the webhooks of its own domain', async () => {
+    const url = 'https://hooks.zebra.example/';
+    const foreign = await Promise.all(
+      [{}, { domain: other.domain }, { account: other.user }].map((scope) =>
+        world.call(localCaller, 'webhook-add', { url, ...scope }),
+      ),
+    );
+    for (const scope of [{}, { domain: other.domain }, { account: other.user }, { account: 'link@alpha.example' }]) {
+      assert.equal((await clean('webhook-add', { url: 'https://x.test/', ...scope })).error?.code, 'notAllowed');
+    }
+    const { id } = (await clean('webhook-add', { url: 'https://x.test/', domain: own.domain })).answer;
+    const { webhooks } = (await clean('webhook-list', {})).answer;
+    assert.deepEqual(
+      webhooks.map((each: any) => each.id),
+      [id],
+    );
+    for (const verb of ['show', 'failures', 'set', 'rotate', 'test', 'replay', 'retry', 'remove']) {
+      for (const each of foreign) {
+        const args = { id: each.id, ...(verb === 'replay' && { sinceMs: 0 }) };
+        assert.equal((await clean(`webhook-${verb}`, args)).error?.code, 'noSuchWebhook', verb);
+      }
+    }
+  });
+
   void test('the requests above cover every endpoint of the role', () => {
     const usable = [...expectedRoles].filter(([, roles]) => roles.includes('domain-admin')).map(([name]) => name);
     // This one concerns no domain.

@@ -55,6 +55,11 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      operator-add operator-set operator-remove operator-token-create operator-token-revoke role-add role-set role-remove
      operator-session-revoke operator-second-factor-reset`,
   ],
+  ['admin support observer domain-admin', 'webhook-list webhook-show webhook-failures'],
+  [
+    'admin domain-admin',
+    'webhook-add webhook-set webhook-rotate webhook-test webhook-replay webhook-retry webhook-remove',
+  ],
   ['socket', 'sign-in-link'],
 ];
 

@@ -103,3 +103,11 @@ void test('receivers are checked when they are set', () => {
   for (const bad of ['a.test/hook', 'ftp://a.test', 'http://u:%zz@a.test'])
     assert.equal(webhook.canonical(bad), null, bad);
 });
+
+void test('WebhookBacklog fires for an old event and for a recent drop', async () => {
+  const world = await World.of(1);
+  assert.deepEqual(await after(world, 6, { webhookDelaySeconds: 1_800, webhookDropAgeSeconds: 3_600 }), []);
+  assert.deepEqual(await after(world, 6, { webhookDelaySeconds: 3_700 }), ['firing WebhookBacklog']);
+  assert.deepEqual(await after(world, 2, { webhookDelaySeconds: 0 }), ['resolved WebhookBacklog']);
+  assert.deepEqual(await after(world, 6, { webhookDropAgeSeconds: 60 }), ['firing WebhookBacklog']);
+});

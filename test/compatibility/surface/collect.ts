@@ -23,6 +23,7 @@ import {
 import { fieldPaths } from './names.ts';
 import { recordReports } from './report-output.ts';
 import { declaredNames } from './tables.ts';
+import { recordWebhooks } from './webhook-output.ts';
 
 export async function collectNames(): Promise<string[]> {
   const scratch = mkdtempSync(join(tmpdir(), 'ringpost-surface-'));
@@ -89,6 +90,7 @@ async function namesOfNode(scratch: string): Promise<string[]> {
       '--set',
       `mesh.listen=127.0.0.1:${await steadyPort()}`,
     ];
+    await recordWebhooks(cli, node.httpPort);
     await recordBackups(cli, scratch);
     await recordCertificates(cli, await steadyPort());
     await recordCluster(cli, meshPort, second);

@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { localCaller } from '../../../actors/access/caller.ts';
+import { WebhookReceiver } from '../../../drill/sending/receiver.ts';
+import { type AccessWorld, accessWorld, operator } from '../access/access-world.ts';
+
+void describe('ringpost webhook', () => {
+  const tenant = operator('domain-admin', ['a.example']);
+  let world: AccessWorld;
+  let receiver: WebhookReceiver;
+  before(async () => {
+    [world, receiver] = [await accessWorld(), await WebhookReceiver.start()];
+    await world.call(localCaller, 'domain-add', { domain: 'a.example', policy: {} });
+  });
+  after(() => Promise.all([world.stop(), receiver.close()]));
+
+  void test('add prints the secret, with which the receiver verifies a test event until it is rotated', async () => {
+    const { id, secret, events } = await world.admin.json([
+      'webhook',
+      'add',
+      receiver.url('/a'),
+      '--events',
+      'Bounced, in-doubt',
+    ]);
+    assert.deepEqual(events, ['bounced', 'inDoubt']);
+    receiver.trust('/a', secret);
+    const { eventId } = await world.admin.json(['webhook', 'test', id]);
+    assert.deepEqual(
+      receiver.accepted.map((each) => [each.id, JSON.parse(each.body).type]),
+      [[eventId, 'bounced']],
+    );
+    await world.admin.json(['webhook', 'rotate', id, '--overlap', 'none']);
+    assert.match((await world.admin.cli(['webhook', 'test', id])).err, /401[^]*\[webhookTestFailed\]/);
+    await world.admin.json(['webhook', 'remove', id]);
+    assert.match((await world.admin.cli(['webhook', 'show', id])).err, /\[noSuchWebhook\]/);
+  });
+
+  void test('only a full admin may use a private address, and a new URL brings the rights of its author', async () => {
+    const args = { url: receiver.url('/b'), domain: 'a.example' };
+    const narrowed = { ...operator('admin'), permissions: ['webhook.write' as const] };
+    for (const caller of [tenant, narrowed, operator('admin', ['a.example'])]) {
+      assert.equal((await world.outcome(caller, 'webhook-add', args)).error?.code, 'privateWebhookUrl');
+    }
+    const { id, allowsPrivate, includesSubjects } = await world.call(operator('admin'), 'webhook-add', args);
+    assert.deepEqual([allowsPrivate, includesSubjects], [true, true]);
+    assert.equal(
+      (await world.outcome(tenant, 'webhook-set', { id, url: receiver.url('/c') })).error?.code,
+      'privateWebhookUrl',
+    );
+    const changed = await world.call(tenant, 'webhook-set', { id, url: 'https://app.test/' });
+    assert.deepEqual([changed.allowsPrivate, changed.includesSubjects], [false, false]);
+  });
+
+  void test('listings and the audit log show neither the secret nor the credentials in the URL', async () => {
+    const url = 'https://ann:telltale@app.test/path?key=telltale';
+    const { id } = await world.call(operator('admin'), 'webhook-add', { url });
+    for (const name of ['webhook-list', 'audit']) {
+      assert.doesNotMatch(JSON.stringify(await world.call(operator('admin'), name, {})), /telltale|whsec_/, name);
+    }
+    assert.equal((await world.call(operator('observer'), 'webhook-show', { id })).url, 'https://app.test/…');
+  });
+
+  void test('wrong arguments are refused with their cause', async () => {
+    const cases = [
+      ['add https://app.test --events opened', 'wrongUsage'],
+      ['add https://app.test --domain b.example', 'noSuchDomain'],
+      ['add https://app.test --account nobody@a.example', 'noSuchAccount'],
+      ['add https://app.test --configuration-set news', 'badArguments'],
+      ['add app.test', 'badWebhookUrl'],
+      ['set x', 'wrongUsage'],
+      ['replay x', 'wrongUsage'],
+      ['rotate x --overlap 5', 'wrongUsage'],
+    ] as const;
+    for (const [line, code] of cases) {
+      assert.match((await world.admin.cli(['webhook', ...line.split(' ')])).err, new RegExp(`\\[${code}\\]`), line);
+    }
+  });
+});
