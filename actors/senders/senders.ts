@@ -88,7 +88,7 @@ function count(turn: Turn, { totals, rule }: SendersNotice): void {
     const last = before.slots.at(-1);
     const isSameHour = last?.[0] === hour;
     const slots: readonly Slot[] = isSameHour
-      ? before.slots.with(-1, [hour, addCounts(last[1], counts)])
+      ? [...before.slots.slice(0, -1), [hour, addCounts(last[1], counts)]]
       : [...before.slots, [hour, counts]];
     if (!isSameHour) forgetLater(turn, sender);
     const row = { ...before, account, slots };
