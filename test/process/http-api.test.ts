@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { listMailbox } from '../../drill/harness/process-mailboxes.ts';
 import type { RingpostNode } from '../../drill/harness/process-node.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { ann, nodeFor, ownedBy } from '../support/process-place.ts';
 
 async function tokenOf(node: RingpostNode, scope: string): Promise<string> {
@@ -47,7 +48,7 @@ void test('HTTP API: a program with a token sends, follows and reads a mail', as
   equal((await send(node, 'Bearer rp_wrong', 'no', 'k2')).status, 401);
 });
 
-void test('HTTP API: kill -9 amid requests under keys, and each repeated one is one mail', async (t) => {
+void test('HTTP API: kill -9 amid requests under keys, and each repeated one is one message with its events once', async (t) => {
   const node = await nodeFor(t);
   const auth = await tokenOf(node, 'submit');
   const names = Array.from({ length: 60 }, (_, i) => `mail ${i}`);
@@ -77,5 +78,11 @@ void test('HTTP API: kill -9 amid requests under keys, and each repeated one is 
   equal(new Set(first.values()).size, names.length);
   const subjects = (await listMailbox(again, ann)).map(({ subject }) => subject);
   deepEqual(subjects.sort(), [...names].sort());
+  const events = async (): Promise<any[]> => (await call(again, '/v1/events?limit=1000', auth)).json.events;
+  await until('all events are stored', async () => (await events()).length >= 2 * names.length, 30_000, 50);
+  deepEqual(
+    (await events()).map(({ type, message }) => `${message.id} ${type}`).sort(),
+    [...first.values()].flatMap((id) => [`${id} accepted`, `${id} delivered`]).sort(),
+  );
   t.diagnostic(`${cut.length} requests were cut off by the kill`);
 });
