@@ -29,6 +29,7 @@ import { queueChange } from './queue/queue-change.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
 import { sendAdmin } from './send/send.ts';
 import { senderAdmin } from './sender/sender-admin.ts';
+import { sesResourceList } from './ses/ses-admin.ts';
 import { settingsAdmin } from './settings/settings.ts';
 import { settingsDescribe } from './settings/settings-describe.ts';
 import { setupAdmin } from './setup/setup-admin.ts';
@@ -71,6 +72,7 @@ export const adminRows: readonly AdminRow[] = [
   ...sieveAdmin,
   ...addressAdmin,
   ...tokenAdmin,
+  sesResourceList,
   ...signInAdmin,
   ...operatorAdmin,
   ...appPasswordAdmin,

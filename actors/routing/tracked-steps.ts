@@ -7,6 +7,7 @@ import type { SettingReader } from '../live-settings.ts';
 import type { IncomingMessage } from '../mail/message.ts';
 import type { Tracking } from '../mail/tracking.ts';
 import type { RoutedRecipient } from './copies.ts';
+import { mailboxSimulator } from './mailbox-simulator.ts';
 import { pauseStep } from './pause-step.ts';
 import { suppressionStep } from './suppression-step.ts';
 import { unsubscribeStep } from './unsubscribe-step.ts';
@@ -54,5 +55,7 @@ export interface TrackedStep {
 export const trackedSteps: readonly ((context: StepContext) => TrackedStep)[] = [
   pauseStep,
   suppressionStep,
+  // After suppression, so that a test can suppress a simulator address.
+  mailboxSimulator,
   unsubscribeStep,
 ];

@@ -126,10 +126,10 @@ export interface SesResourcesAnswers {
   template: { readonly version: string; readonly content: TemplateContent | null };
   templates: Page<TemplateSummary>;
   configurationSet: ConfigurationSet;
-  configurationSets: Page<string>;
+  configurationSets: Page<Pick<ConfigurationSet, 'name' | 'isSendingEnabled' | 'pool'>>;
   defaultConfigurationSet: ConfigurationSet | null;
   identity: Identity | null;
-  identities: Page<string>;
+  identities: Page<Pick<Identity, 'name' | 'configurationSet'>>;
 }
 
 export interface SesResourcesProtocol {

@@ -145,7 +145,8 @@ const queries: CommandTable<View, SesResourcesQuery, SesResourcesAnswers> = {
 
   configurationSet: (view, { name }) => sets.get(view, name),
 
-  configurationSets: (view, page) => sets.page(view, page, (name) => name),
+  configurationSets: (view, page) =>
+    sets.page(view, page, (name, { isSendingEnabled, pool }) => ({ name, isSendingEnabled, pool })),
 
   defaultConfigurationSet(view, query) {
     for (const name of query.identities) {
@@ -158,7 +159,7 @@ const queries: CommandTable<View, SesResourcesQuery, SesResourcesAnswers> = {
 
   identity: (view, { name }) => identities.find(view, name) ?? null,
 
-  identities: (view, page) => identities.page(view, page, (name) => name),
+  identities: (view, page) => identities.page(view, page, (name, { configurationSet }) => ({ name, configurationSet })),
 };
 
 export const sesResourcesKind: ActorKind<SesResourcesProtocol> = {

@@ -45,6 +45,7 @@ function namedRequests(domain: string, address: string): Request[] {
     ...['dkim-activate', 'dkim-retire', 'dkim-remove'].map((name): Request => [name, { domain, selector }]),
     ...['domain-add', 'domain-set'].map((name): Request => [name, { domain, policy: {} }]),
     ...['account-list', 'address-list', 'account-search'].map((name): Request => [name, { ...page, domain }]),
+    ['ses-resource-list', { address, type: 'templates' }],
     ['domain-recipients', { domain, after: null }],
     ['domain-recipients-change', { domain, add: [], remove: [] }],
     ['reports-list', { ...reportPage, domain, type: null }],

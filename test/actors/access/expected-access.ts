@@ -10,7 +10,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
   [
     'admin support observer domain-admin',
     `domain-list domain-show domain-recipients dkim-list dns-records dns-check reports-list reports-summary reports-show
-     account-list account-search account-show account-send-as account-limit address-list token-list app-password-list
+     account-list account-search account-show account-send-as account-limit address-list token-list app-password-list ses-resource-list
      account-session-list account-second-factor-show sender-list shared-list shared-show
      queue-list queue-show queue-in-doubt queue-domains trace trace-search logs`,
   ],
