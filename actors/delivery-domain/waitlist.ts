@@ -80,7 +80,7 @@ export function callWaiters(queue: Queue): void {
   const { head, turn } = queue;
   const { policy } = head;
   if (head.waitlist === undefined || policy === null || head.isPaused) return;
-  listOwnMail(queue, policy.concurrency);
+  listOwnMail(queue);
   for (const priority of priorities) {
     if (head.waitlist[priority] === 0) continue;
     if (callAtMs(head, priority) > turn.nowMs) return;
@@ -106,15 +106,27 @@ function callWaiter(queue: Queue, call: Call): void {
 }
 
 /** A site that is at its limit announces nothing, so no courier would ask on behalf of its own mail. */
-function listOwnMail(queue: Queue, concurrency: number): void {
+function listOwnMail(queue: Queue): void {
   const { head, turn } = queue;
-  const due = dueCounts(head);
-  const priority = priorities.find((each) => due[each] > 0);
+  const priority = ownPriority(queue);
+  if (priority === undefined) return leaveWaitlist(queue, turn.key);
+  // Couriers may be unable to take its mail, as when its IP pool is used up. It must not block the borrowers meanwhile.
+  const isCalled = callsWithin(queue, passMs).some((call) => call.borrower === turn.key && call.priority === priority);
+  if (!isCalled && (isAtLimit(queue) || waitingCount(head) > 0)) joinWaitlist(queue, turn.key, priority);
+}
+
+/** Puts the site's own mail back on the list when a courier asks for it and a borrower was faster. */
+export function relistOwnMail(queue: Queue): void {
+  const priority = queue.head.waitlist === undefined ? undefined : ownPriority(queue);
+  if (priority !== undefined && isAtLimit(queue)) joinWaitlist(queue, queue.turn.key, priority);
+}
+
+function ownPriority(queue: Queue): Priority | undefined {
+  const { head, turn } = queue;
   const isBackingOff = head.unreached > 0 && mayTryAtMs(queue) > turn.nowMs;
-  if (priority === undefined || isBackingOff) return leaveWaitlist(queue, turn.key);
-  const isContended = head.dialogues >= concurrency || rateAtMs(head) > turn.nowMs || waitingCount(head) > 0;
-  const isCalled = callsWithin(queue, 2 * callMs).some(
-    (call) => call.borrower === turn.key && call.priority === priority,
-  );
-  if (isContended && !isCalled) joinWaitlist(queue, turn.key, priority);
+  return isBackingOff ? undefined : priorities.find((each) => dueCounts(head)[each] > 0);
+}
+
+function isAtLimit({ head, turn }: Queue): boolean {
+  return (head.policy !== null && head.dialogues >= head.policy.concurrency) || rateAtMs(head) > turn.nowMs;
 }

@@ -27,7 +27,7 @@ import { dueReports } from './reports.ts';
 import { takeResult } from './results.ts';
 import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
 import { isThrottled, slowDown } from './slowdown.ts';
-import { leaveWaitlist, mustYield } from './waitlist.ts';
+import { leaveWaitlist, mustYield, relistOwnMail } from './waitlist.ts';
 import { mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
 
 const mailsPerAskMax = 100;
@@ -49,6 +49,7 @@ export function begin(queue: Queue, { courier, policy, mailsMax, bulkMax }: Begi
   came(queue, courier, policy, mailsMax > 0);
   if (queue.isBehind) return { dialogue: null, jobs: [], reports: [] };
   rankDue(queue);
+  relistOwnMail(queue);
   const mayOpen = !head.isPaused && !isFull();
   if (!mayOpen) return { dialogue: null, jobs: [], reports: dueReports(queue, policy) };
   const dialogue = turn.newId();

@@ -99,3 +99,15 @@ void test("a site's own bulk mail yields to a lane's transactional mail", () => 
   assert.equal(site.begin().dialogue, null);
   assert.equal(site.borrow('example.net/2', 'transactional').mails, 1);
 });
+
+void test("a site's own mail that no courier takes does not starve its borrowers", () => {
+  const site = new ShapedBench({ concurrency: 1 });
+  const { place } = site.borrow('example.net/2', 'bulk');
+  site.sendFrom('reset', 'transactional');
+  site.borrow('example.net/3', 'bulk');
+  site.lend('example.net/2', 0, place);
+  site.advance(1_000);
+  assert.equal(site.borrow('example.net/3', 'bulk').mails, 1);
+  assert.equal(site.begin().dialogue, null);
+  assert.equal(site.query({ kind: 'shaping' }).waiting, 1, 'it waits again once a courier asks');
+});
