@@ -24,6 +24,8 @@ import { mailboxExport, mailboxImport } from './mailbox/mailbox-transfer.ts';
 import { mailboxRecoveryAdmin } from './mailbox/recovery/recovery-cli.ts';
 import { mailboxSyncAdmin } from './mailbox/sync/sync-admin.ts';
 import { operatorAdmin } from './operator/endpoints.ts';
+import { poolAdmin } from './pools/pools.ts';
+import { scheduledAdmin } from './scheduled/scheduled.ts';
 import { queueAdmin } from './queue/queue-admin.ts';
 import { queueChange } from './queue/queue-change.ts';
 import { queueControlAdmin } from './queue/queue-control.ts';
@@ -87,6 +89,8 @@ export const adminRows: readonly AdminRow[] = [
   ...queueAdmin,
   ...queueControlAdmin,
   queueChange,
+  ...scheduledAdmin,
+  ...poolAdmin,
   ...suppressionAdmin,
   ...webhookAdmin,
   ...spamAdmin,

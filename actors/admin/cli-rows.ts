@@ -21,6 +21,8 @@ import { mailboxImportCli } from './mailbox/mailbox-import.ts';
 import { mailboxRecoveryCli } from './mailbox/recovery/recovery-cli.ts';
 import { mailboxSyncCli } from './mailbox/sync/sync-cli.ts';
 import { operatorCli } from './operator/commands.ts';
+import { poolCli } from './pools/pools.ts';
+import { scheduledCli } from './scheduled/scheduled.ts';
 import { queueCli } from './queue/queue-cli.ts';
 import { queueControlCli } from './queue/queue-control.ts';
 import { sendCli } from './send/send.ts';
@@ -76,6 +78,8 @@ export const mailCliRows: readonly CliRow[] = [
   ...senderCli,
   ...queueCli,
   ...queueControlCli,
+  ...scheduledCli,
+  ...poolCli,
   ...suppressionCli,
   ...webhookCli,
   ...spamCli,
@@ -121,6 +125,8 @@ export const mailNouns: ReadonlyMap<string, string> = new Map([
     'webhook',
     'Manage the webhooks for mail events: add, list, show, failures, set, rotate, test, replay, retry, remove',
   ],
+  ['scheduled', 'Manage the messages that wait for their time: list, cancel'],
+  ['pool', 'Manage IP pools and their warm-up: list, set, reset, warm-up'],
   ['spam', 'Manage the spam classifier: train, status, check, reset'],
   ['reports', 'Read the DMARC and TLS reports about your domains: summary, list, show, import'],
   ['log-shipping', 'Check the log destinations of a node: test'],

@@ -11,7 +11,9 @@ import { learningMetrics } from '../../actors/inspect/learning/metrics.ts';
 import { inspectionMetrics } from '../../actors/inspect/metrics.ts';
 import { scannerMetrics } from '../../actors/inspect/scanners/metrics.ts';
 import { objectMetrics } from '../../actors/object-storage/metrics.ts';
+import { poolMetrics } from '../../actors/pools/metrics.ts';
 import { reportMetrics } from '../../actors/reports/metrics.ts';
+import { returnPathMetrics } from '../../actors/return-path/metrics.ts';
 import { suppressionMetrics } from '../../actors/suppression/metrics.ts';
 import { senderMetrics } from '../../actors/senders/metrics.ts';
 import { webhookMetrics } from '../../actors/webhooks/metrics.ts';
@@ -32,6 +34,8 @@ export const metrics = mergeMetrics([
   accountMetrics,
   courierMetrics,
   queueMetrics,
+  poolMetrics,
+  returnPathMetrics,
   eventMetrics,
   senderMetrics,
   suppressionMetrics,

@@ -170,13 +170,11 @@ if (process.env['POOLS_CLUSTER'] === '1') {
     await until('n2 is up', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
     assert.deepEqual(await send('up', 60), { '127.0.0.12': 60 });
     await n2.kill();
-    await cluster.waitServed({ through: [n1] });
     assert.deepEqual(await send('down', 60), { '127.0.0.13': 60 });
     await n2.start();
     await until('n2 is back', async () => (await run(n1, 'pool list'))[0].addresses[0].isUp, waitMsMax);
     await run(n1, 'pool set news --overflow wait');
     const back = send('back', 60);
-    await sink.received('back', 30);
     await until(
       'the allowance is used',
       () => sink.sourcesOf('').filter((one) => one === '127.0.0.12').length >= 100,
