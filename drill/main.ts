@@ -41,16 +41,19 @@ import { type DrillOutcome, formatJson, formatTable, inboundRows, type ReportRow
 import { parseSendingOptions, type SendingOptions, sendingUsage } from './sending/options.ts';
 import { formatSendingJson, formatSendingTable, isSendingPassed, type SendingResult } from './sending/report.ts';
 import { runSendingDrill } from './sending/sending-drill.ts';
+import { parseShapingOptions, shapingUsage } from './shaping/options.ts';
+import { shapingDrill } from './shaping/shaping-drill.ts';
 
 async function main(words: readonly string[]): Promise<number> {
   if (words.includes('--help')) {
-    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${sendingUsage}\n\n${backupUsage}\n`);
+    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${sendingUsage}\n\n${shapingUsage}\n\n${backupUsage}\n`);
     return 0;
   }
   if (words.includes('--outbound-failover'))
     return withOwnOptions(words, parseFailoverOptions, failoverUsage, failoverDrill);
   if (words.includes('--backup')) return withOwnOptions(words, parseBackupOptions, backupUsage, backupDrill);
   if (words.includes('--sending')) return withOwnOptions(words, parseSendingOptions, sendingUsage, sendingDrill);
+  if (words.includes('--shaping')) return withOwnOptions(words, parseShapingOptions, shapingUsage, shapingDrill);
   let options: DrillOptions;
   try {
     options = parseOptions(words, randomInt(1_000_000));

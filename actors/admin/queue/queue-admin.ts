@@ -12,6 +12,7 @@ import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';
 import { itemReader, ownItemsByQueue, summaryOf, visiblePage } from './own-entries.ts';
+import { queueLimitsAdmin } from './queue-limits.ts';
 import {
   domainsAtOnceMax,
   isSelected,
@@ -159,4 +160,12 @@ async function ownSummaries(context: AdminContext, after: string | null, limit: 
   return { domains, next: null };
 }
 
-export const queueAdmin = [queueList, queueShow, queuePause, queueResume, queueInDoubt, queueSummaries];
+export const queueAdmin = [
+  queueList,
+  queueShow,
+  queuePause,
+  queueResume,
+  queueInDoubt,
+  queueSummaries,
+  ...queueLimitsAdmin,
+];

@@ -16,6 +16,7 @@ import {
   queueShow,
   queueSummaries,
 } from './queue-admin.ts';
+import { queueLimitsCli } from './queue-limits.ts';
 import type { QueueCursor, QueuePage } from './queue-pages.ts';
 import { selectionOf, selectionOptions } from './queue-selection.ts';
 
@@ -237,6 +238,7 @@ export const queueCli: readonly CliRow[] = [
   list,
   show,
   domains,
+  ...queueLimitsCli,
   inDoubt,
   pausing(
     'pause',

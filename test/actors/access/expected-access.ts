@@ -19,7 +19,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     `account-passwd account-session-revoke account-second-factor-reset
      queue-control queue-change queue-pause queue-resume`,
   ],
-  ['admin support observer', 'status stats top alerts-list doctor-process'],
+  ['admin support observer', 'queue-providers queue-limits status stats top alerts-list doctor-process'],
   ['admin support observer domain-admin', 'suppression-list'],
   ['admin support domain-admin', 'suppression-add suppression-remove'],
   ['admin support observer', 'suppression-count'],

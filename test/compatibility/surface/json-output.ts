@@ -215,6 +215,8 @@ export async function recordQueue(cli: JsonRecorder, relayPort: number): Promise
     'queue list',
     `queue show ${id}`,
     'queue domains',
+    'queue providers',
+    'queue limits example.net',
     'queue in-doubt',
     `trace ${id}`,
     `trace ${ann}`,
