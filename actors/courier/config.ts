@@ -27,8 +27,9 @@ export const courierConfig = configPart({
         form: 'NAME=ADDRESS such as bulk=192.0.2.7, several separated by commas or as a list, or empty',
         read: (value) => entriesOf(value)?.map(parseSourceAddress),
         does:
-          'Local addresses for outbound mail, named for use in the settings queue.source and ' +
-          'domains.<domain>.source. Addresses with the same name are used in turn. Each needs forward-confirmed ' +
+          'Local addresses for outbound mail, named for use in the settings pools.streams, pools.senders, ' +
+          'queue.source and domains.<domain>.source. Addresses with the same name form an IP pool across all nodes, and are ' +
+          'used in turn. Each needs forward-confirmed ' +
           'reverse DNS and its own ip4: or ip6: term in the SPF record of every sending domain. "ringpost dns" does ' +
           'not list these terms.',
       }),

@@ -202,7 +202,9 @@ const domains: CliRow = {
   name: 'queue domains',
   permission: queueSummaries.permission,
   summary: queueSummaries.summary,
-  details: 'A domain that the lanes setting splits has one line per sub-queue: example.com, example.com/2 …',
+  details:
+    'A domain that the lanes setting splits has one line per sub-queue: example.com, example.com/2 … ' +
+    'Mail for an IP pool is listed as example.com/pool-NAME.',
   examples: ['ringpost queue domains', 'ringpost queue domains --json'],
   needs: 'node',
   async run(cli) {

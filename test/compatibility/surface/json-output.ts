@@ -71,6 +71,13 @@ async function recordOperators(cli: JsonRecorder): Promise<void> {
   for (const line of ['operator revoke hal --all', 'operator remove hal', 'role remove helpdesk']) await cli.run(line);
 }
 
+async function recordPools(cli: JsonRecorder): Promise<void> {
+  await cli.waitFor<unknown[]>('pool list', (pools) => pools.length > 0);
+  await cli.run('pool set news --warm-up auto --fallback wait');
+  for (const line of ['pool warm-up 127.0.0.9 --day 2', 'pool list', 'pool reset news', 'scheduled list'])
+    await cli.run(line);
+}
+
 export async function recordDirectory(cli: JsonRecorder, scratch: string): Promise<void> {
   await cli.run('domain add example.org');
   await cli.run(`account add ${ann} --name Ann --quota 1GB`);
@@ -80,6 +87,7 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run('domain remove example.com');
   await recordRelayDomain(cli);
   await recordOperators(cli);
+  await recordPools(cli);
   const accounts = join(scratch, 'accounts.jsonl');
   writeFileSync(accounts, '{"address":"eve@example.org"}\n');
   await cli.run('account import', [accounts]);
