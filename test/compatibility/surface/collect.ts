@@ -67,7 +67,8 @@ async function namesOfNode(scratch: string): Promise<string[]> {
   const shipping = [`log.syslog.url=tcp://127.0.0.1:${await steadyPort()}`, 'log.syslog.level=fatal'];
   const keyFile = join(scratch, 'store.key');
   await cli.spawn('store keygen', [keyFile]);
-  const node = await RingpostNode.start({ dataDir, sets: [...sets, ...shipping, `store.keyFile=${keyFile}`] });
+  const pools = 'courier.sources=news=127.0.0.9';
+  const node = await RingpostNode.start({ dataDir, sets: [...sets, ...shipping, pools, `store.keyFile=${keyFile}`] });
   const relay = await startRemote({ RCPT: '451 4.7.1 try again later' });
   try {
     await recordDirectory(cli, scratch);
