@@ -13,6 +13,7 @@ import {
   type Progress,
   type Webhook,
   type WebhookChange,
+  type WebhookScope,
   type WebhookSpec,
   webhookProgress,
   webhookRegistry,
@@ -72,6 +73,19 @@ export async function updateWebhook(
 /** Returns false if the webhook does not exist. */
 export function removeWebhook({ core, principal }: WebhookContext, id: string): Promise<boolean> {
   return core.ask(webhookRegistry, { kind: 'remove', id }, { principal });
+}
+
+/** Removes the webhooks of an account or a domain that is being removed. A later owner of the name must not feed them. */
+export async function removeWebhooksOf(
+  context: WebhookContext,
+  owner: { accountId: string } | { domain: string },
+): Promise<void> {
+  const isOwned = (scope: WebhookScope): boolean =>
+    'accountId' in owner
+      ? 'accountId' in scope && scope.accountId === owner.accountId
+      : scope.kind === 'domain' && scope.domain === owner.domain;
+  const all = await context.core.query(webhookRegistry, { kind: 'list' }, { principal: context.principal });
+  for (const { id, scope } of all) if (isOwned(scope)) await removeWebhook(context, id);
 }
 
 /** @param overlapMs how long requests are signed with the previous secret too */

@@ -21,6 +21,7 @@ import { type Address, parseAddress } from '../../mail/address.ts';
 import { FeatureCheck } from '../../feature-check.ts';
 import { accessControlFeature } from '../../operators/protocol.ts';
 import { dropSuppressionList } from '../../routing/suppression-list.ts';
+import { removeWebhooksOf } from '../../webhooks/manage.ts';
 import { sesResources } from '../../ses-resources/protocol.ts';
 import { signInOf } from '../../sign-in/protocol.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
@@ -180,6 +181,7 @@ export async function removeAccount(context: AdminContext, text: string): Promis
   if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn()) {
     await ask(context, sesResources.ref(accountId), { kind: 'erase' });
     await dropSuppressionList(context.core, accountId, { principal: context.principal });
+    await removeWebhooksOf(context, { accountId });
   }
   const danglingDomains = await domainsThatName(context, releasedAddresses, address);
   await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });

@@ -7,6 +7,8 @@ import { makeDkimKeys } from '../../dkim/key-pair.ts';
 import { type DomainPolicy, localDomains } from '../../local-domain/protocol.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { clusterSettings } from '../../settings/protocol.ts';
+import { removeWebhooksOf } from '../../webhooks/manage.ts';
+import { FeatureCheck } from '../../feature-check.ts';
 import { unknownPolicyTarget } from '../codes.ts';
 import { ask, domainPolicy, domainsOf, query, requireDomain, settingOf } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
@@ -110,6 +112,8 @@ export const domainRemove = adminRow({
       await prepareRelayRemoval(context, domain, args.force === true);
     // The actor refuses while it has addresses. The list last, so that an interrupted removal can be repeated.
     await ask(context, localDomains.ref(domain), { kind: 'remove' });
+    if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn())
+      await removeWebhooksOf(context, { domain });
     await ask(context, clusterSettings, { kind: 'removeDomain', domain });
     return { domain, removed: true };
   },

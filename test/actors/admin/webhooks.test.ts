@@ -60,6 +60,20 @@ void describe('ringpost webhook', () => {
     assert.equal((await world.call(operator('observer'), 'webhook-show', { id })).url, 'https://app.test/…');
   });
 
+  void test('removing an account or a domain removes its webhooks', async () => {
+    const run = (line: string) => world.admin.json(line.split(' '));
+    const labels = async () => (await run('webhook list')).flatMap(({ label }: { label: string }) => label || []);
+    await run('domain add c.example');
+    await run('account add cy@c.example');
+    await run('webhook add https://app.test --account cy@c.example --label account');
+    await run('webhook add https://app.test --domain c.example --label domain');
+    await run('webhook add https://app.test --domain a.example --label other');
+    await run('account remove cy@c.example --yes');
+    assert.deepEqual(await labels(), ['domain', 'other']);
+    await run('domain remove c.example');
+    assert.deepEqual(await labels(), ['other']);
+  });
+
   void test('wrong arguments are refused with their cause', async () => {
     const cases = [
       ['add https://app.test --events opened', 'wrongUsage'],
