@@ -1,10 +1,12 @@
-/** Signed return paths, warm-up and scheduled mail with real processes. `POOLS_CLUSTER=1` adds the run with three nodes. */
+/** Signed return paths, warm-up and scheduled mail with real processes. `POOLS_FULL=1` adds a restore and a run with three nodes. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { nodeProgram } from '../../drill/harness/child.ts';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
-import { expectDone } from '../../drill/harness/process-command.ts';
-import type { RingpostNode } from '../../drill/harness/process-node.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
@@ -66,11 +68,11 @@ async function apiOf(node: Node) {
 }
 
 /** Returns the last reply. */
-async function sendReport(node: Node, to: string, text: string): Promise<string> {
+async function sendMail(node: Node, to: string, text: string, from = ''): Promise<string> {
   const client = new SmtpClient({ port: node.smtpPort });
   await client.hello();
   let reply = '';
-  for (const line of ['MAIL FROM:<>', `RCPT TO:<${to}>`, 'DATA', `${text}.`]) {
+  for (const line of [`MAIL FROM:<${from}>`, `RCPT TO:<${to}>`, 'DATA', `${text}.`]) {
     reply = (await client.ask(line)).text;
     if (!/^[23]/.test(reply)) break;
   }
@@ -93,15 +95,14 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
     const [r0, r1, r2] = await Promise.all(addresses('r', 3).map((one) => sink.returnPathOf(one)));
     assert.match(r0!, /^ann\+rp-\w+@example\.org$/);
     const forged = r2!.replace('2@', '1@');
-    assert.match(await sendReport(node, forged, dsnAbout('r1@far0.example')), /^250 .* id=/);
-    assert.match(await sendReport(node, forged.slice('ann+'.length), dsnAbout('r1@far0.example')), /^550 /);
-    assert.match(await sendReport(node, r0!.toUpperCase(), dsnAbout('r1@far0.example')), /^250 .* id=/);
-    assert.match(await sendReport(node, 'postmaster@example.org', complaintAbout(r2!)), /^250 .* id=/);
+    assert.match(await sendMail(node, forged, dsnAbout('r1@far0.example')), /^250 .* id=/);
+    assert.match(await sendMail(node, forged.slice('ann+'.length), dsnAbout('r1@far0.example')), /^550 /);
+    assert.match(await sendMail(node, r0!.toUpperCase(), dsnAbout('r1@far0.example')), /^250 .* id=/);
+    assert.match(await sendMail(node, 'postmaster@example.org', complaintAbout(r2!)), /^250 .* id=/);
     await run(node, 'set bounces.forward false');
-    const isDropped = async () =>
-      (await sendReport(node, r0!, dsnAbout('r0@far0.example'))).includes('report recorded');
+    const isDropped = async () => (await sendMail(node, r0!, dsnAbout('r0@far0.example'))).includes('report recorded');
     await until('the setting applies', isDropped, waitMsMax);
-    assert.match(await sendReport(node, r1!, 'Subject: Thank you\r\n\r\nIt arrived.\r\n'), /^250 .* id=/);
+    assert.match(await sendMail(node, r1!, 'Subject: Thank you\r\n\r\nIt arrived.\r\n'), /^250 .* id=/);
     const listed = async () =>
       (await run<any[]>(node, 'suppression list')).map((one) => `${one.address} ${one.reason}`);
     await until('both are suppressed', async () => (await listed()).length >= 2, waitMsMax);
@@ -146,7 +147,43 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
   });
 });
 
-if (process.env['POOLS_CLUSTER'] === '1') {
+if (process.env['POOLS_FULL'] === '1') {
+  void test('behind a gateway, a sender without a mailbox gets events; a restore holds overdue scheduled mail', async (t) => {
+    const sink = await startSink(t);
+    const node = await nodeFor(t, { sets: [`relay=${sink.relay}`, 'smtp.trustedNetworks=127.0.0.1'] });
+    const sender = 'order-confirmations-europe@example.org';
+    const submit = (to: string, sendAt: string): Promise<string> =>
+      sendMail(node, to, `From: ${sender}\r\nX-Ringpost-Send-At: ${sendAt}\r\n\r\nhello\r\n`, sender);
+    const inMs = (ms: number): string => new Date(Date.now() + ms).toISOString();
+    assert.match(await submit('now@far.example', 'soon'), /^554 .*not a valid time/);
+    await submit('now@far.example', inMs(-1_000));
+    const path = await sink.returnPathOf('now@far.example');
+    assert.match(path, /^rp-\w+@example\.org$/);
+    assert.match(await sendMail(node, path, dsnAbout('now@far.example')), /report recorded/);
+    assert.match(await sendMail(node, path, 'Subject: Thank you\r\n\r\nIt arrived.\r\n'), /^550 /);
+
+    await submit('future@far.example', inMs(3_600_000));
+    await submit('overdue@far.example', inMs(15_000));
+    const [backup, dataDir] = [join(tempDir(t), 'backup'), join(tempDir(t), 'restored')];
+    await run(node, `backup create --to ${backup}`);
+    await sink.received('overdue', 1);
+    await node.kill();
+    expectDone(
+      await runCommand(nodeProgram(), [programPath, 'restore', '--from', backup, '--data', dataDir]),
+      'restore',
+    );
+    const restored = ownedBy(t, await RingpostNode.start({ dataDir }));
+    await until('it is queued', async () => (await run(restored, 'queue list')).length > 0, waitMsMax);
+    const queued = await run<any[]>(restored, 'queue list');
+    assert.deepEqual(
+      queued.map(({ state, recipients }) => [state, ...recipients]),
+      [['held', 'overdue@far.example']],
+    );
+    const [future, ...others] = await run(restored, 'scheduled list');
+    assert.deepEqual([future.sender, others], [sender, []]);
+    assert.deepEqual(await run(restored, `scheduled cancel ${future.mailId}`), future);
+  });
+
   void test('three nodes: the nodes of a pool send its mail, within its allowance, until they fail', async (t) => {
     const sink = await startSink(t);
     const setsOf = { n2: ['courier.sources=news=127.0.0.12'], n3: ['courier.sources=spare=127.0.0.13'] };
