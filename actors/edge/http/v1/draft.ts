@@ -26,7 +26,7 @@ export interface Draft {
   readonly stream: string | null;
   readonly tags: readonly string[];
   /** As the client wrote it. A raw message has it in its header. */
-  readonly sendAt: string | undefined;
+  readonly sendAt?: string | undefined;
   /** Undefined: as the account is set. */
   readonly savesSent: boolean | undefined;
   readonly contentHash: string | null;
@@ -92,7 +92,6 @@ export function draftOfRaw(given: Uint8Array<ArrayBuffer>, query: URLSearchParam
     smtpUtf8: mail.isInternational || [reversePath, ...recipients].some(hasNonAsciiLocalPart),
     stream: streamOf(mail.bytes),
     tags: [],
-    sendAt: undefined,
     savesSent: undefined,
     contentHash: hash('sha256', given, 'base64url'),
     messageId,
