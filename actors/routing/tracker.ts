@@ -11,6 +11,7 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { type Acceptance, logPolicyOf, type Outcome } from '../event-log/protocol.ts';
 import { FeatureCheck } from '../feature-check.ts';
 import { LiveSettings } from '../live-settings.ts';
+import { conformantAddress } from '../mail/address.ts';
 import type { Recipient } from '../mail/message.ts';
 import { sendTimeOf } from '../mail/send-time.ts';
 import { isBulk, type Tracking, type TrackingRequest } from '../mail/tracking.ts';
@@ -131,7 +132,9 @@ function numbered(routed: readonly RoutedRecipient[]): TrackedRecipient[] {
 
 /** Two spellings that lead to one RCPT command are one recipient. Otherwise the second would count as delivered at once. */
 function identityOf({ given, normalised, remote }: RoutedRecipient): string {
-  return remote.find((each) => each.via === undefined && each.normalised === normalised)?.address ?? given;
+  const direct = remote.find((each) => each.via === undefined && each.normalised === normalised);
+  // A relay host gets the local part as it was given, and may tell its cases apart.
+  return direct?.isRelayed === true && given.includes('@') ? conformantAddress(given) : (direct?.address ?? given);
 }
 
 /** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */

@@ -47,6 +47,7 @@ const itemJson = (item: ListedItem) => ({
   attempts: item.attempts,
   nextAttemptAt: timeOrNull(item.nextAttemptAtMs),
   lastReply: item.lastReply,
+  replies: item.replies ?? item.recipients.map(() => item.lastReply),
   queuedAt: formatTime(item.enqueuedAtMs),
   expiresAt: timeOrNull(item.expiresAtMs),
   droppedUntil: timeOrNull(item.droppedUntilMs),
@@ -122,7 +123,9 @@ function formatItem(item: ListedItem): string {
     ['attempts', formatCount(item.attempts)],
     ['next attempt', timeOrNull(item.nextAttemptAtMs) ?? '-'],
     ['expires at', timeOrNull(item.expiresAtMs) ?? '-'],
-    ['last reply', item.lastReply ?? '-'],
+    ...(item.replies?.map((reply, at) => `${item.recipients[at]}: ${reply}`) ?? [item.lastReply ?? '-']).map(
+      (reply): [string, string] => ['last reply', reply],
+    ),
     ['entry', item.itemId],
     ['trace', `ringpost trace ${item.mailId}`],
   ];

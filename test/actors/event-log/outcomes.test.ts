@@ -75,6 +75,17 @@ void test('an address that is named twice is one recipient', async () => {
   assert.deepEqual(world.outcomes(), ['a@net.test bounced hard unknownUser']);
 });
 
+void test('two spellings of a local part in a relay domain stay two recipients', async () => {
+  const world = new EventsWorld();
+  const relayed = {
+    ...remote('a@net.test'),
+    remote: [{ ...remote('a@net.test').remote[0]!, isRelayed: true as const }],
+  };
+  await world.send([relayed, { ...relayed, given: 'A@net.test' }]);
+  world.attempt('net.test', () => ok);
+  assert.deepEqual(world.outcomes(), ['A@net.test delivered', 'a@net.test delivered']);
+});
+
 void test('the target of a forward is in no event and is not suppressed', async () => {
   const world = new EventsWorld();
   const target = { ...remote('secret@net.test').remote[0]!, via: 'alias@example.org' };
