@@ -1,7 +1,8 @@
 /** Suppression and one-click unsubscribe on the real engine: the commands, the check at submission and the pages. */
 import assert from 'node:assert/strict';
-import { createPrivateKey } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
+import { dkimVerify } from 'mailauth/lib/dkim/verify.js';
 import type { signatureLines } from '../../../actors/dkim/sign.ts';
 import { signatures } from '../../../actors/dkim/signature.ts';
 import { unsubscribeApp } from '../../../actors/edge/http/unsubscribe-app.ts';
@@ -16,7 +17,6 @@ import { tryLater } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { loopTurns } from '../../support/smtp-until.ts';
 import { type AdminWorld, adminWorld } from '../admin/admin-world.ts';
-import { mailauthSays, nowMs, keys } from '../dkim/dkim-world.ts';
 
 const principal = { kind: 'node', id: 'test' } as const;
 const [shop, other] = ['shop@example.org', 'other@example.org'];
@@ -28,9 +28,16 @@ interface Sending extends Partial<Submission> {
   readonly core?: CoreApi;
 }
 
-const signatureKeys = keys.map((key) => ({ ...key, key: createPrivateKey(key.privateKeyPem) }));
-const sign: typeof signatureLines = (_core, domain, bytes, _nowMs, bodyHash) =>
-  Promise.resolve(signatures(domain, bytes, signatureKeys, nowMs, bodyHash));
+const { privateKey, publicKey } = generateKeyPairSync('ed25519');
+const sign: typeof signatureLines = (_core, domain, bytes, nowMs, bodyHash) =>
+  Promise.resolve(signatures(domain, bytes, [{ selector: 's', algorithm: 'ed25519-sha256', key: privateKey }], nowMs, bodyHash));
+
+async function isSigned(message: string): Promise<boolean> {
+  const key = publicKey.export({ type: 'spki', format: 'der' }).subarray(-32).toString('base64');
+  const resolver = () => Promise.resolve([[`v=DKIM1; k=ed25519; p=${key}`]]);
+  const { results } = await dkimVerify(Buffer.from(message), { resolver });
+  return results.length === 1 && results[0]?.status.result === 'pass';
+}
 
 let world: AdminWorld;
 let sentCount = 0;
@@ -188,14 +195,14 @@ function submissionTests(): void {
 }
 
 function unsubscribeTests(): void {
-  void test('each recipient of bulk mail has its own link, covered by valid signatures', async () => {
+  void test('each recipient of bulk mail has its own link, covered by a valid signature', async () => {
     const { copies } = await send(['a@c.test', 'b@c.test', 'c@d.test'], bulk);
     assert.equal(new Set([...copies.values()].map(linkOf)).size, 3);
     for (const copy of copies.values()) {
       assert.match(linkOf(copy), /^https:\/\/mail\.example\.org\/unsubscribe\/[\w-]+$/);
-      assert.deepEqual(await mailauthSays(Buffer.from(copy)), ['pass', 'pass']);
+      assert.ok(await isSigned(copy));
       for (const signed of ['/unsubscribe/', '=One-Click']) {
-        assert.ok(!(await mailauthSays(Buffer.from(copy.replace(signed, 'x')))).includes('pass'));
+        assert.ok(!(await isSigned(copy.replace(signed, 'x'))));
       }
     }
   });
