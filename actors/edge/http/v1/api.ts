@@ -28,6 +28,13 @@ const accepted = z
   .object({
     id: z.string().openapi({ description: 'Message id, for GET /v1/messages/{id} and ringpost trace' }),
     messageId: z.string().openapi({ description: 'The Message-ID header, without angle brackets' }),
+    suppressed: z
+      .array(z.object({ address: z.string(), reason: z.string() }))
+      .optional()
+      .openapi({
+        description:
+          'The recipients that get no copy because they are on a suppression list. Absent if there are none.',
+      }),
   })
   .openapi('Accepted');
 
