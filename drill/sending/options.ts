@@ -18,7 +18,7 @@ down. Every final outcome must reach the receiver with a valid signature. It nee
 --seed, --program, --json and --keep.
 
   --rounds N       how often to inject the faults; each round has two kills (default 1)
-  --rate N         messages per second (default 10)`;
+  --rate N         messages per second (default 5)`;
 
 /** @throws {TypeError} that says what is wrong with the words */
 export function parseSendingOptions(words: readonly string[], drawnSeed: number): SendingOptions {
@@ -29,7 +29,7 @@ export function parseSendingOptions(words: readonly string[], drawnSeed: number)
   });
   return {
     rounds: wholeNumber('rounds', values.rounds, 1, 1),
-    rate: wholeNumber('rate', values.rate, 10, 1),
+    rate: wholeNumber('rate', values.rate, 5, 1),
     seed: wholeNumber('seed', values.seed, drawnSeed, 0),
     program: values.program ?? programPath,
     json: values.json === true,

@@ -103,7 +103,14 @@ async function sendThroughFaults(options: SendingOptions, stage: Stage, traffic:
   const takeoversMs: number[] = [];
   void traffic.run(options.rate, new SeededRandom(options.seed));
   try {
-    for (let round = 0; round < options.rounds; round++) takeoversMs.push(await injectFaults(stage));
+    for (let round = 1; round <= options.rounds; round++) {
+      const killed = await injectFaults(stage);
+      const isLast = round === options.rounds;
+      // The last messages are delivered while the lease runs out, and the node stays down.
+      const stopped = isLast ? pause(2_000).then(() => traffic.stop()) : null;
+      takeoversMs.push(await awaitTakeover(stage, killed));
+      await (stopped ?? killed.start().then(() => stage.cluster.waitServed({ everyMs: 500 })));
+    }
   } finally {
     await traffic.stop();
   }
@@ -124,25 +131,29 @@ async function sendThroughFaults(options: SendingOptions, stage: Stage, traffic:
   };
 }
 
-/** Returns the time from the first kill until another node held the lease. */
-async function injectFaults(stage: Stage): Promise<number> {
+/** Kills the sending node twice: with a restart while the receiver is down, and then without one. Returns the node that is down. */
+async function injectFaults(stage: Stage): Promise<ClusterNode> {
   const { cluster, receiver, random, progress } = stage;
-  await pause(random.between(2_000, 3_000));
   const first = await sendingNode(stage);
-  await first.kill();
-  const killedMs = systemClock.monotonicMs();
-  const second = await sendingNode(stage);
-  const takeoverMs = systemClock.monotonicMs() - killedMs;
-  progress(`killed ${first.id}; ${second.id} sends the webhook after ${(takeoverMs / 1_000).toFixed(1)} s`);
-  await pause(random.between(100, 600));
+  await pause(random.between(1_000, 2_000));
   await receiver.close();
+  await pause(random.between(500, 1_500));
+  await first.kill();
   await first.start();
-  await cluster.waitServed({ everyMs: 250 });
-  await second.kill();
-  await second.start();
   await receiver.open();
-  progress(`killed and restarted ${second.id} while the receiver was down`);
-  await cluster.waitServed({ everyMs: 250 });
+  progress(`killed and restarted ${first.id} while the receiver was down`);
+  await cluster.waitServed({ everyMs: 500 });
+  const second = await sendingNode(stage);
+  await second.kill();
+  return second;
+}
+
+/** Returns the time until another node holds the lease. */
+async function awaitTakeover(stage: Stage, killed: ClusterNode): Promise<number> {
+  const killedMs = systemClock.monotonicMs();
+  const successor = await sendingNode(stage);
+  const takeoverMs = systemClock.monotonicMs() - killedMs;
+  stage.progress(`killed ${killed.id}; ${successor.id} sends the webhook after ${(takeoverMs / 1_000).toFixed(1)} s`);
   return takeoverMs;
 }
 
