@@ -32,8 +32,12 @@ export function enqueue(
   { message: { inspection, acceptance, ...message }, recipients, isHeld = false }: Arrival,
   isAccepted: boolean,
 ): DeliveryDomainAnswers['enqueue'] {
-  if (recipients.length === 0) throw refused('noRecipients', 'A message must have at least one recipient.');
+  if (recipients.length === 0 && acceptance === undefined)
+    throw refused('noRecipients', 'A message must have at least one recipient.');
   const { turn } = queue;
+  // Unlike the fingerprint of a recipient, this one outlasts a bounce.
+  const trackedId = knownMail(turn, acceptance?.fingerprint ?? null);
+  if (trackedId !== null) return { mailId: trackedId, resend: true };
   const fresh: RemoteRecipient[] = [];
   const repeats = new Map<RemoteRecipient, string>();
   let firstId: string | null = null;
@@ -43,12 +47,14 @@ export function enqueue(
     else if (known !== message.mailId) repeats.set(recipient, known);
     firstId ??= known;
   }
+  const isResend = fresh.length === 0 && recipients.length > 0;
   // A resend that is answered with the first id has no events of its own.
-  if (!isAccepted || fresh.length > 0) {
+  if (!isAccepted || !isResend) {
+    rememberMail(queue, acceptance?.fingerprint ?? null, message.mailId);
     tellAccepted(turn, message, acceptance);
     tellOutcomes(turn, message, [...repeats.keys()], (recipient) => duplicate(repeats.get(recipient)!));
   }
-  if (fresh.length === 0) return { mailId: firstId ?? message.mailId, resend: true };
+  if (isResend) return { mailId: firstId ?? message.mailId, resend: true };
   if (isAccepted) {
     recordInspection(turn, message.mailId, inspection);
     recordAccepted(queue, message, recipients.length);

@@ -45,7 +45,7 @@ export interface LogEntry {
   readonly mail: MailFacts;
   readonly outcomes: readonly Outcome[];
   /** Adds an `accepted` event for each recipient, before `outcomes`. */
-  readonly accepted?: Omit<Acceptance, 'outcomes'>;
+  readonly accepted?: Pick<Acceptance, 'recipients' | 'policy'>;
 }
 
 export type EventLogNotice = { readonly kind: 'append'; readonly entries: readonly LogEntry[] };

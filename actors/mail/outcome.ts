@@ -71,4 +71,6 @@ export interface Acceptance {
   /** The outcomes that are known at submission, such as `suppressed`. */
   readonly outcomes: readonly Outcome[];
   readonly policy: LogPolicy;
+  /** Identifies a resend to the same recipients, whichever of them are left out. Null without a Message-ID. */
+  readonly fingerprint: string | null;
 }

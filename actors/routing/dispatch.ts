@@ -26,6 +26,7 @@ import type { OutgoingMessage } from '../mail/outgoing.ts';
 import { scheduleOf } from '../scheduled-mail/protocol.ts';
 import { type RemoteShare, type SpoolProtocol, spools } from '../spool/protocol.ts';
 import type { CopiedMail } from './copies.ts';
+import type { Home } from './tracked-home.ts';
 
 /** The fields that only outbound messages have. */
 export type Outgoing = Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
@@ -36,6 +37,8 @@ export interface Parcel extends CopiedMail {
   readonly remote: readonly RemoteShare[];
   /** Required if `remote` is not empty. */
   readonly outgoing: Outgoing | null;
+  /** Of tracked mail. */
+  readonly home?: Home;
 }
 
 export interface Taken {
@@ -78,17 +81,27 @@ async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promi
 }
 
 async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
-  const { local, remote, outgoing } = parcel;
+  const { local, remote, outgoing, home } = parcel;
   const message = withStructure(parcel, options);
   const sendAtMs = message.envelope.tracking?.notBeforeMs;
+  const accept = { kind: 'accept', message, recipients: local, remote, ...(outgoing && { outgoing }) } as const;
   // Also for a time that has passed, so that a late resend is compared with the original.
   if (sendAtMs !== undefined) {
-    const accept = { kind: 'accept', message, recipients: local, remote, ...(outgoing && { outgoing }) } as const;
     const spoolKey = spoolFor(parcel).key;
     return core.ask(scheduleOf(spoolKey), { kind: 'hold', sendAtMs, spoolKey, accept } as const, options);
   }
   const [mailbox] = local;
   const [share] = remote;
+  if (home?.kind === 'spool') return core.ask(spoolFor(parcel), accept, options);
+  if (home?.kind === 'queue' && share === undefined) {
+    // All recipients are left out. The queue only recognises a resend, or records the events.
+    const unsent: OutgoingMessage = { ...message, prefix: new Uint8Array(0), dsn: parcel.dsn, smtpUtf8: false };
+    return core.ask(
+      deliveryDomains.ref(home.domain),
+      { kind: 'enqueue', message: unsent, recipients: [] } as const,
+      options,
+    );
+  }
   if (local.length === 1 && mailbox !== undefined && share === undefined) {
     const ref = mailboxes.ref(mailbox.mailboxId);
     return core.ask(ref, { kind: 'deliver', message, recipient: mailbox } as const, options);
@@ -116,16 +129,13 @@ function withStructure({ message, local }: Parcel, { bodies }: AskOptions): Inco
 
 /** Keys the spool actor by the message's fingerprint, so that a resend reaches the actor that recorded the original. */
 function spoolFor({ message, contentHash, local, remote }: Parcel): ActorRef<SpoolProtocol> {
+  if (message.acceptance !== undefined) return spools.ref(message.acceptance.fingerprint ?? message.mailId);
   const fingerprint = spoolFingerprintOf({
     reversePath: message.envelope.reversePath,
     messageId: message.header.messageId,
     contentHash,
     recipients: local.map((each) => `${each.mailboxId} ${each.fingerprint}`),
-    remote: [
-      ...remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
-      // Suppressed recipients have no copy, but they tell two messages apart.
-      ...(message.acceptance?.recipients ?? []),
-    ],
+    remote: remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
   });
   return spools.ref(fingerprint ?? message.mailId);
 }

@@ -32,6 +32,7 @@ import { withOwnFields } from './own-fields.ts';
 import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
 import { seenByLine } from './seen-by.ts';
 import type { SendLimiter } from './send-limiter.ts';
+import { homeOf } from './tracked-home.ts';
 import type { Tracker } from './tracker.ts';
 
 export interface SubmitContext {
@@ -174,13 +175,16 @@ export async function submitResolved(
   const trace = received(onlyRecipient(routed, shares)) + seenByLine(message.header.messageId, routed);
   const remote =
     fields === undefined ? shares : await withOwnFields(shares, { fields, bytes, trace, sign: signatureOf });
-  const accepted = tracked === undefined ? message : { ...message, acceptance: tracked.acceptance(local, remote) };
+  const trackedParts = tracked && {
+    message: { ...message, acceptance: tracked.acceptance(local, remote, mail.contentHash) },
+    home: homeOf(message.envelope, named, sentCopy !== null),
+  };
   const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
   const prefix = headerLines((isPrefixShared ? await signature() : '') + trace);
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
   const taken = await dispatch(
     core,
-    { ...mail, message: accepted, local, remote, outgoing },
+    { ...mail, ...trackedParts, local, remote, outgoing },
     { random, bytes, smtpUtf8, signature, isSenderKnown: true },
     {
       principal: submission.principal,

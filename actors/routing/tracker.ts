@@ -12,6 +12,7 @@ import { type Acceptance, logPolicyOf, type Outcome } from '../event-log/protoco
 import { FeatureCheck } from '../feature-check.ts';
 import { LiveSettings } from '../live-settings.ts';
 import { conformantAddress } from '../mail/address.ts';
+import { spoolFingerprintOf } from '../mail/fingerprint.ts';
 import type { Recipient } from '../mail/message.ts';
 import { sendTimeOf } from '../mail/send-time.ts';
 import { isBulk, type Tracking, type TrackingRequest } from '../mail/tracking.ts';
@@ -33,7 +34,7 @@ export interface Screened {
   readonly leftOut: readonly Outcome[];
   /** Header lines that only one recipient gets, by its index. */
   readonly ownFields: ReadonlyMap<number, string>;
-  acceptance(local: readonly Recipient[], remote: readonly RemoteShare[]): Acceptance;
+  acceptance(local: readonly Recipient[], remote: readonly RemoteShare[], contentHash: string): Acceptance;
 }
 
 export class Tracker {
@@ -91,6 +92,7 @@ export class Tracker {
   async screen(mail: TrackedMail, routed: readonly RoutedRecipient[]): Promise<Screened> {
     let kept = numbered(routed);
     const recipients = kept.map(({ given }) => given);
+    const { envelope, header } = mail.message;
     const leftOut: Outcome[] = [];
     for (const step of this.#steps) {
       const found = (await step.screen?.(mail, kept)) ?? [];
@@ -111,8 +113,14 @@ export class Tracker {
       kept,
       leftOut,
       ownFields,
-      acceptance: (local, remote) => ({
+      acceptance: (local, remote, contentHash) => ({
         recipients,
+        fingerprint: spoolFingerprintOf({
+          reversePath: envelope.reversePath,
+          messageId: header.messageId,
+          contentHash,
+          recipients,
+        }),
         outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],
         policy: logPolicyOf(this.#settings.read),
       }),

@@ -26,16 +26,18 @@ export function remote(address: string): RoutedRecipient {
 }
 
 /** Leaves out the addresses that start with `listed`, as the suppression list would. */
-const listedStep = (): TrackedStep => ({
+const listedStep = (listed: ReadonlySet<string>) => (): TrackedStep => ({
   screen: async (_, recipients) =>
     recipients
-      .filter(({ given }) => given.startsWith('listed'))
+      .filter(({ given }) => given.startsWith('listed') || listed.has(given))
       .map(({ index }) => ({ index, outcomes: [{ type: 'suppressed', reason: 'bounce' }] })),
 });
 
 export class EventsWorld extends BenchCore {
   readonly clock = new FakeClock();
-  readonly tracker = new Tracker(this, this.clock, systemRandom, [pauseStep, listedStep]);
+  /** Further addresses that are left out. */
+  readonly listed = new Set<string>();
+  readonly tracker = new Tracker(this, this.clock, systemRandom, [pauseStep, listedStep(this.listed)]);
   /** Every notice that has been delivered. */
   readonly notices: Told[] = [];
   isFeatureOn = true;

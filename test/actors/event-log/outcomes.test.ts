@@ -48,6 +48,24 @@ void test('a resend has the first id and no events, also in another order or wit
   }
 });
 
+void test('a retry after a recipient has bounced is the first message, whether that one is suppressed or not', async () => {
+  for (const others of [[], ['b@net.test'], ['b@com.test']]) {
+    const world = new EventsWorld();
+    const to = ['a@net.test', ...others];
+    const { mailId } = await world.send(to, { id: 'same' });
+    const attempt = (): number => {
+      for (const domain of ['net.test', 'com.test']) world.attempt(domain, () => unknownUser);
+      return world.events().length;
+    };
+    const count = attempt();
+    for (const listed of ['', ...to]) {
+      world.listed.add(listed);
+      const again = await world.send(to, { id: 'same' });
+      assert.deepEqual([again.mailId, again.resend, attempt()], [mailId, true, count]);
+    }
+  }
+});
+
 void test('the same content for other left-out recipients is another message', async () => {
   const world = new EventsWorld();
   const { leftOut } = await world.send(['listed1@net.test'], { id: 'same' });
