@@ -130,6 +130,7 @@ export async function recordDirectory(cli: JsonRecorder, scratch: string): Promi
   await cli.run('address list');
   await cli.run('address remove info@example.org');
   const { id } = await cli.run<{ id: string }>(`token create ${ann} --scope api --label backup --expires 1d`);
+  await cli.run(`token create ${ann} --scope ses`);
   await cli.run(`token list ${ann}`);
   await cli.run(`token revoke ${ann} ${id}`);
   await recordSignIn(cli);
