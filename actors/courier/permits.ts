@@ -38,7 +38,6 @@ interface SiteLoan {
 const nothingDue: DueCounts = { transactional: 0, bulk: 0 };
 
 export class Permits {
-  readonly #queue: string;
   readonly #membership: Membership | null;
   readonly #o: PermitsOptions;
   readonly #ofDomain: SiteLoan | null;
@@ -50,7 +49,6 @@ export class Permits {
 
   /** @param membership null while shaping is off */
   constructor(queue: string, membership: Membership | null, options: PermitsOptions) {
-    this.#queue = queue;
     this.#membership = membership;
     this.#o = options;
     const provider = membership?.provider ?? null;
