@@ -106,11 +106,13 @@ class Renderer {
       return typeof key === 'string' || typeof key === 'number' ? propertyOf(target, String(key)) : undefined;
     }
     const { up, isAnchored, isVariable, segments } = expression;
+    this.#spend(up + segments.length);
     let start: Scope | null = scope;
     for (let level = 0; level < up; level++) start = start?.parent ?? null;
     if (isAnchored && !isVariable) return segments.reduce(propertyOf, start?.context);
     const first = `${isVariable ? '@' : ''}${segments[0] ?? ''}`;
     for (let at = start; at !== null; at = at.parent) {
+      this.#spend(1);
       if (at.names?.has(first) === true) return segments.slice(1).reduce(propertyOf, at.names.get(first));
     }
     // As in Mustache, a name that the current context lacks is looked up in the enclosing ones.

@@ -1,0 +1,261 @@
+/** The stored resources and the mailbox simulator, through the AWS SDK. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import * as ses from '@aws-sdk/client-sesv2';
+import { localCaller } from '../../../../../actors/access/caller.ts';
+import { sesResourceList } from '../../../../../actors/admin/ses/ses-admin.ts';
+import { eventLogOf, type MailEvent, readEventsMax } from '../../../../../actors/event-log/protocol.ts';
+import { sesResources } from '../../../../../actors/ses-resources/protocol.ts';
+import { webhookRegistry } from '../../../../../actors/webhooks/protocol.ts';
+import { isSelected } from '../../../../../actors/webhooks/selection.ts';
+import { until } from '../../../../../drill/harness/wait.ts';
+import { type SesWorld, sesWorld } from './ses-world.ts';
+
+let world: SesWorld;
+let ann: ses.SESv2Client;
+let bob: ses.SESv2Client;
+before(async () => {
+  world = await sesWorld();
+  ann = world.client;
+  bob = world.clientOf(await world.keysOf('bob@example.org'));
+});
+after(() => world.stop());
+
+const asNode = { principal: { kind: 'node', id: 'test' } } as const;
+const [notFound, exists, bad] = ['NotFound', 'AlreadyExists', 'BadRequest'].map((name) => ({
+  name: `${name}Exception`,
+})) as [object, object, object];
+const simulator = (mailbox: string): string => `${mailbox}@simulator.amazonses.com`;
+
+async function send(to: string[], more: Partial<ses.SendEmailRequest> = {}): Promise<string> {
+  const Content = { Simple: { Subject: { Data: 'Hello' }, Body: { Text: { Data: 'hi' } } } };
+  const request = { FromEmailAddress: 'ann@example.org', Destination: { ToAddresses: to }, Content, ...more };
+  return (await ann.send(new ses.SendEmailCommand(request))).MessageId!;
+}
+
+async function eventsOf(mailId: string, count: number): Promise<MailEvent[]> {
+  let found: MailEvent[] = [];
+  const hasAll = async (): Promise<boolean> => {
+    const read = { kind: 'read', after: 0, limit: readEventsMax } as const;
+    const { events } = await world.admin.context.core.query(eventLogOf(mailId), read, asNode);
+    found = events.filter(({ mail }) => mail.mailId === mailId);
+    return found.length >= count;
+  };
+  await until('the events are stored', hasAll, 10_000, 5);
+  return found;
+}
+
+const outcomeOf = async (mailId: string): Promise<MailEvent> =>
+  (await eventsOf(mailId, 2)).find(({ type }) => type !== 'accepted')!;
+
+void test('SES templates are stored per account, and an update applies to the next message', async () => {
+  const TemplateName = 'welcome';
+  const TemplateContent = { Subject: 'Hi {{name}}', Html: '<p>{{name}}</p>' };
+  const create = new ses.CreateEmailTemplateCommand({ TemplateName, TemplateContent });
+  const get = new ses.GetEmailTemplateCommand({ TemplateName });
+  const sendWith = (Template: ses.Template) => send(['bob@example.org'], { Content: { Template } });
+  await ann.send(create);
+  await assert.rejects(ann.send(create), exists);
+  await assert.rejects(bob.send(get), notFound);
+  assert.deepEqual((await ann.send(get)).TemplateContent, TemplateContent);
+
+  const TemplateData = JSON.stringify({ name: '<i>\r\nBcc: eve@example.net' });
+  const { RenderedTemplate } = await ann.send(new ses.TestRenderEmailTemplateCommand({ TemplateName, TemplateData }));
+  const [header, body] = RenderedTemplate!.split('\r\n\r\n');
+  assert.doesNotMatch(header!, /^Bcc/m);
+  assert.match(body!, /^<p>&lt;i&gt;/);
+
+  await sendWith({ TemplateName, TemplateData: '{"name":"Bob"}' });
+  const update = (Subject: string) =>
+    ann.send(new ses.UpdateEmailTemplateCommand({ TemplateName, TemplateContent: { Subject, Text: 'hi' } }));
+  await update('Hello {{name}}');
+  await assert.rejects(update('{{#if name}}'), bad);
+  const TemplateArn = 'arn:aws:ses:eu-central-1:123456789012:template/welcome';
+  await sendWith({ TemplateArn, TemplateData: '{"name":"Bob"}' });
+  await assert.rejects(sendWith({ TemplateName, TemplateData: '{}' }), { ...bad, message: /'name'/ });
+  assert.deepEqual(await world.subjects('bob@example.org'), ['Hi Bob', 'Hello Bob']);
+
+  await ann.send(new ses.DeleteEmailTemplateCommand({ TemplateName }));
+  await assert.rejects(sendWith({ TemplateName, TemplateData: '{"name":"Bob"}' }), notFound);
+  await assert.rejects(update('Hello'), notFound);
+  await assert.rejects(ann.send(new ses.CreateEmailTemplateCommand({ TemplateName: 'a\0b', TemplateContent })), bad);
+});
+
+void test('SES listings have pages, and an account loses its resources when it is removed', async () => {
+  await world.admin.json(['account', 'add', 'app@example.org']);
+  const client = world.clientOf(await world.keysOf('app@example.org'));
+  const { accountId } = await world.accountOf('app@example.org');
+  for (const TemplateName of ['c', 'a', 'd', 'b']) {
+    await client.send(new ses.CreateEmailTemplateCommand({ TemplateName, TemplateContent: { Text: 'hi' } }));
+  }
+  const pages = await Array.fromAsync(ses.paginateListEmailTemplates({ client, pageSize: 2 }, {}));
+  const names = pages.map(({ TemplatesMetadata }) => TemplatesMetadata!.map(({ TemplateName }) => TemplateName).join());
+  assert.deepEqual(names, ['a,b', 'c,d']);
+  assert.ok(pages[0]!.TemplatesMetadata![0]!.CreatedTimestamp!.getFullYear() > 2020);
+  const { NextToken } = pages[0]!;
+  await assert.rejects(client.send(new ses.ListConfigurationSetsCommand({ NextToken })), {
+    name: 'InvalidNextTokenException',
+  });
+  await assert.rejects(client.send(new ses.ListEmailTemplatesCommand({ PageSize: 101 })), bad);
+
+  const context = { ...world.admin.context, caller: localCaller };
+  const args = { address: 'app@example.org', type: 'templates', after: 'a', limit: 2 } as const;
+  const listed = await sesResourceList.run(context, args, new Uint8Array());
+  assert.deepEqual([listed.items.map(({ name }) => name), listed.next], [['b', 'c'], 'c']);
+
+  await world.admin.json(['account', 'remove', 'app@example.org', '--yes']);
+  const left = await context.core.query(
+    sesResources.ref(accountId),
+    { kind: 'templates', after: null, limit: 9 },
+    asNode,
+  );
+  assert.deepEqual(left.items, []);
+});
+
+void test('creating an SES identity grants nothing: it is verified once an admin allows the address', async () => {
+  const create = (EmailIdentity: string) => bob.send(new ses.CreateEmailIdentityCommand({ EmailIdentity }));
+  const get = (EmailIdentity: string) => bob.send(new ses.GetEmailIdentityCommand({ EmailIdentity }));
+  const remove = (EmailIdentity: string) => bob.send(new ses.DeleteEmailIdentityCommand({ EmailIdentity }));
+  const list = async (request: ses.ListEmailIdentitiesRequest = {}): Promise<string[]> =>
+    (await Array.fromAsync(ses.paginateListEmailIdentities({ client: bob, pageSize: 1 }, request)))
+      .flatMap((page) => page.EmailIdentities!)
+      .map(({ IdentityName, VerificationStatus }) => `${IdentityName} ${VerificationStatus}`);
+
+  const created = await create('Ann@example.org');
+  assert.deepEqual([created.VerifiedForSendingStatus, created.DkimAttributes!.Tokens], [false, undefined]);
+  await create('example.org');
+  await assert.rejects(create('EXAMPLE.org'), exists);
+  await assert.rejects(create('not a domain'), bad);
+  assert.deepEqual(await list(), ['ann@example.org PENDING', 'bob@example.org SUCCESS', 'example.org PENDING']);
+  assert.deepEqual(await list({ Filter: { IDENTITY_TYPE: 'DOMAIN' } }), ['example.org PENDING']);
+
+  await world.admin.json(['account', 'send-as', 'bob@example.org', '--grant', '@example.org']);
+  assert.deepEqual(await list(), ['ann@example.org SUCCESS', 'bob@example.org SUCCESS', 'example.org SUCCESS']);
+  const { IdentityType, DkimAttributes } = await get('example.org');
+  assert.deepEqual([IdentityType, DkimAttributes!.SigningEnabled], ['DOMAIN', true]);
+  await remove('ann@example.org');
+  await assert.rejects(get('ann@example.org'), notFound);
+  await assert.rejects(remove('bob@example.org'), bad);
+});
+
+void test('an SES configuration set chooses the pool and the stream, can pause, and can be a default', async () => {
+  const set = { ConfigurationSetName: 'news' };
+  const Tags = [{ Key: 'ringpost-stream', Value: 'bulk' }];
+  const create = (more: object) => ann.send(new ses.CreateConfigurationSetCommand({ ...set, ...more }));
+  await assert.rejects(create({ DeliveryOptions: { TlsPolicy: 'REQUIRE' } }), bad);
+  await assert.rejects(create({ TrackingOptions: { CustomRedirectDomain: 'a.example' } }), bad);
+  await create({ Tags, DeliveryOptions: { SendingPoolName: 'warm' } });
+  await assert.rejects(create({}), exists);
+  await assert.rejects(bob.send(new ses.GetConfigurationSetCommand(set)), notFound);
+  const shown = await ann.send(new ses.GetConfigurationSetCommand(set));
+  assert.deepEqual([shown.Tags, shown.DeliveryOptions!.SendingPoolName], [Tags, 'warm']);
+  assert.deepEqual((await ann.send(new ses.ListConfigurationSetsCommand({}))).ConfigurationSets, ['news']);
+
+  const identity = { EmailIdentity: 'ann@example.org' };
+  await ann.send(new ses.PutEmailIdentityConfigurationSetAttributesCommand({ ...identity, ...set }));
+  const { stream, tracking } = (await outcomeOf(await send([simulator('success')]))).mail;
+  assert.deepEqual([stream, tracking.pool, tracking.configurationSet], ['bulk', 'warm', 'news']);
+
+  await ann.send(new ses.PutConfigurationSetSendingOptionsCommand({ ...set, SendingEnabled: false }));
+  await assert.rejects(send([simulator('success')]), { name: 'SendingPausedException' });
+  await ann.send(new ses.DeleteConfigurationSetCommand(set));
+  await assert.rejects(send([simulator('success')]), notFound);
+  await ann.send(new ses.PutEmailIdentityConfigurationSetAttributesCommand(identity));
+  await send([simulator('success')]);
+});
+
+void test('an SES event destination selects the events for the webhooks of its topic', async () => {
+  const set = { ConfigurationSetName: 'shop' };
+  const named = { ...set, EventDestinationName: 'problems' };
+  const EventDestination: ses.EventDestinationDefinition = {
+    Enabled: true,
+    MatchingEventTypes: ['BOUNCE', 'OPEN'],
+    SnsDestination: { TopicArn: 'arn:aws:sns:eu-central-1:123456789012:mail-events' },
+  };
+  const create = () => ann.send(new ses.CreateConfigurationSetEventDestinationCommand({ ...named, EventDestination }));
+  const addWebhook = (account: string) =>
+    world.admin.json(['webhook', 'add', 'http://127.0.0.1:9/', '--account', account, '--topic', 'mail-events']);
+  await assert.rejects(create(), notFound);
+  await ann.send(new ses.CreateConfigurationSetCommand(set));
+  await addWebhook('bob@example.org');
+  await assert.rejects(create(), { ...bad, message: /--topic mail-events/ });
+  await addWebhook('ann@example.org');
+  await create();
+  const { EventDestinations } = await ann.send(new ses.GetConfigurationSetEventDestinationsCommand(set));
+  assert.deepEqual(EventDestinations, [{ Name: 'problems', ...EventDestination }]);
+
+  const webhooks = await world.admin.context.core.query(webhookRegistry, { kind: 'list' }, asNode);
+  const selected = async (more: object): Promise<string[]> => {
+    const events = await eventsOf(await send([simulator('bounce'), simulator('success')], more), 4);
+    return webhooks.map((webhook) => events.flatMap((event) => (isSelected(webhook, event) ? event.type : [])).join());
+  };
+  assert.deepEqual(await selected(set), ['', 'bounced']);
+  assert.deepEqual(await selected({}), ['', '']);
+  const disabled = { ...named, EventDestination: { ...EventDestination, Enabled: false } };
+  await ann.send(new ses.UpdateConfigurationSetEventDestinationCommand(disabled));
+  assert.deepEqual(await selected(set), ['', '']);
+  const remove = new ses.DeleteConfigurationSetEventDestinationCommand(named);
+  await ann.send(remove);
+  await assert.rejects(ann.send(remove), notFound);
+});
+
+void test('SES suppressed destinations reach only the list of the account, and no unsubscribe', async () => {
+  const EmailAddress = simulator('success+listed');
+  const put = (Reason: ses.SuppressionListReason) =>
+    ann.send(new ses.PutSuppressedDestinationCommand({ EmailAddress: EmailAddress.toUpperCase(), Reason }));
+  const get = new ses.GetSuppressedDestinationCommand({ EmailAddress });
+  const remove = new ses.DeleteSuppressedDestinationCommand({ EmailAddress });
+  const list = async (request: ses.ListSuppressedDestinationsRequest = {}): Promise<string[]> =>
+    (await Array.fromAsync(ses.paginateListSuppressedDestinations({ client: ann, pageSize: 1 }, request)))
+      .flatMap((page) => page.SuppressedDestinationSummaries!)
+      .map((entry) => `${entry.EmailAddress} ${entry.Reason}`);
+  await put('COMPLAINT');
+  await put('BOUNCE');
+  assert.equal((await ann.send(get)).SuppressedDestination!.Reason, 'BOUNCE');
+  await assert.rejects(bob.send(get), notFound);
+  await assert.rejects(bob.send(remove), notFound);
+  assert.deepEqual(await list({ StartDate: new Date(0) }), [`${EmailAddress} BOUNCE`]);
+  assert.deepEqual(await list({ Reasons: ['COMPLAINT'] }), []);
+  assert.deepEqual(await list({ EndDate: new Date(1_000) }), []);
+
+  assert.equal((await outcomeOf(await send([EmailAddress]))).type, 'suppressed');
+  const set = { ConfigurationSetName: 'password-resets' };
+  await ann.send(new ses.CreateConfigurationSetCommand({ ...set, SuppressionOptions: { SuppressedReasons: [] } }));
+  assert.equal((await outcomeOf(await send([EmailAddress], set))).type, 'delivered');
+
+  await world.admin.json(['suppression', 'add', EmailAddress, '--reason', 'bounce']);
+  await world.admin.json([
+    'suppression',
+    'add',
+    EmailAddress,
+    '--sender',
+    'ann@example.org',
+    '--reason',
+    'unsubscribe',
+  ]);
+  await ann.send(remove);
+  await assert.rejects(ann.send(remove), notFound);
+  await assert.rejects(ann.send(get), notFound);
+  assert.deepEqual(await list(), []);
+  assert.equal((await outcomeOf(await send([EmailAddress]))).type, 'suppressed');
+});
+
+void test('the mailbox simulator reports outcomes, and neither queues mail nor suppresses an address', async () => {
+  const mailboxes = ['success', 'Bounce+signup', 'complaint', 'suppressionlist', 'nobody'];
+  const events = await eventsOf(await send([...mailboxes.map(simulator), 'bob@example.org']), 13);
+  const outcomes = events.filter(({ type }) => type !== 'accepted');
+  assert.deepEqual(
+    outcomes.map((event) => `${event.recipient.split('@')[0]} ${event.type} ${event.isSimulated}`).sort(),
+    [
+      'Bounce+signup bounced true',
+      'bob delivered undefined',
+      'complaint complained true',
+      'complaint delivered true',
+      'nobody bounced true',
+      'success delivered true',
+      'suppressionlist suppressed true',
+    ],
+  );
+  assert.equal((await outcomeOf(await send([simulator('Bounce+signup')]))).type, 'bounced');
+  assert.doesNotMatch(JSON.stringify(await world.admin.json(['queue', 'list'])), /simulator/);
+});

@@ -1,0 +1,100 @@
+/** The template language. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import {
+  compileTemplate,
+  parseTemplateData,
+  renderTemplate,
+  type TemplateData,
+} from '../../../../../actors/edge/http/ses/resources/template/template.ts';
+import { OperationError } from '../../../../../runtime/base/errors.ts';
+
+const data = {
+  name: 'Ann',
+  zero: 0,
+  none: null,
+  empty: [],
+  colours: ['red', 'blue'],
+  order: { id: 7, 'ship to': 'Oslo' },
+  items: [{ title: 'Pen' }, { title: 'Ink' }],
+  größe: 'M',
+};
+const html = (source: string, values: TemplateData = data): string | undefined =>
+  renderTemplate(compileTemplate({ html: source }), values).html;
+
+void test('templates: values, blocks, partials and white space follow Handlebars', () => {
+  const cases: readonly (readonly [string, string])[] = [
+    ['{{name}} {{ order.id }} {{order.[ship to]}} {{colours.[1]}} {{größe}}', 'Ann 7 Oslo blue M'],
+    ['{{zero}}|{{none}}|{{colours}}', '0||red,blue'],
+    ['{{#if absent}}a{{else if zero}}b{{else if empty}}c{{else}}d{{/if}}', 'd'],
+    ['{{#unless none}}a{{/unless}}{{^empty}}b{{/empty}}{{#items}}{{title}}{{/items}}', 'abPenInk'],
+    ['{{#each items}}{{@index}}{{title}}{{../name}}{{#unless @last}},{{/unless}}{{/each}}', '0PenAnn,1InkAnn'],
+    ['{{#each items as |item at|}}{{item.title}}{{lookup @root.colours at}}{{name}}{{/each}}', 'PenredAnnInkblueAnn'],
+    ['{{#each order}}{{@key}}={{this}};{{/each}}{{#each empty}}x{{else}}none{{/each}}', 'id=7;ship to=Oslo;none'],
+    ['{{#with (lookup items 1)}}{{./title}}{{/with}}', 'Ink'],
+    ['{{#* inline "row"}}[{{title}}]{{/inline}}{{#each items}}{{> row}}{{/each}}', '[Pen][Ink]'],
+    ['a\r\n  {{#if name}}\r\nb\r\n  {{/if}}\r\n{{! note }}\r\nc  {{~name~}}  d', 'a\r\nb\r\ncAnnd'],
+    ['\\{{name}} {{!-- }} --}}p{color:{{colours.[0]}}}', '{{name}} p{color:red}'],
+  ];
+  for (const [source, expected] of cases) assert.equal(html(source), expected, source);
+});
+
+void test('templates: a value stays text in HTML and in the subject, and is not parsed again', () => {
+  const value = `<a href='x'>"&{{name}}\r\nBcc: eve@example.net`;
+  const template = compileTemplate({ subject: 'Hi {{v}}', text: '{{v}}', html: '<p>{{v}}</p>' });
+  assert.deepEqual(renderTemplate(template, { v: value, name: 'Ann' }), {
+    subject: `Hi <a href='x'>"&{{name}} Bcc: eve@example.net`,
+    text: value,
+    html: '<p>&lt;a href&#x3D;&#x27;x&#x27;&gt;&quot;&amp;{{name}}\r\nBcc: eve@example.net</p>',
+  });
+  assert.equal(html('{{{v}}}', { v: '<b>' }), '<b>');
+});
+
+void test('templates: a missing value is an error, and inherited properties are missing', () => {
+  for (const name of ['absent', 'order.absent', 'constructor', '__proto__', 'name.length', '../name', 'order']) {
+    assert.throws(() => html(`{{${name}}}`), { code: 'badTemplateData', message: new RegExp(`'${name}'`) });
+  }
+  assert.throws(() => html('{{lookup order "toString"}}'), { code: 'badTemplateData' });
+});
+
+void test('templates: a syntax error names the part and the line', () => {
+  const sources = ['{{a', '{{}}', '{{#if a}}', '{{#if a}}{{/each}}', '{{/if}}', '{{else}}', '{{> row}}', '{{upper a}}'];
+  for (const source of [...sources, '{{a..b}}', '{{"a}}', '{{#if a}}'.repeat(10_000), `{{${'('.repeat(900)}}}`]) {
+    assert.throws(() => html(`ok\n${source}`), { code: 'badTemplate', message: /^Line 2 .* Html/ }, source);
+  }
+  assert.throws(() => compileTemplate({ subject: 'a' }), { code: 'badTemplate' });
+  assert.throws(() => html('ä'.repeat(256_001)), { code: 'badTemplate' });
+});
+
+void test('templates: recursion, loops and output are bounded', () => {
+  const values = { list: Array.from({ length: 1_000 }, () => 1), long: 'x'.repeat(100_000) };
+  const sources = [
+    '{{#* inline "a"}}{{> a}}{{/inline}}{{> a}}',
+    `${'{{#each list}}'.repeat(4)}${'{{/each}}'.repeat(4)}`,
+    '{{#each list}}{{{long}}}{{/each}}',
+  ];
+  for (const source of sources) assert.throws(() => html(source, values), { code: 'badTemplateData' }, source);
+});
+
+void test('templates: data is a JSON object whose values override the defaults', () => {
+  assert.deepEqual(parseTemplateData('{"a":1}', { a: 0, b: 2 }), { a: 1, b: 2 });
+  assert.deepEqual(parseTemplateData(undefined, { b: 2 }), { b: 2 });
+  for (const json of ['{', '[]', 'null', '"a"', `{"a":"${'x'.repeat(262_144)}"}`]) {
+    assert.throws(() => parseTemplateData(json), { code: 'badTemplateData' });
+  }
+});
+
+void test('templates: any text renders or is refused', () => {
+  const pieces = '{{ }} { } ~ # / ^ > ! ( ) | " [ ] . ../ @ \\ if each with else as lookup name items'.split(' ');
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...pieces, '{{', '}}', ' '), { maxLength: 14 }), (parts) => {
+      try {
+        return typeof html(`{{${parts.join('')}}}`) === 'string';
+      } catch (error) {
+        return error instanceof OperationError;
+      }
+    }),
+    { numRuns: 500 },
+  );
+});
