@@ -8,6 +8,7 @@ import type { TemplateContent } from '../../../../ses-resources/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
 import { templateName } from './names.ts';
 import { type OwnedCall, readResources } from './store.ts';
+import { newRenderBudget } from './template/render.ts';
 import {
   compileTemplate,
   type RenderedTemplate,
@@ -44,7 +45,7 @@ export const contentOf = ({ Subject, Text, Html }: AwsTemplateContent): Template
 });
 
 /**
- * Returns a function that renders the stored or inline template. That function throws `badTemplateData`.
+ * Returns a function that renders the stored or inline template, for this request only. That function throws `badTemplateData`.
  * @throws {OperationError} `sesNotFound`, `badRequest`, `badTemplate`
  */
 export async function templateFor(
@@ -60,7 +61,8 @@ export async function templateFor(
   }
   const template =
     name === null ? compileTemplate(contentOf(TemplateContent!)) : await storedTemplate(call, templateName(name));
-  return (data) => renderTemplate(template, data);
+  const budget = newRenderBudget();
+  return (data) => renderTemplate(template, data, budget);
 }
 
 async function storedTemplate(call: OwnedCall, name: string): Promise<Template> {

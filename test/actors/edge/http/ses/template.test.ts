@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { templateFor } from '../../../../../actors/edge/http/ses/resources/template-lookup.ts';
+import type { OwnedCall } from '../../../../../actors/edge/http/ses/resources/store.ts';
 import {
   compileTemplate,
   parseTemplateData,
@@ -75,6 +77,13 @@ void test('templates: recursion, loops and output are bounded', () => {
     '{{#each list}}{{{long}}}{{/each}}',
   ];
   for (const source of sources) assert.throws(() => html(source, values), { code: 'badTemplateData' }, source);
+});
+
+void test('templates: the entries of a bulk request share one limit', async () => {
+  const render = await templateFor({} as OwnedCall, { TemplateContent: { Text: '{{long}}'.repeat(200) } });
+  const values = { long: 'x'.repeat(100_000) };
+  assert.equal(render(values).text?.length, 20_000_000);
+  assert.throws(() => render(values), { code: 'badTemplateData' });
 });
 
 void test('templates: data is a JSON object whose values override the defaults', () => {

@@ -14,13 +14,13 @@ import {
   type Program,
 } from './syntax.ts';
 
-/** What the parts of one message may still use. */
+/** What one request may still use. The entries of a bulk request share it, because they are in memory together. */
 export interface RenderBudget {
   steps: number;
   characters: number;
 }
 
-export const newRenderBudget = (): RenderBudget => ({ steps: 500_000, characters: 10 * 1024 * 1024 });
+export const newRenderBudget = (): RenderBudget => ({ steps: 2_000_000, characters: 32_000_000 });
 
 interface Scope {
   readonly context: unknown;
@@ -125,14 +125,20 @@ class Renderer {
   #spend(steps: number): void {
     this.#budget.steps -= steps;
     if (this.#budget.steps < 0) {
-      throw badTemplateData('The template takes too many steps to render.', 'use shorter lists or fewer nested loops.');
+      throw badTemplateData(
+        'The template takes too many steps to render.',
+        'use shorter lists, fewer nested loops or fewer bulk entries.',
+      );
     }
   }
 
   #write(text: string): void {
     this.#budget.characters -= text.length;
     if (this.#budget.characters < 0) {
-      throw badTemplateData('The rendered template is too large.', 'use shorter values or shorter lists.');
+      throw badTemplateData(
+        'The rendered template is too large.',
+        'use shorter values, shorter lists or fewer bulk entries.',
+      );
     }
     this.output += text;
   }

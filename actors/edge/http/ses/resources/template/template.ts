@@ -68,8 +68,11 @@ export function parseTemplateData(json: string | undefined, defaults: TemplateDa
 }
 
 /** @throws {OperationError} `badTemplateData` */
-export function renderTemplate({ subject, text, html }: Template, data: TemplateData): RenderedTemplate {
-  const budget = newRenderBudget();
+export function renderTemplate(
+  { subject, text, html }: Template,
+  data: TemplateData,
+  budget = newRenderBudget(),
+): RenderedTemplate {
   const render = (program: Program, escape = (value: string): string => value): string =>
     renderProgram(program, data, escape, budget).toWellFormed();
   return {
