@@ -58,6 +58,7 @@ void test('templates: a missing value is an error, and inherited properties are 
     assert.throws(() => html(`{{${name}}}`), { code: 'badTemplateData', message: new RegExp(`'${name}'`) });
   }
   assert.throws(() => html('{{lookup order "toString"}}'), { code: 'badTemplateData' });
+  assert.equal(html('{{#if constructor}}a{{/if}}{{#with order.__proto__}}b{{/with}}'), '');
 });
 
 void test('templates: a syntax error names the part and the line', () => {
