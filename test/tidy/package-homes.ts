@@ -65,6 +65,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   'fast-check': 'test/',
   'oidc-provider': 'test/',
   'oxc-parser': 'test/tidy/syntax.ts',
+  '@aws-sdk/client-sesv2': 'test/',
   'playwright-core': 'test/',
   'postal-mime': 'test/',
   standardwebhooks: 'test/',
