@@ -35,6 +35,8 @@ const reviewed: Readonly<Record<string, string>> = {
   mailbox: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest',
   operators: 'id name operatorId',
   'report-archive': 'id',
+  pools: 'address node pool',
+  'scheduled-mail': 'mailId spoolKey',
   senders: 'sender',
   'ses-resources': 'name prefix',
   settings: 'domain key',

@@ -23,7 +23,7 @@ void test('every route of the API is described, and nothing else is', () => {
     .filter(({ path, method }) => path.startsWith('/v1/') && method !== 'ALL')
     .map(({ path, method }) => `${method} ${path.replace(/:(\w+)/g, '{$1}')}`);
   assert.deepEqual([...new Set(routes)].sort(), described.sort());
-  assert.equal(described.length, 11);
+  assert.equal(described.length, 12);
 });
 
 void test('each operation has a name of its own, a log-in, its answers, and its errors as problems', () => {
