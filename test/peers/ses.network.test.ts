@@ -12,7 +12,7 @@ import { runCommand } from '../../drill/harness/process-command.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
 import { findTool, requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
-import { simple } from '../actors/edge/http/ses/helpers.ts';
+import { simple } from '../actors/edge/http/ses/ses-calls.ts';
 import { sesClient, type SesKeys } from '../actors/edge/http/ses/ses-world.ts';
 import { startRemote } from '../support/courier-remote.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';

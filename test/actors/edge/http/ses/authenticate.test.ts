@@ -6,7 +6,7 @@ import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
 import { accounts, type Scope } from '../../../../../actors/account/protocol.ts';
 import { smtpPasswordOf } from '../../../../../actors/account/ses-key.ts';
 import { systemClock } from '../../../../../runtime/base/clock.ts';
-import { ann, assertException, bob, signedFetch, simple } from './helpers.ts';
+import { ann, assertException, bob, signedFetch, simple } from './ses-calls.ts';
 import { type SesKeys, type SesWorld, sesWorld } from './ses-world.ts';
 
 let world: SesWorld;

@@ -8,7 +8,7 @@ import {
 } from '@aws-sdk/client-sesv2';
 import { until } from '../../../../../drill/harness/wait.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
-import { ann, bob, queued, raw, receivedByBob, simple, waitMsMax } from './helpers.ts';
+import { ann, bob, queued, raw, receivedByBob, simple, waitMsMax } from './ses-calls.ts';
 import { type SesWorld, sesWorld } from './ses-world.ts';
 
 let world: SesWorld;

@@ -8,7 +8,7 @@ import {
   type SendEmailCommandInput,
 } from '@aws-sdk/client-sesv2';
 import PostalMime from 'postal-mime';
-import { ann, assertException, bob, raw, receivedByBob, recordOf, signedFetch, simple } from './helpers.ts';
+import { ann, assertException, bob, raw, receivedByBob, recordOf, signedFetch, simple } from './ses-calls.ts';
 import { type SesWorld, sesWorld } from './ses-world.ts';
 
 let world: SesWorld;
