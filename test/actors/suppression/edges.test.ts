@@ -31,7 +31,7 @@ async function overSmtp(to: readonly string[], header = ''): Promise<string> {
 
 void describe('suppression at the edges', () => {
   before(async () => {
-    world = await apiWorld();
+    world = await apiWorld({ hasSes: true });
     await world.admin.json(['suppression', 'add', trap]);
     const { core, clock, random } = world.admin.context;
     edge = await startSmtpEdge({
