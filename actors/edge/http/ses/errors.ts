@@ -7,9 +7,6 @@ import { type ErrorData, type Explanation, type OperationError, refused } from '
 
 export const invalidRequest = (explanation: Explanation): OperationError => refused('badRequest', explanation);
 export const notFound = (explanation: Explanation): OperationError => refused('sesNotFound', explanation);
-export const alreadyExists = (explanation: Explanation): OperationError => refused('sesAlreadyExists', explanation);
-export const limitExceeded = (explanation: Explanation): OperationError => refused('sesLimitExceeded', explanation);
-export const messageRejected = (explanation: Explanation): OperationError => refused('sesMessageRejected', explanation);
 
 export const invalidNextToken = (): OperationError =>
   refused('sesInvalidNextToken', {
@@ -57,7 +54,6 @@ const exceptions: ReadonlyMap<string, AwsException> = new Map(
     sesIncompleteSignature: { status: 400, type: 'IncompleteSignatureException', v1: 'IncompleteSignature' },
     sesUnknownKey: { status: 403, type: 'UnrecognizedClientException', v1: 'InvalidClientTokenId' },
     sesBadSignature: { status: 403, type: 'InvalidSignatureException', v1: 'SignatureDoesNotMatch' },
-    sesMessageRejected: rejected,
     notYourAddress: rejected,
     unknownRecipient: rejected,
     rejectedByFilter: rejected,
