@@ -66,10 +66,11 @@ void test('docs: the ringpost commands and flags that the prose names exist', as
   assert.deepEqual(unknown, []);
 });
 
-void test('docs: the README is under 8,000 bytes and links to every page', () => {
+void test('docs: the README is under 7,000 bytes, and the manual links to every page', () => {
   const readme = fileAt('README.md')!;
-  assert.ok(Buffer.byteLength(readme.text) < 8_000, `README.md has ${Buffer.byteLength(readme.text)} bytes.`);
-  const linked = new Set(['README.md', ...relativeLinksOf(readme).map(({ text }) => text)]);
+  assert.ok(Buffer.byteLength(readme.text) < 7_000, `README.md has ${Buffer.byteLength(readme.text)} bytes.`);
+  const contents = fileAt('docs/README.md')!;
+  const linked = new Set([contents.path, ...relativeLinksOf(contents).map(({ text }) => posix.join('docs', text))]);
   assert.deepEqual(
     pages.map(({ path }) => path).filter((path) => !linked.has(path)),
     [],
