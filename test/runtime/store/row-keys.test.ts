@@ -29,7 +29,7 @@ const reviewed: Readonly<Record<string, string>> = {
   'audit-log': 'id',
   certificates: 'directory name node',
   correspondents: 'digest',
-  'delivery-domain': 'dialogue entryId fingerprint reportId',
+  'delivery-domain': 'borrower dialogue entryId fingerprint reportId sender',
   'event-log': 'mailId sender',
   'local-domain': 'address local selector',
   mailbox: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest',
