@@ -46,7 +46,8 @@ export async function withAuthenticated<Value>(
   if (key === null) throw await failure(unknownKey());
   const { facts, credential } = key;
   const bytesMax = Math.ceil(context.messageBytesMax * encodingFactor) + otherFieldsBytes;
-  const result = await received(context, { request: c.req.raw, incoming, bytesMax, memoryFactor }, async (body) => {
+  const limits = { bytesMax, memoryFactor };
+  const result = await received(context, { request: c.req.raw, incoming, ...limits }, async (body, memory) => {
     const bodyHash = hash('sha256', body, 'hex');
     if (!isSignedWith(key.secret, signature, signed, bodyHash)) return null;
     const principal = { kind: 'account', id: facts.accountId } as const;
@@ -54,7 +55,7 @@ export async function withAuthenticated<Value>(
     const contentId = digest([facts.accountId, signed.target, bodyHash]);
     const invocation = c.req.header('amz-sdk-invocation-id') || randomText(context.random, 26);
     const callId = digest([contentId, invocation]);
-    return { value: await use({ context, caller, region, isEncrypted, contentId, callId }, body) };
+    return { value: await use({ context, caller, region, isEncrypted, contentId, callId, memory }, body) };
   });
   // The delay comes after the memory of the body is released.
   if (result === null) throw await failure(wrongSignature());

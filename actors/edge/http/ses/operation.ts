@@ -1,6 +1,7 @@
 /** The shape of an operation of the SES v2 API, and what it receives once its request is authenticated. */
 import type { z } from 'zod';
 import type { ApiContext, Caller } from '../v1/api-context.ts';
+import type { ByteShare } from '../v1/byte-budget.ts';
 
 /** An authenticated request of either version of the API. */
 export interface SesRequest {
@@ -13,6 +14,8 @@ export interface SesRequest {
   readonly contentId: string;
   /** Equal for the attempts of one SDK call, and different for any other request. */
   readonly callId: string;
+  /** The request's share of the memory budget. It is released when the request ends. */
+  readonly memory: Pick<ByteShare, 'take'>;
 }
 
 export interface SesCall extends SesRequest {

@@ -9,6 +9,7 @@ import type { MailParts, NamedAddress } from '../../../mail/compose.ts';
 import { decodeEncodedWords } from '../../../mail/encoded-words.ts';
 import { addressProblem, decodeBase64, reservedHeaders, splitMailbox } from '../v1/new-message.ts';
 import { invalidRequest, printable } from './errors.ts';
+import { subjectCharactersMax } from './resources/template/template.ts';
 
 /** The limits of AWS. */
 export const recipientsMax = 50;
@@ -78,7 +79,7 @@ const bodyPart = z
 /** `Charset` is ignored: the text arrives as Unicode and is sent as UTF-8. */
 export const simpleMessage = z.object({
   Subject: z.object({
-    Data: z.string().max(8_192).transform(decodeEncodedWords).refine(isOneLine, controlCharacters),
+    Data: z.string().max(subjectCharactersMax).transform(decodeEncodedWords).refine(isOneLine, controlCharacters),
   }),
   Body: z.object({ Text: bodyPart, Html: bodyPart }),
 });

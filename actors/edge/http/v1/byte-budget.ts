@@ -14,8 +14,8 @@ export class ByteBudget {
     let own = 0;
     return {
       take: (bytes) => {
-        // One request alone always fits: its own bound is smaller than what all have.
-        if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) throw busyWithUploads();
+        // One request alone always fits, because no retry could succeed otherwise. It has a size limit of its own.
+        if (this.#bytes > own && this.#bytes + bytes > this.#bytesMax) throw busyWithUploads();
         own += bytes;
         this.#bytes += bytes;
       },

@@ -8,6 +8,7 @@ import { OperationError } from '../../../../runtime/base/errors.ts';
 import { watchPace } from '../../listener/pace.ts';
 import { readBody } from '../request-body.ts';
 import type { ApiContext } from './api-context.ts';
+import type { ByteShare } from './byte-budget.ts';
 import { connectionLost, tooSlow } from './codes.ts';
 
 export interface Received {
@@ -22,7 +23,7 @@ export interface Received {
 export async function received<Value>(
   { budget, clock }: Pick<ApiContext, 'budget' | 'clock'>,
   { request, incoming, bytesMax, memoryFactor }: Received,
-  use: (bytes: Uint8Array<ArrayBuffer>) => Promise<Value>,
+  use: (bytes: Uint8Array<ArrayBuffer>, share: Pick<ByteShare, 'take'>) => Promise<Value>,
 ): Promise<Value> {
   const share = budget.open();
   try {
@@ -39,7 +40,7 @@ export async function received<Value>(
     } finally {
       pace.stop();
     }
-    return await use(bytes);
+    return await use(bytes, share);
   } finally {
     share.close();
   }

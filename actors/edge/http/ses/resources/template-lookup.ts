@@ -6,6 +6,7 @@
 import { LruCache } from '../../../../../runtime/base/lru-cache.ts';
 import type { TemplateContent } from '../../../../ses-resources/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
+import type { SesRequest } from '../operation.ts';
 import { templateName } from './names.ts';
 import { type OwnedCall, readResources } from './store.ts';
 import { newRenderBudget } from './template/render.ts';
@@ -36,7 +37,9 @@ interface Cached {
 
 const cacheBytes = 4 * 1024 * 1024;
 const entryBytes = 1024;
-const cache = new LruCache<string, Cached>(cacheBytes, { weigh: ({ template }) => template.sizeBytes + entryBytes });
+/** The rendered text, its encoded form and the message. */
+const bytesPerCharacter = 4;
+const cache = new LruCache<string, Cached>(cacheBytes, { weigh: ({ template }) => template.memoryBytes + entryBytes });
 
 export const contentOf = ({ Subject, Text, Html }: AwsTemplateContent): TemplateContent => ({
   ...(Subject != null && { subject: Subject }),
@@ -45,11 +48,12 @@ export const contentOf = ({ Subject, Text, Html }: AwsTemplateContent): Template
 });
 
 /**
- * Returns a function that renders the stored or inline template, for this request only. That function throws `badTemplateData`.
- * @throws {OperationError} `sesNotFound`, `badRequest`, `badTemplate`
+ * Returns a function that renders the stored or inline template, for this request only. That function throws `badTemplateData`
+ * or `busy`. A small request can render a large message, so the template and its output are charged to the request's memory.
+ * @throws {OperationError} `sesNotFound`, `badRequest`, `badTemplate`, `busy`
  */
 export async function templateFor(
-  call: OwnedCall,
+  call: OwnedCall & Pick<SesRequest, 'memory'>,
   { TemplateName, TemplateArn, TemplateContent }: TemplateChoice,
 ): Promise<(data: TemplateData) => RenderedTemplate> {
   const name = TemplateName ?? (TemplateArn == null ? null : nameInArn(TemplateArn));
@@ -61,8 +65,14 @@ export async function templateFor(
   }
   const template =
     name === null ? compileTemplate(contentOf(TemplateContent!)) : await storedTemplate(call, templateName(name));
+  call.memory.take(template.memoryBytes);
   const budget = newRenderBudget();
-  return (data) => renderTemplate(template, data, budget);
+  return (data) => {
+    const before = budget.characters;
+    const rendered = renderTemplate(template, data, budget);
+    call.memory.take((before - budget.characters) * bytesPerCharacter);
+    return rendered;
+  };
 }
 
 async function storedTemplate(call: OwnedCall, name: string): Promise<Template> {

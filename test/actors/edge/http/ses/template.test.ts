@@ -10,6 +10,7 @@ import {
   renderTemplate,
   type TemplateData,
 } from '../../../../../actors/edge/http/ses/resources/template/template.ts';
+import { ByteBudget, type ByteShare } from '../../../../../actors/edge/http/v1/byte-budget.ts';
 import { OperationError } from '../../../../../runtime/base/errors.ts';
 
 const data = {
@@ -24,6 +25,7 @@ const data = {
 };
 const html = (source: string, values: TemplateData = data): string | undefined =>
   renderTemplate(compileTemplate({ html: source }), values).html;
+const callWith = (memory: ByteShare) => ({ ...({} as OwnedCall), memory });
 
 void test('templates: values, blocks, partials and white space follow Handlebars', () => {
   const cases: readonly (readonly [string, string])[] = [
@@ -80,8 +82,36 @@ void test('templates: recursion, loops and output are bounded', () => {
   for (const source of sources) assert.throws(() => html(source, values), { code: 'badTemplateData' }, source);
 });
 
+void test('templates: a loop is charged for its whole list before its body runs', () => {
+  const recursion = '{{#* inline "a"}}{{#each @root.list}}{{> a}}{{/each}}{{/inline}}{{> a}}';
+  const list = Array.from({ length: 100_000 }, () => 1);
+  assert.throws(() => html(recursion, { list }), { code: 'badTemplateData', message: /too many steps/ });
+});
+
+void test('templates: a rendered subject has the limit of any other subject', () => {
+  const template = compileTemplate({ subject: '{{v}}', text: '' });
+  assert.equal(renderTemplate(template, { v: 'x'.repeat(8_192) }).subject.length, 8_192);
+  assert.throws(() => renderTemplate(template, { v: 'x'.repeat(8_193) }), { code: 'badTemplateData' });
+});
+
+void test('templates: parsed tags and rendered text count towards the memory of all requests', async () => {
+  const budget = new ByteBudget(1_000_000);
+  const large = { TemplateContent: { Text: '{{v}}'.repeat(20) } };
+  const values = { v: 'x'.repeat(100_000) };
+  const alone = budget.open();
+  assert.equal((await templateFor(callWith(alone), large))(values).text?.length, 2_000_000);
+  alone.close();
+  budget.open().take(1);
+  const render = await templateFor(callWith(budget.open()), large);
+  assert.throws(() => render(values), { code: 'busy' });
+  const manyTags = { TemplateContent: { Text: '{{v}}'.repeat(5_000) } };
+  await assert.rejects(templateFor(callWith(budget.open()), manyTags), { code: 'busy' });
+});
+
 void test('templates: the entries of a bulk request share one limit', async () => {
-  const render = await templateFor({} as OwnedCall, { TemplateContent: { Text: '{{long}}'.repeat(200) } });
+  const render = await templateFor(callWith(new ByteBudget(Infinity).open()), {
+    TemplateContent: { Text: '{{long}}'.repeat(200) },
+  });
   const values = { long: 'x'.repeat(100_000) };
   assert.equal(render(values).text?.length, 20_000_000);
   assert.throws(() => render(values), { code: 'badTemplateData' });

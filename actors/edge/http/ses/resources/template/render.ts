@@ -87,11 +87,14 @@ class Renderer {
   }
 
   #loop({ body, otherwise, parameters }: Block, value: unknown, scope: Scope, depth: number): void {
-    const entries = Array.isArray(value) ? [...value.entries()] : isObject(value) ? Object.entries(value) : [];
-    if (entries.length === 0) this.run(otherwise, scope, depth);
-    for (const [index, [key, item]] of entries.entries()) {
+    const keys = Array.isArray(value) ? [...value.keys()] : isObject(value) ? Object.keys(value) : [];
+    // Nested loops each hold their keys before the first iteration ends, so the keys are charged in advance.
+    this.#spend(keys.length);
+    if (keys.length === 0) this.run(otherwise, scope, depth);
+    for (const [index, key] of keys.entries()) {
+      const item = (value as Readonly<Record<string, unknown>>)[key];
       const names = bind(parameters, [item, key]).set('@key', key).set('@index', index);
-      names.set('@first', index === 0).set('@last', index === entries.length - 1);
+      names.set('@first', index === 0).set('@last', index === keys.length - 1);
       this.run(body, { context: item, parent: scope, names }, depth);
     }
   }

@@ -8,8 +8,8 @@ export interface Template {
   readonly subject: Program;
   readonly text: Program | undefined;
   readonly html: Program | undefined;
-  /** The size of its source. */
-  readonly sizeBytes: number;
+  /** An estimate of the memory that it takes. */
+  readonly memoryBytes: number;
 }
 
 export interface RenderedTemplate {
@@ -22,6 +22,9 @@ export interface RenderedTemplate {
 export type TemplateData = Readonly<Record<string, unknown>>;
 
 const dataCharactersMax = 262_144;
+export const subjectCharactersMax = 8_192;
+/** A parsed tag takes far more memory than its source. */
+const tagBytes = 320;
 
 /** @throws {OperationError} `badTemplate` */
 export function compileTemplate({ subject = '', text, html }: TemplateContent): Template {
@@ -35,11 +38,12 @@ export function compileTemplate({ subject = '', text, html }: TemplateContent): 
       'shorten it, for example by linking to images instead of embedding them.',
     );
   }
+  const tags = [subject, text, html].reduce((sum, part) => sum + (part ?? '').split('{{').length - 1, 0);
   return {
     subject: parseTemplate(subject, 'Subject'),
     text: text === undefined ? undefined : parseTemplate(text, 'Text'),
     html: html === undefined ? undefined : parseTemplate(html, 'Html'),
-    sizeBytes,
+    memoryBytes: sizeBytes + tags * tagBytes,
   };
 }
 
@@ -75,10 +79,15 @@ export function renderTemplate(
 ): RenderedTemplate {
   const render = (program: Program, escape = (value: string): string => value): string =>
     renderProgram(program, data, escape, budget).toWellFormed();
+  const subjectText = render(subject);
+  if (subjectText.length > subjectCharactersMax) {
+    throw badTemplateData(
+      `The rendered subject is longer than ${subjectCharactersMax} characters.`,
+      'use shorter values in the subject.',
+    );
+  }
   return {
-    subject: render(subject)
-      .replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
-      .trim(),
+    subject: subjectText.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ').trim(),
     text: text && render(text),
     html: html && render(html, escapeHtml),
   };
