@@ -29,6 +29,12 @@ export interface Settings {
   readonly domains: number;
   /** queue-scale: mails for one domain that does not respond. */
   readonly deadMails: number;
+  /** campaign: addresses on the suppression list. */
+  readonly suppressed: number;
+  /** campaign: bulk messages that a transactional message has to pass. */
+  readonly backlog: number;
+  /** campaign: recipients in each call of `SendBulkEmail`. */
+  readonly entries: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
   /** storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
@@ -55,13 +61,18 @@ export const usage = `npm run bench -- <scenario> [flags]
   --seconds 4               length of a round, after --warmup seconds (default 1)
   --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,5 for cluster-scaling)
   --recipients 100          distinct recipients; --pick round-robin|uniform
-  --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox
+  --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox;
+                            campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts
   --connections 10000       idle-connections, imap-idle (2000)
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
-  --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes
-  --domains 10              smtp-out, queue-scale: number of remote domains
+  --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes;
+                            campaign (1000): recipients in each round beside the peer
+  --domains 10              smtp-out, queue-scale, campaign: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
+  --suppressed 10000        campaign: addresses on the suppression list
+  --backlog 5000            campaign: bulk messages that a transactional message has to pass; 0 skips that part
+  --entries 50              campaign: recipients per SendBulkEmail call
   --gigabytes 0.5           backup, object-storage: size of the stored mail
   --corpus DIR              storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
@@ -95,6 +106,9 @@ const flags = {
   mails: { type: 'string' },
   domains: { type: 'string' },
   'dead-mails': { type: 'string', default: '50000' },
+  suppressed: { type: 'string', default: '10000' },
+  backlog: { type: 'string', default: '5000' },
+  entries: { type: 'string', default: '50' },
   gigabytes: { type: 'string', default: '0.5' },
   corpus: { type: 'string', default: '' },
   signed: { type: 'boolean', default: false },
@@ -156,6 +170,9 @@ export function parseSettings(
     mails: number('--mails', values.mails ?? String(defaults.mails ?? 10_000), 1, 10_000_000),
     domains: number('--domains', values.domains ?? String(defaults.domains ?? 10), 1, 1_000_000),
     deadMails: number('--dead-mails', values['dead-mails'], 0, 10_000_000),
+    suppressed: number('--suppressed', values.suppressed, 0, 5_000_000),
+    backlog: number('--backlog', values.backlog, 0, 10_000_000),
+    entries: number('--entries', values.entries, 1, 50),
     gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
     corpus: values.corpus,
     signs: values.signed,

@@ -45,6 +45,8 @@ const imapTimeRatioMax: Readonly<Record<string, number>> = {
 export const targets = {
   /** smtp-checks: our throughput over that of Postfix with OpenDKIM and OpenDMARC. */
   checkedRatioMin: 2,
+  /** campaign: our throughput over that of Postfix with OpenDKIM; the delay of transactional mail behind a backlog. */
+  campaign: { ratioMin: 3, delayMsMax: 2000 },
   /** logins: the median time to `250` while clients log in, over that without them. */
   loginSlowdownMax: 2,
   /** The load generator must not be what is measured: its own CPU for a mail of 10 KiB on an open connection. */

@@ -85,7 +85,7 @@ export async function startMilters(directory: string): Promise<{ children: Child
   };
 }
 
-async function startDaemon(
+export async function startDaemon(
   directory: string,
   name: string,
   flags: string[],

@@ -45,6 +45,7 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
     version: ringpostVersion(),
     smtpPort,
     socketPath,
+    httpPort,
     rootPids: [child.pid],
     startMs,
     nodes: [{ name: 'n1', smtpPort, counts: () => nodeCounts('n1', httpPort) }],

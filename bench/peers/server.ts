@@ -37,6 +37,8 @@ export interface RunningServer {
   readonly smtpPort: number;
   /** The admin socket of a single Ringpost node. */
   readonly socketPath?: string;
+  /** The HTTP port of a single Ringpost node. */
+  readonly httpPort?: number;
   /** Roots of the process trees whose CPU and memory count; of a cluster one a node, in the order of `nodes`. */
   readonly rootPids: readonly number[];
   /** From the start of the process until it served. */

@@ -2,6 +2,7 @@
 import { accountLists } from './account-lists.ts';
 import { accountsScale } from './accounts-scale.ts';
 import { backup } from './backup.ts';
+import { campaign } from './campaign.ts';
 import { clusterIdle } from './cluster-idle.ts';
 import { clusterLatency } from './cluster-latency.ts';
 import { clusterScaling } from './cluster-scaling.ts';
@@ -26,6 +27,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['smtp-in', smtpIn],
   ['smtp-checks', smtpChecks],
   ['smtp-out', smtpOut],
+  ['campaign', campaign],
   ['mailbox-scale', mailboxScale],
   ['accounts-scale', accountsScale],
   ['account-lists', accountLists],
