@@ -84,6 +84,8 @@ export type RegistryCommand =
   /** Refused with `noSuchWebhook`, like `rotate`. */
   | { readonly kind: 'update'; readonly id: string; readonly change: WebhookChange }
   | { readonly kind: 'rotate'; readonly id: string; readonly secret: string; readonly overlapMs: number }
+  /** Moves the webhooks of an account to its new address and domain. */
+  | { readonly kind: 'renameAccount'; readonly accountId: string; readonly address: string; readonly domain: string }
   /** Answers false if the webhook does not exist. */
   | { readonly kind: 'remove'; readonly id: string };
 
@@ -91,6 +93,7 @@ export interface RegistryAnswers {
   add: Webhook;
   update: Webhook;
   rotate: Webhook;
+  renameAccount: null;
   remove: boolean;
   /** Oldest first. */
   list: readonly Webhook[];

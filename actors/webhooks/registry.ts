@@ -70,6 +70,16 @@ const commands: CommandTable<Turn, RegistryCommand, RegistryAnswers> = {
     return store(turn, { ...row, secrets: [{ secret, expiresMs: null }, ...replaced].slice(0, secretsMax) });
   },
 
+  renameAccount(turn, { accountId, address, domain }) {
+    for (const row of allOf(turn)) {
+      const { scope, destination } = row;
+      // If the author of the URL has no rights in the new domain, the webhook gets no more events and stays with that author.
+      if ('accountId' in scope && scope.accountId === accountId && destination.domains?.includes(domain) !== false)
+        store(turn, { ...row, scope: { ...scope, address, domain } });
+    }
+    return null;
+  },
+
   remove(turn, { id }) {
     if (turn.get(rowKey(id)) === undefined) return false;
     turn.delete(rowKey(id));

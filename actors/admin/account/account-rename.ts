@@ -14,9 +14,11 @@ import { refused } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { type AccountFacts, accounts, renameUnfinished } from '../../account/protocol.ts';
 import { addresses, onwardTargets } from '../../address/protocol.ts';
+import { FeatureCheck } from '../../feature-check.ts';
 import { localDomains } from '../../local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
+import { webhookRegistry } from '../../webhooks/protocol.ts';
 import { createAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { addressTaken, noSuchAccount } from '../codes.ts';
@@ -49,6 +51,10 @@ export const accountRename = adminRow({
     const updatedAddresses = await repointAddresses(context, from.normalised, to.normalised);
     const updatedDomains = await repointDomains(context, from.normalised, to.normalised);
     await setPrimary(context, from, { accountId, mailboxId }, false);
+    if (await new FeatureCheck(context.core, context.clock, 'sendingAtScale').isOn()) {
+      const { normalised: address, domain } = to;
+      await ask(context, webhookRegistry, { kind: 'renameAccount', accountId, address, domain });
+    }
     await ask(context, account, { kind: 'finishRename', from: from.normalised });
     return { ...names, renamed: true, updatedAddresses, updatedDomains };
   },

@@ -74,6 +74,22 @@ void describe('ringpost webhook', () => {
     assert.deepEqual(await labels(), ['other']);
   });
 
+  void test('the admin of the old domain loses the webhooks of an account that is renamed into another domain', async () => {
+    const run = (line: string) => world.admin.json(line.split(' '));
+    await run('domain add d.example');
+    await run('account add di@a.example');
+    const { id } = await run('webhook add https://app.test --account di@a.example');
+    const own = await world.call(tenant, 'webhook-add', { url: 'https://app.test', account: 'di@a.example' });
+    await run('account rename di@a.example di@d.example');
+    for (const name of ['webhook-rotate', 'webhook-remove']) {
+      assert.equal((await world.outcome(tenant, name, { id })).error?.code, 'noSuchWebhook');
+    }
+    const successor = operator('domain-admin', ['d.example']);
+    assert.equal((await world.call(successor, 'webhook-show', { id })).account, 'di@d.example');
+    assert.equal((await world.outcome(successor, 'webhook-show', { id: own.id })).error?.code, 'noSuchWebhook');
+    await world.call(tenant, 'webhook-remove', { id: own.id });
+  });
+
   void test('wrong arguments are refused with their cause', async () => {
     const cases = [
       ['add https://app.test --events opened', 'wrongUsage'],
