@@ -35,9 +35,6 @@ export function enqueue(
   if (recipients.length === 0 && acceptance === undefined)
     throw refused('noRecipients', 'A message must have at least one recipient.');
   const { turn } = queue;
-  // Unlike the fingerprint of a recipient, this one outlasts a bounce.
-  const trackedId = knownMail(turn, acceptance?.fingerprint ?? null);
-  if (trackedId !== null) return { mailId: trackedId, resend: true };
   const fresh: RemoteRecipient[] = [];
   const repeats = new Map<RemoteRecipient, string>();
   let firstId: string | null = null;
@@ -47,6 +44,10 @@ export function enqueue(
     else if (known !== message.mailId) repeats.set(recipient, known);
     firstId ??= known;
   }
+  // This fingerprint outlasts a bounce. Only a deliberate resend goes to the recipients that failed or were left out.
+  const trackedId = knownMail(turn, acceptance?.fingerprint ?? null);
+  if (trackedId !== null && (fresh.length === 0 || message.envelope.tracking?.isSingleCall))
+    return { mailId: trackedId, resend: true };
   const isResend = fresh.length === 0 && recipients.length > 0;
   // A resend that is answered with the first id has no events of its own.
   if (!isAccepted || !isResend) {

@@ -33,8 +33,8 @@ const structureCharactersMax = 1024 * 1024;
 const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
   accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing, isHeld }) {
     const known = turn.get<AcceptedRow>(acceptedKey);
-    // A tracked recipient has one final event, so a resend does not retry those that have failed.
-    if (known !== undefined && acceptance !== undefined) return { mailId: known.mailId, resend: true };
+    // Unlike a deliberate resend, the retry of an API call does not go to the recipients that failed or were left out.
+    if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
     checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1));

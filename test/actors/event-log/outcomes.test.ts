@@ -48,11 +48,12 @@ void test('a resend has the first id and no events, also in another order or wit
   }
 });
 
-void test('a retry after a recipient has bounced is the first message, whether that one is suppressed or not', async () => {
+void test('the retry of a call after a bounce is the first message, whether the recipient is suppressed or not', async () => {
+  const tracking = { origin: 'ses', isSingleCall: true } as const;
   for (const others of [[], ['b@net.test'], ['b@com.test']]) {
     const world = new EventsWorld();
     const to = ['a@net.test', ...others];
-    const { mailId } = await world.send(to, { id: 'same' });
+    const { mailId } = await world.send(to, { id: 'same', tracking });
     const attempt = (): number => {
       for (const domain of ['net.test', 'com.test']) world.attempt(domain, () => unknownUser);
       return world.events().length;
@@ -60,8 +61,35 @@ void test('a retry after a recipient has bounced is the first message, whether t
     const count = attempt();
     for (const listed of ['', ...to]) {
       world.listed.add(listed);
-      const again = await world.send(to, { id: 'same' });
+      const again = await world.send(to, { id: 'same', tracking });
       assert.deepEqual([again.mailId, again.resend, attempt()], [mailId, true, count]);
+    }
+  }
+});
+
+void test('a resend reaches the recipient that has bounced or was suppressed, and no other', async () => {
+  const full: Reply = { outcome: 'failed', code: 552, enhanced: '5.2.2', text: 'Mailbox full' };
+  for (const others of [[], ['b@net.test'], ['b@com.test']]) {
+    for (const wasSuppressed of [false, true]) {
+      const world = new EventsWorld();
+      const to = ['a@net.test', ...others];
+      const received: string[] = [];
+      const sendAndAttempt = async (isFull: boolean): Promise<void> => {
+        await world.send(to, { id: 'same' });
+        const replyFor = (address: string): Reply => {
+          if (isFull && address === 'a@net.test') return full;
+          received.push(address);
+          return ok;
+        };
+        for (const domain of ['net.test', 'com.test']) world.attempt(domain, replyFor);
+      };
+      if (wasSuppressed) world.listed.add('a@net.test');
+      await sendAndAttempt(true);
+      world.listed.clear();
+      await sendAndAttempt(false);
+      await sendAndAttempt(false);
+      assert.deepEqual(received, [...others, 'a@net.test']);
+      assert.ok(world.outcomes().includes('a@net.test delivered'));
     }
   }
 });

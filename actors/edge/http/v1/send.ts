@@ -142,7 +142,12 @@ export async function submitDraft(
     signs: true,
     stream,
     tags,
-    tracking: { origin: 'api', ...(notBeforeMs !== undefined && { notBeforeMs }) },
+    tracking: {
+      origin: 'api',
+      // The Message-ID of a composed message comes from its request. A raw message can be sent again on purpose.
+      ...(contentHash === null && { isSingleCall: true }),
+      ...(notBeforeMs !== undefined && { notBeforeMs }),
+    },
     ...(contentHash === null ? {} : { contentHash }),
     principal,
     span,
