@@ -44,7 +44,7 @@ export class BounceIntake {
   async senderOf(address: string): Promise<string | null> {
     const path = await this.#verify(address);
     if (path === null) this.#count('invalid');
-    return path === null ? null : (path.original ?? (await this.#messageOf(path))?.mail.reversePath ?? null);
+    return path === null ? null : await this.#originalOf(path);
   }
 
   /**
@@ -69,7 +69,13 @@ export class BounceIntake {
         if (report.kind === 'delay') handled.add(address);
       }
     }
-    return { handled, isForwarded: this.#forwardsReports };
+    const senders = new Map<string, string | null>();
+    for (const [address, path] of signed) senders.set(address, await this.#originalOf(path));
+    return { handled, senders, isForwarded: this.#forwardsReports };
+  }
+
+  async #originalOf(path: VerifiedPath): Promise<string | null> {
+    return path.original ?? (await this.#messageOf(path))?.mail.reversePath ?? null;
   }
 
   async #verifyAll(addresses: readonly string[]): Promise<ReadonlyMap<string, VerifiedPath>> {
@@ -133,7 +139,9 @@ export class BounceIntake {
 export interface TakenReport {
   /** The signed recipients for which the message is a report that needs no further action. */
   readonly handled: ReadonlySet<string>;
-  /** Whether these recipients get a copy all the same (`bounces.forward`). */
+  /** The result of `senderOf` for each recipient with a valid signature. */
+  readonly senders: ReadonlyMap<string, string | null>;
+  /** Whether the handled recipients get a copy all the same (`bounces.forward`). */
   readonly isForwarded: boolean;
 }
 

@@ -54,10 +54,15 @@ export async function takeReport(
   bytes: Uint8Array,
 ): Promise<TakenRecipient[] | Reply> {
   const addresses = recipients.map(({ given }) => given);
-  const { handled, isForwarded } = await (await intakeOf(edge)).take(bytes, addresses);
+  const { handled, senders, isForwarded } = await (await intakeOf(edge)).take(bytes, addresses);
   const kept = recipients.filter(
     ({ given, mailboxIds, remote }) => mailboxIds.length + remote.length > 0 && (isForwarded || !handled.has(given)),
   );
-  if (kept.length > 0) return kept;
+  if (kept.length > 0) return kept.map((each) => addressedTo(senders.get(each.given) ?? null, each));
   return handled.size > 0 ? replies.reportRecorded : replies.unknownUser;
+}
+
+/** Sieve scripts and the Received field see the original sender, whose +detail an application may use to tell its bounces apart. */
+function addressedTo(sender: string | null, recipient: TakenRecipient): TakenRecipient {
+  return sender === null ? recipient : { ...recipient, given: sender, normalised: parseSender(sender).normalised };
 }
