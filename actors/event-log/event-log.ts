@@ -5,10 +5,7 @@ import { addLate, append } from './append.ts';
 import { keepHouse } from './housekeeping.ts';
 import { type EventLogAnswers, type EventLogProtocol, type EventLogQuery, eventLogs } from './protocol.ts';
 import { read } from './read.ts';
-import { headOf, type HeadRow, recordOf } from './rows.ts';
-
-/** More events than a partition stores between two backups. */
-const leapEvents = 2 ** 32;
+import { headOf, type HeadRow, leapEvents, recordOf } from './rows.ts';
 
 const queries: CommandTable<View, EventLogQuery, EventLogAnswers> = {
   read,

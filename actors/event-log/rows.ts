@@ -10,6 +10,9 @@ import type { LogBounds, LogEntry, LogPolicy, MessageRecord, Outcome } from './p
 
 type Key = readonly KeyPart[];
 
+/** More events than a partition stores between two backups. */
+export const leapEvents = 2 ** 32;
+
 export const headKey: Key = ['h'];
 /** By the number of the row's last event, so the first row after a cursor has the next event. */
 export const entryKey = (lastSeq: number): Key => ['e', lastSeq];

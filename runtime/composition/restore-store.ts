@@ -1,6 +1,7 @@
 /** Connects the restore of a store with the mail actors and the replicated log. */
 import { restoreAccount } from '../../actors/account/restore.ts';
 import { queueRestore } from '../../actors/delivery-domain/restore.ts';
+import { eventLogRestore } from '../../actors/event-log/restore.ts';
 import type { MailboxOwner } from '../../actors/mailbox/restore-rebuild.ts';
 import { mailboxRestore } from '../../actors/mailbox/restore.ts';
 import { scheduledMailRestore } from '../../actors/scheduled-mail/restore.ts';
@@ -25,6 +26,7 @@ export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> 
     ['scheduled-mail', scheduledMailRestore],
     ['spool', spoolRestore],
     ['sign-in', signInRestore],
+    ['event-log', eventLogRestore],
   ]);
   return restoreStore(restore, { kinds, steps, logStart: restoredLogRows });
 }
