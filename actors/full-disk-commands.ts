@@ -15,9 +15,11 @@ import { clusterOperators } from './operators/protocol.ts';
 import { sesResources } from './ses-resources/protocol.ts';
 import { ipPools } from './pools/protocol.ts';
 import { scheduledMail } from './scheduled-mail/protocol.ts';
+import { senders } from './senders/protocol.ts';
 import { clusterSettings } from './settings/protocol.ts';
 import { sharedDirectory } from './shared-directory/protocol.ts';
 import { signIns } from './sign-in/protocol.ts';
+import { suppressions } from './suppression/protocol.ts';
 import { webhookProgress, webhookRegistry } from './webhooks/protocol.ts';
 
 type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
@@ -63,6 +65,8 @@ export const fullDiskCommands: ReadonlyMap<string, Rule> = new Map<string, Rule>
   // Its rows are few and small, and a full disk must not keep a session from being revoked or an operator from looking.
   [signIns.kind, () => true],
   [sesResources.kind, (command) => command === 'erase' || command.startsWith('delete')],
+  [senders.kind, only('pause', 'resume')],
+  [suppressions.kind, only('remove', 'dropList')],
   [sharedDirectory.kind, only('remove')],
   [clusterSettings.kind, only('seed', 'set', 'removeDomain')],
   // Its rows are bounded, and without them the same events would be sent again and again.

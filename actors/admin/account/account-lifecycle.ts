@@ -22,6 +22,7 @@ import { FeatureCheck } from '../../feature-check.ts';
 import { accessControlFeature } from '../../operators/protocol.ts';
 import { dropSuppressionList } from '../../routing/suppression-list.ts';
 import { removeWebhooksOf } from '../../webhooks/manage.ts';
+import { senders } from '../../senders/protocol.ts';
 import { sesResources } from '../../ses-resources/protocol.ts';
 import { signInOf } from '../../sign-in/protocol.ts';
 import { mailboxes } from '../../mailbox/protocol.ts';
@@ -182,6 +183,8 @@ export async function removeAccount(context: AdminContext, text: string): Promis
     await ask(context, sesResources.ref(accountId), { kind: 'erase' });
     await dropSuppressionList(context.core, accountId, { principal: context.principal });
     await removeWebhooksOf(context, { accountId });
+    // A pause never expires, and would keep its alert firing.
+    await ask(context, senders, { kind: 'resume', sender: accountId });
   }
   const danglingDomains = await domainsThatName(context, releasedAddresses, address);
   await ask(context, localDomains.ref(address.domain), { kind: 'forget', address: address.normalised });

@@ -88,7 +88,11 @@ const eventList = adminRow({
 
 export const senderAdmin = [senderList, senderPause, senderResume, eventList];
 
-async function* allSenders(context: AdminContext, isPausedOnly: boolean, start: string | null): AsyncIterable<SenderState> {
+async function* allSenders(
+  context: AdminContext,
+  isPausedOnly: boolean,
+  start: string | null,
+): AsyncIterable<SenderState> {
   let after = start;
   do {
     const page = await query(context, senders, { kind: 'list', after, limit: pageMax, isPausedOnly });
@@ -115,7 +119,7 @@ async function accountSender(context: AdminContext, text: string): Promise<Sende
     return { sender: accountId, account: address.normalised };
   } catch (error) {
     if (!(error instanceof OperationError) || error.data.code !== 'noSuchAccount') throw error;
-    // A pause outlives its account, and its alert still names the old address.
+    // Late reports can pause an account after its removal, and the alert still names the old address.
     for await (const { sender, account } of allSenders(context, true, null)) {
       if (account === text.toLowerCase()) return { sender, account };
     }

@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { openAsciiContent } from '../../../actors/courier/mail-content.ts';
 import type { Job } from '../../../actors/delivery-domain/protocol.ts';
 import { type SmtpEdge, startSmtpEdge } from '../../../actors/edge/smtp/server.ts';
+import { kinds } from '../../../actors/kinds.ts';
 import { formatAnswer } from '../../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../../drill/harness/smtp-client.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -68,6 +69,15 @@ void describe('suppression at the edges', () => {
     assert.match(await overSmtp([trap]), /^250 .*\n250 .*copies=1\/1$/);
     edge.applySettings({ suppressesAll: true });
     assert.match(await overSmtp([trap, live]), /^550 5\.7\.1 .*\n250 .*\n250 /);
+  });
+
+  void test('removing an account ends its pause, and a full disk does not prevent that', async () => {
+    await world.admin.json(['account', 'add', 'gone@example.org']);
+    await world.admin.json(['sender', 'pause', 'gone@example.org']);
+    await world.admin.json(['account', 'remove', 'gone@example.org', '--yes']);
+    assert.doesNotMatch(JSON.stringify(await world.admin.json(['sender', 'list', '--paused'])), /gone@/);
+    assert.ok(kinds.get('senders')!.runsOnFullDisk?.('resume'));
+    assert.ok(kinds.get('suppression')!.runsOnFullDisk?.('dropList'));
   });
 
   void test('a header that is rewritten for a server without SMTPUTF8 keeps its unsubscribe link signed', async () => {

@@ -35,7 +35,7 @@ void test('an account reads the events of its own mail, and no others', async ()
     assert.equal((await read(query)).status, 400, query);
 });
 
-void test('an operator pauses and resumes a sender, also after its account is removed', async () => {
+void test('an operator pauses and resumes a sender', async () => {
   const { admin } = world;
   await admin.json(['account', 'add', 'app@example.org']);
   assert.deepEqual(await admin.json(['sender', 'pause', 'App@example.org']), {
@@ -50,7 +50,6 @@ void test('an operator pauses and resumes a sender, also after its account is re
   assert.deepEqual([refusal.status, refusal.json.code], [429, 'senderPaused']);
   assert.match((await admin.cli(['sender', 'list', '--paused'])).text, /app@example\.org .* paused at .* \(operator\)/);
   assert.match((await admin.cli(['sender', 'pause', 'typo'])).err, /noSuchSender/);
-  await admin.json(['account', 'remove', 'app@example.org', '--yes']);
   assert.equal((await admin.json(['sender', 'resume', 'app@example.org'])).changed, true);
   assert.deepEqual(await admin.json(['sender', 'list', '--paused']), []);
 });
