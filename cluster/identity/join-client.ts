@@ -60,6 +60,7 @@ export interface JoinOptions {
   readonly node: string;
   /** Where this node's mesh will listen, as far as it is known. */
   readonly meshAddress: string;
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   /** Left out: `full`. */
@@ -144,6 +145,7 @@ async function askMember(
     node,
     publicKeyPem,
     address: meshAddress,
+    ...(options.region ? { region: options.region } : {}),
     zone,
     host,
     role,

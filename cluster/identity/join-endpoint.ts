@@ -93,7 +93,8 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
   if (unfit !== null) throw unfit;
   if (role === 'witness') requireFeature(before, feature.witness);
   const ca = await openCa(commands, key());
-  const plan = planOf(before, { id: node, role, zone, host, keepsMail: facts?.keepsMail ?? true });
+  const labels = { ...(request.region === undefined ? {} : { region: request.region }), zone, host };
+  const plan = planOf(before, { id: node, role, ...labels, keepsMail: facts?.keepsMail ?? true });
   if (request.protocol === dryRunProtocol) return { plan };
   const issued =
     may.certificate ??
@@ -102,8 +103,7 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
     id: node,
     ...(role === 'witness' ? { role } : {}),
     address,
-    zone,
-    host,
+    ...labels,
     keyHash,
     certificate: issued,
   };

@@ -30,6 +30,8 @@ export interface JoinRequest {
   readonly publicKeyPem: string;
   /** Where the joiner's mesh will listen; '' when it does not know yet: its first start says it. */
   readonly address: string;
+  /** Absent if the node has no region label. An older member ignores it, and the node's first start reports it. */
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   /** Left out: `full`. */
@@ -105,6 +107,7 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
     node: nodeId(node),
     publicKeyPem: text('publicKeyPem', pemCharactersMax),
     address: text('address', 300),
+    ...(fields.region === undefined || fields.region === '' ? {} : { region: text('region', 255) }),
     zone: text('zone', 255),
     host: text('host', 255),
     ...roleIn(fields),

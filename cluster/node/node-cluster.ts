@@ -46,6 +46,7 @@ import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
 import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
 import { backupFactsOf } from './backup-facts.ts';
 import { readingsOf } from './readings.ts';
+import { regionSettingHandlers } from './region-settings.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
 import { clusterApi } from '../admin/api.ts';
@@ -219,6 +220,7 @@ export class NodeCluster {
       // `withMergedReports` has added the report by now.
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
+      ...regionSettingHandlers(this.#commands),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#map)),
       clusterPort.requireRetention.handledBy(() => {

@@ -131,7 +131,7 @@ export async function planJoining(order: JoinOrder): Promise<{ readonly node: st
 
 /** All that can be refused without a member, before anything is written. */
 function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: ClusterConfig) {
-  const { id: node, zone, host, keepsMail } = config.node;
+  const { id: node, region, zone, host, keepsMail } = config.node;
   const options: JoinOptions = {
     address,
     token,
@@ -140,6 +140,7 @@ function checkJoin({ address, token, role, version, features, clock }: JoinOrder
     features,
     clock,
     node,
+    region,
     zone,
     host,
     keepsMail,

@@ -47,6 +47,7 @@ import {
   type NodeRecord,
   theCluster,
 } from './protocol.ts';
+import { withPolicy, withRegion } from './regions.ts';
 
 /** The map without its nodes, which have a row each: a start writes one of them, not all. */
 type MapRow = Omit<ClusterMap, 'nodes'>;
@@ -85,6 +86,8 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'move':
       case 'rebalance':
         return changeMembers(turn, command);
+      case 'regionPolicy':
+        return changePolicy(turn, command);
       case 'sealCa':
         nodesOnly(turn, 'access the CA key');
         sealCa(turn, requireMap(turn), command);
@@ -165,11 +168,12 @@ function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): 
     const after = change(turn, { ...node, state: 'member', admittedMs: turn.nowMs, started: null });
     return { map: after, certificate: node.certificate };
   }
-  const { address, zone, host, role = 'full' } = node;
-  const isMoved = known.address !== address || known.zone !== zone || known.host !== host;
+  const { address, region, zone, host, role = 'full' } = node;
+  const isMoved = known.address !== address || known.region !== region || known.zone !== zone || known.host !== host;
   // It has not started yet, so nothing rests on what it was to be.
   const isOther = isMoved || role !== (known.role ?? 'full');
-  return { map: isOther ? change(turn, { ...known, role, address, zone, host }) : map, certificate: known.certificate };
+  const record = withRegion({ ...known, role, address, zone, host }, region);
+  return { map: isOther ? change(turn, record) : map, certificate: known.certificate };
 }
 
 function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
@@ -190,12 +194,14 @@ function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
     before.version === version &&
     before.features?.join() === features.join() &&
     known.address === address &&
+    (known.region ?? '') === (command.region ?? '') &&
     known.zone === zone &&
     known.host === host &&
     JSON.stringify(known.duties) === JSON.stringify(duties);
   if (isRepeated && known.absentSinceMs === undefined) return map;
   const label = duties === undefined ? {} : { duties };
-  return change(turn, { ...present(known), address, zone, host, ...label, started: { ...now, atMs: turn.nowMs } });
+  const record = { ...present(known), address, zone, host, ...label, started: { ...now, atMs: turn.nowMs } };
+  return change(turn, withRegion(record, command.region));
 }
 
 function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
@@ -205,6 +211,13 @@ function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
   if (next === null) return map;
   for (const record of next.nodes) if (!map.nodes.includes(record)) turn.put(nodeKey(record.id), record);
   return writeMap(turn, map, next);
+}
+
+function changePolicy(turn: Turn, command: CommandOf<'regionPolicy'>): ClusterMap {
+  nodesOnly(turn, 'change region settings');
+  const map = requireMap(turn);
+  const next = withPolicy(map, command.change);
+  return next === null ? map : writeMap(turn, map, next);
 }
 
 function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'>): ClusterMap {

@@ -141,3 +141,26 @@ export const caKeyNotHere = (node: string): OperationError =>
     problem: `Node ${node} has not received the cluster's CA key yet.`,
     fix: 'try again in a few minutes, after another node has shared it.',
   });
+
+export const noSuchRegion = (region: string, regions: readonly string[]): OperationError =>
+  refused('noSuchRegion', {
+    problem: `No node in region "${region}" can lead. Witnesses, standby nodes and edge nodes never do.`,
+    fix:
+      regions.length === 0
+        ? 'set node.region on the nodes that store mail, and restart them one at a time.'
+        : `use one of these regions: ${regions.join(', ')}.`,
+  });
+
+export const tooFewRegions = (regions: readonly string[]): OperationError =>
+  refused('tooFewRegions', {
+    problem:
+      'copies.durability = regions needs nodes that store mail in two regions, and this cluster has them in ' +
+      `${regions.length === 0 ? 'none' : `${regions.join(', ')} only`}. Witnesses and standby nodes do not count.`,
+    fix: 'set node.region on each node, and add a node in a second region.',
+  });
+
+export const unlabelledNodes = (nodes: readonly string[]): OperationError =>
+  refused('unlabelledNodes', {
+    problem: `copies.durability = regions needs the region of every node that stores mail, and it is not set on ${nodes.join(', ')}.`,
+    fix: 'set node.region there, and restart one node at a time.',
+  });
