@@ -316,15 +316,15 @@ class Courier implements CourierHandle {
     const admission = pool === null ? 'unrestricted' : await this.#pools.admit(queue, pool, this.#limits.firstMailsMax);
     if (admission === 'parked') return null;
     const ticket = admission === 'unrestricted' ? null : admission;
-    const begun = await this.#fetchWork(queue, ticket?.firstMailsMax);
+    const begun = await this.#fetchWork(queue, ticket);
     if (begun === null) await ticket?.close();
     return begun === null ? null : { ...begun, ticket };
   }
 
-  async #fetchWork(queue: string, mailsMax: number | undefined): Promise<Begun | null> {
+  async #fetchWork(queue: string, ticket: PoolTicket | null): Promise<Begun | null> {
     const { clock, log } = this.#o;
     try {
-      return await this.#desk.begin(queue, mailsMax);
+      return await this.#desk.begin(queue, ticket?.firstMailsMax, ticket?.isWaiting);
     } catch (error) {
       const { transient, text } = errorData(error);
       if (transient) clock.after(this.#limits.repeatMsMax, () => this.#due(queue));

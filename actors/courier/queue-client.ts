@@ -73,13 +73,16 @@ export class QueueClient {
    * Returns null if there is nothing to do, or no room for another dialogue.
    * @throws {OperationError} when the queue could not be asked
    */
-  async begin(queue: string, mailsMax = this.#o.limits.firstMailsMax): Promise<Begun | null> {
+  async begin(queue: string, mailsMax = this.#o.limits.firstMailsMax, waitsForPool = false): Promise<Begun | null> {
     const permits = await this.#permitsOf(queue);
     if (permits === null) return null;
     let work: Work | null = null;
     try {
       // Without a permit the queue is still asked for reports, and for which mail is due.
-      work = await this.#begin(queue, permits, await permits.take(mailsMax));
+      work = await this.#begin(queue, permits, {
+        ...(await permits.take(mailsMax)),
+        ...(waitsForPool && { waitsForPool }),
+      });
       if (work.dialogue === null && permits.canBorrow) {
         const allowance = await permits.take(mailsMax);
         if (allowance.mailsMax > 0) work = await this.#begin(queue, permits, allowance);
@@ -100,7 +103,11 @@ export class QueueClient {
     return membership === null ? null : new Permits(queue, membership, { settings, askSite, count });
   }
 
-  async #begin(queue: string, permits: Permits, allowance: Allowance): Promise<Work> {
+  async #begin(
+    queue: string,
+    permits: Permits,
+    allowance: Allowance & { readonly waitsForPool?: true },
+  ): Promise<Work> {
     const { core, courier, principal, takeReports } = this.#o;
     const command = { kind: 'begin', courier, policy: permits.policyOf(queue), ...allowance } as const;
     const work = await core.ask(deliveryDomains.ref(queue), command, { principal });

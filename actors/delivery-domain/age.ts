@@ -1,5 +1,5 @@
 /**
- * Sends delay notices for, and expires, the messages of an unreachable domain.
+ * Sends delay notices for, and expires, the messages of an unreachable domain and those that wait for an IP pool.
  *
  * Few of these messages are attempted, so their age alone decides. Each is visited once per purpose, oldest first, one page per
  * turn. For a reachable domain, `results.ts` does the same after each attempt.

@@ -175,6 +175,8 @@ export type DeliveryDomainCommand =
       readonly mailsMax: number;
       /** How many of them may be bulk mail. Default: all. */
       readonly bulkMax?: number;
+      /** No node may send the queue's mail now, because its IP pool is down or has used its allowance. */
+      readonly waitsForPool?: true;
     }
   /** Results of a dialogue; `mailsMax` 0 closes it, more asks for further mails over the same connection. */
   | {

@@ -84,6 +84,8 @@ export interface HeadRow {
   readonly lapseMs?: number;
   /** Each dialogue holds only one message, because the servers are slow or messages were fenced. */
   readonly isOneAtATime?: boolean;
+  /** The last courier said that the queue's IP pool cannot send. */
+  readonly waitsForPool?: true;
   /** Present once the queue is shaped. */
   readonly flows?: Flows;
   /** Present once a borrower has asked with a priority. */

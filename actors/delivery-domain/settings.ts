@@ -130,8 +130,8 @@ export const queueSettings: SettingTable = {
     is: sourceName,
     byDefault: '',
     does:
-      'Name of the source address pool for outbound mail, as defined by courier.sources. The nodes that have the pool ' +
-      'send the mail. With none, the default address is used.',
+      'Name of the source address pool for outbound mail, as defined by courier.sources. With none, or on a node that ' +
+      'lacks the pool, the default address is used. After "ringpost pool set", the nodes that have the pool send the mail.',
     permission,
   },
 };

@@ -48,7 +48,7 @@ export function nextWakeMs(queue: Queue): number | null {
   if (head.queued + head.inDoubt > 0 && !head.isPaused) {
     const due = queue.firstDueMs;
     if (due !== null) times.push(Math.max(due, mayTryAtMs(queue)));
-    if (head.unreached > 0 && head.agesMs !== undefined) times.push(head.agesMs);
+    if (isStalled(head) && head.agesMs !== undefined) times.push(head.agesMs);
   }
   const report = head.reports > 0 ? first('e') : null;
   if (report !== null) times.push(report);
@@ -59,6 +59,9 @@ export function nextWakeMs(queue: Queue): number | null {
   const againMs = turn.nowMs + Math.min(announceMsMax, announceMsMin * 2 ** Math.min(head.announced, 10));
   return Math.min(...times.map((time) => (time <= turn.nowMs ? againMs : time)));
 }
+
+/** True while few or no attempts are made, so that messages must expire by their age alone (`age.ts`). */
+export const isStalled = (head: HeadRow): boolean => head.unreached > 0 || head.waitsForPool === true;
 
 /** Before it, neither the rate nor an unreachable server lets an attempt begin. */
 export function mayTryAtMs({ head }: Queue): number {

@@ -28,7 +28,7 @@ import { takeResult } from './results.ts';
 import { type AttemptRow, type DialogueRow, dialogueKey } from './rows.ts';
 import { isThrottled, slowDown } from './slowdown.ts';
 import { leaveWaitlist, mustYield, relistOwnMail } from './waitlist.ts';
-import { mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
+import { isStalled, mayHaveLapsed, mayTryAtMs, takePermit } from './wake.ts';
 
 const mailsPerAskMax = 100;
 /** Dropped items that one turn ends. */
@@ -41,11 +41,12 @@ const doubtedMax = 4;
 type Begin = DeliveryDomainCommand & { readonly kind: 'begin' };
 type Finish = DeliveryDomainCommand & { readonly kind: 'finish' };
 
-export function begin(queue: Queue, { courier, policy, mailsMax, bulkMax }: Begin): Work {
+export function begin(queue: Queue, { courier, policy, mailsMax, bulkMax, waitsForPool }: Begin): Work {
   const { head, turn } = queue;
+  const beginsToWait = notePoolWait(queue, waitsForPool === true);
   const isProbe = head.unreached > 0;
   const isFull = (): boolean => head.dialogues >= (isProbe ? 1 : policy.concurrency);
-  if (isFull() || mayBeDue(queue, courier)) keepHouse(queue, courier, policy);
+  if (beginsToWait || isFull() || mayBeDue(queue, courier)) keepHouse(queue, courier, policy);
   came(queue, courier, policy, mailsMax > 0);
   if (queue.isBehind) return { dialogue: null, jobs: [], reports: [] };
   rankDue(queue);
@@ -87,6 +88,16 @@ export function finish(queue: Queue, { courier, policy, dialogue, results, mails
     keepDialogue(queue, dialogue, { courier, policy, inHand, jobs, openedMs, ...(held > 0 ? { before: open } : {}) });
   const reports = dueReports(queue, policy);
   return { dialogue: inHand === 0 ? null : dialogue, jobs, reports, ...dueOf(queue, openedMs) };
+}
+
+/** Returns true if the wait begins now. */
+function notePoolWait({ head }: Queue, isWaiting: boolean): boolean {
+  const begins = isWaiting && head.waitsForPool !== true;
+  // Messages that an earlier check for age passed over, because they were held or being sent, are checked again.
+  if (begins) delete head.oldTo;
+  if (isWaiting) head.waitsForPool = true;
+  else delete head.waitsForPool;
+  return begins;
 }
 
 /** Returns the due messages that the queue's rate and its borrowers leave to a dialogue. */
@@ -140,7 +151,7 @@ export function keepHouse(queue: Queue, courier: CourierId | null, policy: Deliv
   timeOut(queue, policy);
   const { head } = queue;
   // Where a server can be reached, the last attempt of each is made at its end, and says why it failed.
-  if (head.queued + head.inDoubt > 0 && head.unreached > 0 && !head.isPaused) age(queue, policy);
+  if (head.queued + head.inDoubt > 0 && isStalled(head) && !head.isPaused) age(queue, policy);
 }
 
 /** Drops that nobody has undone. */

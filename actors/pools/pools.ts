@@ -91,6 +91,6 @@ function poolsOf(view: View, nodes: readonly NodeRow[]): Pool[] {
     const addresses = (byName.get(name) ?? []).map(({ address, node, isUp }) => {
       return { address, node, isUp, warmUp: warmUpOf(view, address, policy.warmUp) };
     });
-    return { name, ...policy, addresses };
+    return { name, hasPolicy: policy !== defaultPolicy, ...policy, addresses };
   });
 }

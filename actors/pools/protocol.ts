@@ -36,6 +36,8 @@ export interface PoolAddress {
 
 export interface Pool extends PoolPolicy {
   readonly name: string;
+  /** False while the pool has the default policy, because none was set. */
+  readonly hasPolicy: boolean;
   readonly addresses: readonly PoolAddress[];
 }
 

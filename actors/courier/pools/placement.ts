@@ -33,6 +33,6 @@ export function placementOf(name: string, pools: readonly Pool[]): Placement {
 /** Equal for two placements exactly when they let the same nodes send in the same way. */
 export function placementKey(placement: Placement): string {
   if (placement.kind !== 'pool') return placement.kind;
-  const { name, fallback, warmUp } = placement.pool;
-  return `${name} ${fallback} ${warmUp.length > 0} ${placement.nodes.join(' ')}`;
+  const { name, hasPolicy, fallback, warmUp } = placement.pool;
+  return `${name} ${hasPolicy} ${fallback} ${warmUp.length > 0} ${placement.nodes.join(' ')}`;
 }

@@ -4,6 +4,7 @@
  * A queue that it may not send is parked: it is offered to the nodes that may, and examined again when the placement of its pool
  * changes. The queue's own limits and attempt records hold whichever node fetches from it.
  */
+import { poolOfQueue } from '../../delivery-domain/lanes.ts';
 import { announceMsMax, type AttemptResult, type Job } from '../../delivery-domain/protocol.ts';
 import type { Pool } from '../../pools/protocol.ts';
 import { pinnedSource } from '../sources.ts';
@@ -15,6 +16,8 @@ import { PoolLink, type PoolLinkOptions } from './pool-link.ts';
 export interface PoolTicket {
   /** Messages that the dialogue may begin with. With 0 it only fetches the reports of the queue. */
   readonly firstMailsMax: number;
+  /** Set if no node may send the mail now. */
+  readonly isWaiting?: true;
   /** Returns how many more messages the dialogue may fetch. */
   take(mailsMax: number): Promise<number>;
   /** Sets the source of the jobs that were fetched. */
@@ -56,13 +59,17 @@ export class PoolRouter {
   }
 
   /**
-   * Returns `unrestricted` until all nodes support pools, and `parked` if the queue must not be asked now. Never throws.
+   * Returns `unrestricted` if any node may send the mail, and `parked` if the queue must not be asked now. Never throws.
    * @param mailsMax the most messages that a dialogue begins with
    */
   async admit(queue: string, name: string, mailsMax: number): Promise<PoolTicket | 'unrestricted' | 'parked'> {
-    if (!(await this.#o.isOn())) return 'unrestricted';
+    // The sub-queue of a pool exists only if all nodes support pools, even if this node has not learnt that yet.
+    const isAssigned = poolOfQueue(queue) !== null;
+    if (!isAssigned && !(await this.#o.isOn())) return 'unrestricted';
     const pools = await this.#link.pools();
     if (pools === null) return this.#park(queue, name, null);
+    // `queue.source` is older than pools. It changes the sending node only if the operator has given its pool a policy.
+    if (!isAssigned && !pools.some((pool) => pool.name === name && pool.hasPolicy)) return 'unrestricted';
     const placement = placementOf(name, pools);
     const isHere = placement.kind === 'pool' ? placement.nodes.includes(this.#o.node) : placement.kind === 'default';
     if (!isHere) return this.#park(queue, name, placement);
@@ -145,8 +152,9 @@ export class PoolRouter {
     if (nowMs - (queues.get(queue) ?? Number.NEGATIVE_INFINITY) < reportsIntervalMs) return 'parked';
     queues.delete(queue);
     queues.set(queue, nowMs);
-    if (placement?.kind === 'wait') this.#o.core.count('ringpost_pool_waits_total', { reason: placement.detour }, 1);
-    return reportsOnly;
+    if (placement?.kind !== 'wait') return reportsOnly;
+    this.#o.core.count('ringpost_pool_waits_total', { reason: placement.detour }, 1);
+    return { ...reportsOnly, isWaiting: true };
   }
 
   #review(pools: readonly Pool[]): void {

@@ -7,18 +7,19 @@ import { ipPools, type PoolPolicy } from '../../../actors/pools/protocol.ts';
 import { openLogger } from '../../../runtime/observe/logger.ts';
 import { BenchCore, nextTurn } from '../../support/bench-core.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { resultOf, to } from '../../support/queue-bench.ts';
+import { minuteMs, QueueBench, resultOf, to } from '../../support/queue-bench.ts';
 
 const queue = 'far.example/pool-news';
 const address = '192.0.2.2';
 const job = { itemId: 'item', attemptId: 'attempt', recipients: [to('bob@far.example')] } as unknown as Job;
 
 /** n1 has no source address, and n2 has the pool. */
-async function setUp(changes: Partial<PoolPolicy>) {
+async function setUp(changes: Partial<PoolPolicy> | null) {
   const [core, clock] = [new BenchCore(), new FakeClock()];
   const actor = core.bench(ipPools);
-  actor.ask({ kind: 'configure', pool: 'news', changes });
+  if (changes !== null) actor.ask({ kind: 'configure', pool: 'news', changes });
   const due: string[] = [];
+  const feature = { isOn: true };
   const routerOf = (node: string, sources: { name: string; address: string }[]) =>
     new PoolRouter({
       core,
@@ -26,7 +27,7 @@ async function setUp(changes: Partial<PoolPolicy>) {
       node,
       sources,
       log: openLogger({ node, level: 'info', sink: () => undefined }),
-      isOn: () => Promise.resolve(true),
+      isOn: () => Promise.resolve(feature.isOn),
       isClosed: () => closed.has(node),
       due: (key) => due.push(`${node} ${key}`),
     });
@@ -41,7 +42,7 @@ async function setUp(changes: Partial<PoolPolicy>) {
   const [n1, n2] = [routerOf('n1', []), routerOf('n2', [{ name: 'news', address }])];
   await pass(250);
   const admit = async (router: PoolRouter) => (await router.admit(queue, 'news', 10)) as PoolTicket;
-  return { core, n1, n2, due, closed, pass, admit };
+  return { core, feature, n1, n2, due, closed, pass, admit };
 }
 
 void test('a queue is offered to the node of its pool, and returns when that node is drained', async () => {
@@ -78,4 +79,38 @@ void test('only messages that reached a server use the allowance, and none is se
   const sources = new Sources([]);
   assert.equal(sources.addressFor(pinned!.source, '198.51.100.1'), address);
   assert.equal(sources.canReach(pinned!.source, '2001:db8::25'), false);
+});
+
+void test('mail for queue.source stays on the node that leads its queue unless the pool has a policy', async () => {
+  const plain = await setUp(null);
+  assert.equal(await plain.n1.admit('far.example', 'news', 10), 'unrestricted');
+  assert.equal((await plain.admit(plain.n1)).firstMailsMax, 0);
+  const { n1 } = await setUp({ fallback: 'default' });
+  assert.equal(((await n1.admit('far.example', 'news', 10)) as PoolTicket).firstMailsMax, 0);
+});
+
+void test('a node that has not yet seen the feature does not send the mail of a pool from its own address', async () => {
+  const { feature, n1, admit } = await setUp({ fallback: 'wait' });
+  feature.isOn = false;
+  assert.equal((await admit(n1)).firstMailsMax, 0);
+  assert.equal(await n1.admit('far.example', 'news', 10), 'unrestricted');
+});
+
+void test('mail that waits for its pool causes a delay notice and then expires', async () => {
+  const { n1, closed, pass, admit } = await setUp({ fallback: 'wait' });
+  assert.equal((await admit(n1)).isWaiting, undefined);
+  closed.add('n2');
+  await pass(5_000);
+  assert.equal((await admit(n1)).isWaiting, true);
+  const bench = new QueueBench({ delayWarnMs: 20 * minuteMs });
+  const { courier, policy } = bench;
+  const reportsAfter = (minutes: number): string[] => {
+    for (let passed = 0; passed < minutes; passed++) bench.advance(minuteMs);
+    const { reports } = bench.ask({ kind: 'begin', courier, policy, mailsMax: 0, waitsForPool: true });
+    bench.ask({ kind: 'reported', reportIds: reports.map(({ reportId }) => reportId) });
+    return reports.map(({ kind }) => kind);
+  };
+  bench.send();
+  assert.deepEqual([0, 19, 2, 38, 2].map(reportsAfter), [[], [], ['delay'], [], ['failure']]);
+  assert.deepEqual(bench.states(), []);
 });
