@@ -73,4 +73,6 @@ export interface Acceptance {
   readonly policy: LogPolicy;
   /** Identifies a resend to the same recipients, whichever of them are left out. Null without a Message-ID. */
   readonly fingerprint: string | null;
+  /** Present if the suppression list applies again at the time of sending. `reasons` is `Submission.suppressionReasons`. */
+  readonly recheck?: { readonly reasons?: readonly ('bounce' | 'complaint')[] };
 }

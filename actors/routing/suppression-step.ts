@@ -7,13 +7,10 @@
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import type { SuppressedRecipients } from '../account/protocol.ts';
 import type { Outcome } from '../event-log/protocol.ts';
-import { isApplicationMail, isBulk } from '../mail/tracking.ts';
-import {
-  suppressedFormOrNull,
-  type Suppression,
-  type SuppressionReason,
-  suppressionReasons,
-} from '../suppression/protocol.ts';
+import type { SettingReader } from '../live-settings.ts';
+import type { Envelope } from '../mail/message.ts';
+import { isApplicationMail } from '../mail/tracking.ts';
+import { stopsMail, suppressedFormOrNull, type Suppression, suppressionReasons } from '../suppression/protocol.ts';
 import { findSuppressions } from './suppression-list.ts';
 import type { StepContext, TrackedStep } from './tracked-steps.ts';
 
@@ -49,13 +46,13 @@ export async function stoppingEntries(
   return entries;
 }
 
+export const isListApplied = (envelope: Envelope, setting: SettingReader): boolean =>
+  isApplicationMail(envelope) && setting('suppression.appliesTo') !== 'none';
+
 export const suppressionStep = ({ core, setting }: StepContext): TrackedStep => ({
   async screen({ message: { envelope }, tracking, suppressionReasons: chosen }, recipients) {
-    if (!isApplicationMail(envelope) || setting('suppression.appliesTo') === 'none') return [];
-    const isChosen = (reason: SuppressionReason): boolean => chosen?.some((each) => each === reason) ?? true;
-    // A sender can opt out of its own bounces and complaints, but not of the global list.
-    const applies = ({ reason, accountId }: Suppression): boolean =>
-      reason === 'unsubscribe' ? isBulk(envelope) : reason === 'manual' || accountId === null || isChosen(reason);
+    if (!isListApplied(envelope, setting)) return [];
+    const applies = (entry: Suppression): boolean => stopsMail(entry, envelope, chosen);
     const addresses = recipients.map(({ normalised }) => normalised);
     const entries = await stoppingEntries(core, tracking.sender, addresses, applies);
     return recipients.flatMap(({ index }, at) => {

@@ -21,6 +21,7 @@ import type { RemoteShare } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
 import { assignedPool } from './pool-choice.ts';
 import type { Submission } from './submit.ts';
+import { isListApplied } from './suppression-step.ts';
 import { type TrackedMail, type TrackedRecipient, type TrackedStep, trackedSteps } from './tracked-steps.ts';
 
 const featureName = 'sendingAtScale';
@@ -109,6 +110,8 @@ export class Tracker {
         ownFields.set(index, (ownFields.get(index) ?? '') + lines);
       }
     }
+    const { tracking, suppressionReasons: reasons } = mail;
+    const isRechecked = tracking.notBeforeMs !== undefined && isListApplied(envelope, this.#settings.read);
     return {
       kept,
       leftOut,
@@ -123,6 +126,7 @@ export class Tracker {
         }),
         outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],
         policy: logPolicyOf(this.#settings.read),
+        ...(isRechecked && { recheck: reasons === undefined ? {} : { reasons } }),
       }),
     };
   }

@@ -7,6 +7,7 @@
 import { hash } from 'node:crypto';
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
 import type { SpoolCommand } from '../spool/protocol.ts';
+import type { Suppression } from '../suppression/protocol.ts';
 
 export interface ScheduledMessage {
   readonly mailId: string;
@@ -40,7 +41,13 @@ export interface ScheduledMailAnswers {
 export interface ScheduledMailProtocol {
   command: ScheduledMailCommand;
   query: ScheduledMailQuery;
-  notice: never;
+  /** The answer of one partition of the suppression list to `check`. */
+  notice: {
+    readonly kind: 'checked';
+    readonly mailId: string;
+    readonly partition: number;
+    readonly entries: readonly Suppression[];
+  };
   answers: ScheduledMailAnswers;
 }
 

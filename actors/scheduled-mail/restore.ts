@@ -7,8 +7,8 @@ import { bodiesOf, dueKey, type HeldRow, knownKey, releaseTimer, summaryOf, wake
 
 export const scheduledMailRestore: ActorRestore = {
   async actor(actor) {
-    // The index is built again, in case it has lost rows or names messages that are lost.
-    for await (const { key } of actor.rows(['d'])) actor.delete(key);
+    // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
+    for (const name of ['d', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
     for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
       if (!keepBodies(actor, value)) {
         actor.delete(key);

@@ -2,6 +2,7 @@
 import type { BodyRef } from '../../runtime/actor/actor.ts';
 import { bodiesOfDelivery } from '../mail/filter-plan.ts';
 import type { SpoolCommand } from '../spool/protocol.ts';
+import type { Suppression } from '../suppression/protocol.ts';
 import type { ScheduledMessage } from './protocol.ts';
 
 export interface HeldRow {
@@ -13,6 +14,17 @@ export interface HeldRow {
 export const heldKey = (mailId: string) => ['m', mailId];
 /** Its value is the `ScheduledMessage`. */
 export const dueKey = (sendAtMs: number, mailId: string) => ['d', sendAtMs, mailId];
+/** Present from the time of sending until the suppression list has answered. The `dueKey` is gone meanwhile. */
+export interface CheckRow {
+  /** The partitions of the list that have not answered. */
+  readonly partitions: readonly number[];
+  readonly entries: readonly Suppression[];
+  /** When they are asked again, because a recovery from the loss of quorum can lose a notice. */
+  readonly repeatAtMs: number;
+}
+
+export const checkKey = (mailId: string) => ['c', mailId];
+export const repeatKey = (atMs: number, mailId: string) => ['r', atMs, mailId];
 /** Its value is the mail id. It outlives the message by a day, to recognise a late resend. */
 export const knownKey = (spoolKey: string) => ['k', spoolKey];
 export const forgetKey = (atMs: number, spoolKey: string) => ['x', atMs, spoolKey];

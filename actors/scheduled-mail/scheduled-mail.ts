@@ -1,11 +1,16 @@
-/** One partition of the scheduled mail. A message leaves it and enters the notice to its spool in the same commit. */
+/**
+ * One partition of the scheduled mail. A message leaves it and enters the notice to its spool in the same commit.
+ *
+ * Before that, the suppression list is asked again by notices, because a recipient may have unsubscribed while the message waited.
+ */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
-import { dayMs } from '../../runtime/base/durations.ts';
+import { dayMs, hourMs } from '../../runtime/base/durations.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import { limits } from '../../runtime/base/limits.ts';
 import { type CommandTable, runCommand } from '../command-table.ts';
 import { enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { type SpoolCommand, spools } from '../spool/protocol.ts';
+import { partitionOfAddress, type Suppression, suppressionPartition } from '../suppression/protocol.ts';
 import {
   type ScheduledMailAnswers,
   type ScheduledMailCommand,
@@ -14,14 +19,18 @@ import {
   type ScheduledMessage,
   scheduledMail,
 } from './protocol.ts';
+import { addressesToCheck, withoutSuppressed } from './recheck.ts';
 import {
   bodiesOf,
+  checkKey,
+  type CheckRow,
   dueKey,
   forgetKey,
   type HeldRow,
   heldKey,
   knownKey,
   releaseTimer,
+  repeatKey,
   summaryOf,
   wakeKey,
 } from './rows.ts';
@@ -30,6 +39,7 @@ import {
 const recipientsPerTurn = 100;
 const forgottenPerTurnMax = 500;
 const listedMax = 1_000;
+const repeatCheckMs = hourMs;
 
 const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> = {
   hold(turn, { sendAtMs, spoolKey, accept }) {
@@ -74,10 +84,11 @@ export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
   rowVersion: 1,
   command: (turn, command) => runCommand(commands, turn, command),
   query: list,
+  notice: checked,
   timer(turn) {
-    release(turn);
+    releaseDue(turn);
     forget(turn);
-    const times = ['d', 'x'].flatMap((index) =>
+    const times = ['d', 'r', 'x'].flatMap((index) =>
       turn.range({ prefix: [index], limit: 1 }).map(({ key }) => Number(key[1])),
     );
     if (times.length === 0) turn.delete(wakeKey);
@@ -97,20 +108,50 @@ function wakeAt(turn: Turn, atMs: number): void {
   turn.setTimer(releaseTimer, dueMs);
 }
 
-function release(turn: Turn): void {
+function releaseDue(turn: Turn): void {
   let recipients = 0;
-  const due = turn.range<ScheduledMessage>({ prefix: ['d'], to: ['d', turn.nowMs + 1], limit: recipientsPerTurn });
-  for (const { value } of due) {
-    if (recipients >= recipientsPerTurn) return;
-    recipients += value.recipientCount;
-    const row = turn.get<HeldRow>(heldKey(value.mailId))!;
-    const { accept, spoolKey } = row;
-    const bodies = bodiesOf(accept).map(({ body }) => body);
-    // A mailbox shows this time as the arrival.
-    turn.tell(spools.ref(spoolKey), { ...accept, message: { ...accept.message, receivedAtMs: turn.nowMs } }, bodies);
-    remove(turn, row);
-    turn.put(forgetKey(turn.nowMs + dayMs, spoolKey), null);
+  for (const index of ['d', 'r']) {
+    for (const { key } of turn.range({ prefix: [index], to: [index, turn.nowMs + 1], limit: recipientsPerTurn })) {
+      if (recipients >= recipientsPerTurn) return;
+      const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
+      recipients += summaryOf(row).recipientCount;
+      turn.delete(key);
+      if (!askSuppressionList(turn, row)) release(turn, row, []);
+    }
   }
+}
+
+/** Returns false if there is nothing to ask. */
+function askSuppressionList(turn: Turn, { accept }: HeldRow): boolean {
+  const { mailId, envelope } = accept.message;
+  const shares = Map.groupBy(new Set(addressesToCheck(accept).values()), partitionOfAddress);
+  if (shares.size === 0) return false;
+  const check = { kind: 'check', schedule: turn.key, mailId, accountId: envelope.tracking!.sender } as const;
+  for (const [partition, addresses] of shares) turn.tell(suppressionPartition(partition), { ...check, addresses });
+  const repeatAtMs = turn.nowMs + repeatCheckMs;
+  turn.put(checkKey(mailId), { partitions: [...shares.keys()], entries: [], repeatAtMs } satisfies CheckRow);
+  turn.put(repeatKey(repeatAtMs, mailId), null);
+  return true;
+}
+
+function checked(turn: Turn, { mailId, partition, entries: found }: ScheduledMailProtocol['notice']): void {
+  const check = turn.get<CheckRow>(checkKey(mailId));
+  // The message was cancelled, or this answers a repeated question.
+  if (check?.partitions.includes(partition) !== true) return;
+  const partitions = check.partitions.filter((each) => each !== partition);
+  const entries = [...check.entries, ...found];
+  if (partitions.length > 0) turn.put(checkKey(mailId), { ...check, partitions, entries } satisfies CheckRow);
+  else release(turn, turn.get<HeldRow>(heldKey(mailId))!, entries);
+}
+
+function release(turn: Turn, row: HeldRow, entries: readonly Suppression[]): void {
+  const accept = withoutSuppressed(row.accept, entries);
+  const bodies = bodiesOf(accept).map(({ body }) => body);
+  // A mailbox shows this time as the arrival.
+  turn.tell(spools.ref(row.spoolKey), { ...accept, message: { ...accept.message, receivedAtMs: turn.nowMs } }, bodies);
+  remove(turn, row);
+  // After a check, the timer is still set for its repetition, which is sooner than this.
+  turn.put(forgetKey(turn.nowMs + dayMs, row.spoolKey), null);
 }
 
 function forget(turn: Turn): void {
@@ -124,6 +165,11 @@ function remove(turn: Turn, { sendAtMs, accept }: HeldRow): void {
   const { mailId } = accept.message;
   turn.delete(heldKey(mailId));
   turn.delete(dueKey(sendAtMs, mailId));
+  const check = turn.get<CheckRow>(checkKey(mailId));
+  if (check !== undefined) {
+    turn.delete(checkKey(mailId));
+    turn.delete(repeatKey(check.repeatAtMs, mailId));
+  }
   for (const { body, tag } of bodiesOf(accept)) turn.releaseBody(body.hash, tag);
 }
 

@@ -8,6 +8,8 @@ import { hash } from 'node:crypto';
 import { type ActorRef, defineActor, type Turn } from '../../runtime/actor/actor.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { parseSender } from '../mail/address.ts';
+import type { Envelope } from '../mail/message.ts';
+import { isBulk } from '../mail/tracking.ts';
 
 /** Stored data depends on this number. */
 export const suppressionPartitions = 64;
@@ -68,7 +70,16 @@ export interface SuppressionProtocol {
         readonly limit: number;
       }
     | { readonly kind: 'count' };
-  notice: Add;
+  notice:
+    | Add
+    /** A `find` for a scheduled message. The notice `checked` brings the answer to that partition of the scheduled mail. */
+    | {
+        readonly kind: 'check';
+        readonly schedule: string;
+        readonly mailId: string;
+        readonly addresses: readonly string[];
+        readonly accountId: string;
+      };
   answers: {
     /** An entry that exists is left unchanged, and is not counted. */
     add: { readonly added: number };
@@ -100,6 +111,16 @@ export function suppressedFormOrNull(address: string): string | null {
     if (error instanceof OperationError) return null;
     throw error;
   }
+}
+
+/** @param chosen the sender's own automatic entries that apply; default: both kinds. It cannot opt out of the global list. */
+export function stopsMail(
+  { reason, accountId }: Suppression,
+  envelope: Envelope,
+  chosen?: readonly SuppressionReason[],
+): boolean {
+  if (reason === 'unsubscribe') return isBulk(envelope);
+  return reason === 'manual' || accountId === null || (chosen?.includes(reason) ?? true);
 }
 
 /** Row keys are stored in clear text, so they hold this digest instead of the address. */

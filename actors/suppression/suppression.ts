@@ -1,5 +1,6 @@
 /** One partition of the suppression list. Entries never expire: they leave only by `remove`, or with their account. */
 import type { ActorKind, Turn, View } from '../../runtime/actor/actor.ts';
+import { scheduledMail } from '../scheduled-mail/protocol.ts';
 import {
   addressDigest,
   type NewSuppression,
@@ -36,7 +37,12 @@ export const suppressionKind: ActorKind<SuppressionProtocol> = {
     if (query.kind === 'count') return view.get(countsKey) ?? {};
     return query.kind === 'find' ? find(view, query) : page(view, query);
   },
-  notice: (turn, { entries }) => void add(turn, entries),
+  notice(turn, notice) {
+    if (notice.kind === 'add') return void add(turn, notice.entries);
+    const { schedule, mailId } = notice;
+    const entries = find(turn, { ...notice, kind: 'find' });
+    turn.tell(scheduledMail.ref(schedule), { kind: 'checked', mailId, partition: Number(turn.key), entries });
+  },
   /** The name of a timer is the id of the account whose list is being dropped. */
   timer: dropList,
 };

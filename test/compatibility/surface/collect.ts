@@ -17,6 +17,7 @@ import {
   recordMailbox,
   recordSpam,
   recordQueue,
+  recordScheduled,
   recordSync,
   runProgram,
 } from './json-output.ts';
@@ -92,6 +93,7 @@ async function namesOfNode(scratch: string): Promise<string[]> {
       `mesh.listen=127.0.0.1:${await steadyPort()}`,
     ];
     await recordWebhooks(cli, node.httpPort);
+    await recordScheduled(cli, node.httpPort);
     await recordBackups(cli, scratch);
     await recordCertificates(cli, await steadyPort());
     await recordCluster(cli, meshPort, second);

@@ -74,8 +74,19 @@ async function recordOperators(cli: JsonRecorder): Promise<void> {
 async function recordPools(cli: JsonRecorder): Promise<void> {
   await cli.waitFor<unknown[]>('pool list', (pools) => pools.length > 0);
   await cli.run('pool set news --warm-up auto --fallback wait');
-  for (const line of ['pool warm-up 127.0.0.9 --day 2', 'pool list', 'pool reset news', 'scheduled list'])
-    await cli.run(line);
+  for (const line of ['pool warm-up 127.0.0.9 --day 2', 'pool list', 'pool reset news']) await cli.run(line);
+}
+
+export async function recordScheduled(cli: JsonRecorder, httpPort: number): Promise<void> {
+  const { token } = await cli.run<{ token: string }>(`token create ${ann} --scope api`);
+  const sendAt = new Date(Date.now() + 3_600_000).toISOString();
+  await fetch(`http://127.0.0.1:${httpPort}/v1/messages`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+    body: JSON.stringify({ from: ann, to: ann, subject: 'later', text: 'Hello', sendAt }),
+  });
+  const [scheduled] = await cli.run<{ mailId: string }[]>('scheduled list');
+  await cli.run(`scheduled cancel ${scheduled?.mailId}`);
 }
 
 export async function recordDirectory(cli: JsonRecorder, scratch: string): Promise<void> {
