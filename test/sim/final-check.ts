@@ -12,6 +12,7 @@ import type { Edge } from './clients/edge.ts';
 import { readMailbox } from './clients/imap-client.ts';
 import { probes } from './clients/probe-actor.ts';
 import { asOperator, isFilteredMailbox, mailboxIdOf, remoteQueues } from './clients/setup.ts';
+import { checkEvents } from './oracle/event-check.ts';
 import { checkReplicas, whatIsUnsettled } from './oracle/replica-check.ts';
 import type { SentMail } from './oracle/mail-ledger.ts';
 import { shareName } from './oracle/outbound-ledger.ts';
@@ -137,4 +138,5 @@ async function checkOutbound(world: SimWorld, edge: Edge): Promise<void> {
     }),
   );
   oracle.outbound.atTheEnd(inDoubt, queued, reported);
+  await checkEvents(world, edge, waiting);
 }

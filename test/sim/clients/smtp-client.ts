@@ -4,6 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { submit } from '../../../actors/routing/submit.ts';
+import { Tracker } from '../../../actors/routing/tracker.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { isTakenAtOnce, type SentMail } from '../oracle/mail-ledger.ts';
 import type { Dice } from '../world/random.ts';
@@ -64,8 +65,15 @@ export class SmtpClient {
       sender: draft.sender,
       mailboxIds: draft.mailboxIds,
       remote: draft.remote,
+      ...(this.#isTracked && { trackedTo: draft.to, subject: `mail ${id}` }),
     });
     await handIn(this.#world, this.#edge, this.#dice, mail, draft.to, bytes, hasMessageId ? attemptsMax : 1);
+  }
+
+  /** Every second message of every third seed, once no node of the previous release is left. */
+  get #isTracked(): boolean {
+    const { plan, machines } = this.#world;
+    return plan.seed % 3 === 2 && this.#count % 2 === 0 && !machines.some(({ isEarlier }) => isEarlier);
   }
 
   #draft(): Draft {
@@ -119,12 +127,15 @@ export async function handIn(
   const { oracle, timeline } = world;
   oracle.mails.opened(mail);
   for (let attempt = 1; attempt <= attempts; attempt++) {
+    // Without steps: the oracle expects every recipient to get its copy, also after a bounce.
+    const tracker = mail.trackedTo && new Tracker(edge.core, edge.clock, edge.random, []);
     try {
       const { mailId } = await submit(
-        { core: edge.core, clock: edge.clock, random: edge.random, hostname: hereDomain },
+        { core: edge.core, clock: edge.clock, random: edge.random, hostname: hereDomain, ...(tracker && { tracker }) },
         {
           reversePath: mail.report === null ? mail.sender : '',
-          submitter: null,
+          submitter: tracker ? mail.sender : null,
+          ...(tracker && { tracking: { origin: 'api' }, stream: mail.number % 3 === 0 ? 'bulk' : null }),
           smtpUtf8: false,
           recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
           bytes,

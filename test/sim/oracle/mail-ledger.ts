@@ -19,6 +19,9 @@ export interface SentMail {
   readonly flags: readonly string[];
   /** Of a DSN: the report, and of which mail and address it tells. */
   readonly report: { readonly reportId: string; readonly of: readonly string[] } | null;
+  /** Of tracked mail: the recipients as the sender named them, and the subject by which its events are found. */
+  readonly trackedTo?: readonly string[];
+  readonly subject?: string;
   /** Under which it was accepted. */
   readonly mailIds: Set<string>;
   outcome: MailOutcome;
