@@ -5,7 +5,7 @@ import { importsOf } from './syntax.ts';
 
 /** Lowest first. Folders of one layer do not import each other. */
 const layers: readonly (readonly string[])[] = [
-  ['raft', 'mesh'],
+  ['raft', 'mesh', 'discovery'],
   ['replication', 'membership'],
   ['identity', 'placement', 'rpc'],
   ['admin', 'cluster-options.ts'],
