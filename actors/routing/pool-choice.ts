@@ -1,17 +1,24 @@
-/** Chooses the IP pool of a tracked message from the settings `pools.senders` and `pools.streams`. */
+/** Chooses the IP pool of a tracked message by `pools.senders`, then by the sender's own request, then by `pools.streams`. */
 import type { SettingReader } from '../live-settings.ts';
 import type { Envelope } from '../mail/message.ts';
 import { isBulk } from '../mail/tracking.ts';
+import { poolNamePattern } from '../pools/protocol.ts';
 
-/** Returns undefined if no entry applies. The message then leaves like untracked mail. */
+/**
+ * Returns undefined if nothing applies. The message then leaves like untracked mail.
+ * @param asked the pool that the sender named. It cannot take a sender out of the pool that the operator assigned.
+ */
 export function assignedPool(
   setting: SettingReader,
   envelope: Pick<Envelope, 'reversePath' | 'stream'>,
+  asked = '',
 ): string | undefined {
   const sender = envelope.reversePath.toLowerCase();
   const streams = [envelope.stream?.toLowerCase(), isBulk(envelope) ? 'bulk' : 'transactional'];
   return (
     lookUp(setting('pools.senders'), [sender, sender.slice(sender.lastIndexOf('@') + 1)]) ??
+    // The name becomes part of the key of a queue.
+    (poolNamePattern.test(asked) ? asked : undefined) ??
     lookUp(setting('pools.streams'), streams)
   );
 }

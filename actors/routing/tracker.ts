@@ -16,7 +16,6 @@ import { spoolFingerprintOf } from '../mail/fingerprint.ts';
 import type { Recipient } from '../mail/message.ts';
 import { sendTimeOf } from '../mail/send-time.ts';
 import { isBulk, type Tracking, type TrackingRequest } from '../mail/tracking.ts';
-import { poolNamePattern } from '../pools/protocol.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { RoutedRecipient } from './copies.ts';
 import { assignedPool } from './pool-choice.ts';
@@ -77,9 +76,8 @@ export class Tracker {
     await this.#settings.load();
     if (request === undefined && !isBulk({ stream }) && this.#settings.read('events.track') !== 'all') return null;
     checkTags(request?.tags);
-    // The name becomes part of the key of a queue.
-    const { pool: asked = '', ...rest } = request ?? {};
-    const pool = poolNamePattern.test(asked) ? asked : assignedPool(this.#settings.read, { reversePath, stream });
+    const { pool: asked, ...rest } = request ?? {};
+    const pool = assignedPool(this.#settings.read, { reversePath, stream }, asked);
     return {
       origin: 'smtp',
       ...rest,

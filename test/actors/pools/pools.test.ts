@@ -134,3 +134,11 @@ void test('a pool is assigned by address, then domain, then stream', () => {
   assert.deepEqual(byStream, ['ads', 'news', 'orders', 'orders']);
   assert.equal(poolSettings['pools.senders']!.is.canonical('example.org=no/pool'), null);
 });
+
+void test("an operator's assignment of a sender goes before the pool that the sender names", () => {
+  const setting = (key: string): string => (key === 'pools.senders' ? 'example.org=shared' : 'bulk=news');
+  const poolOf = (reversePath: string, asked: string) => assignedPool(setting, { reversePath, stream: 'bulk' }, asked);
+  assert.equal(poolOf('ann@example.org', 'vip'), 'shared');
+  assert.equal(poolOf('ann@example.com', 'vip'), 'vip');
+  assert.equal(poolOf('ann@example.com', 'no/name'), 'news');
+});
