@@ -235,6 +235,19 @@ groups:
           summary: The result of an outbound delivery is unknown.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#indoubt
 
+      # Every node reports the same delay. Dropped events end the delay, so only the counter shows them.
+      - alert: RingpostWebhookBacklog
+        expr: |
+          max by (job, cluster) (ringpost_webhook_delay_seconds) > 1 * 3600
+          or sum by (job, cluster) (increase(ringpost_webhook_events_dropped_total[15m])) > 0
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The receiver of a webhook is far behind, or events were dropped.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#webhookbacklog
+
       - alert: RingpostSlowCommits
         expr: |
           histogram_quantile(0.99, sum by (job, cluster, node, le) (rate(ringpost_commit_seconds_bucket[5m]))) > 0.5

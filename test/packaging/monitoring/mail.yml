@@ -249,3 +249,28 @@ tests:
               summary: A sender is paused because of its bounce or complaint rate.
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#senderpaused
       - { eval_time: 15m, alertname: RingpostSenderPaused, exp_alerts: [] }
+
+  - name: a webhook is an hour behind or drops events, and a shorter delay raises no alert
+    interval: 1m
+    input_series:
+      - series: ringpost_webhook_delay_seconds{job="ringpost", cluster="a", instance="mx1", node="n1"}
+        values: 3700x9 0x15
+      - series: ringpost_webhook_events_dropped_total{job="ringpost", cluster="b", instance="mx2", node="n1"}
+        values: 0 3x24
+      - series: ringpost_webhook_delay_seconds{job="ringpost", cluster="c", instance="mx3", node="n1"}
+        values: 2000x25
+      - series: ringpost_webhook_delay_seconds{job="ringpost", cluster="c", instance="mx4", node="n2"}
+        values: 2000x25
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: RingpostWebhookBacklog
+        exp_alerts:
+          - exp_labels: { job: ringpost, cluster: a, severity: warning }
+            exp_annotations:
+              summary: The receiver of a webhook is far behind, or events were dropped.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#webhookbacklog
+          - exp_labels: { job: ringpost, cluster: b, severity: warning }
+            exp_annotations:
+              summary: The receiver of a webhook is far behind, or events were dropped.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#webhookbacklog
+      - { eval_time: 20m, alertname: RingpostWebhookBacklog, exp_alerts: [] }
