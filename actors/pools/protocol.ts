@@ -22,9 +22,9 @@ export interface PoolPolicy {
 
 export const defaultPolicy: PoolPolicy = { fallback: 'default', overflow: 'wait', warmUp: [] };
 
-export const standardWarmUp: readonly number[] = [
+export const standardWarmUp = [
   50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000,
-];
+] as const;
 
 export interface PoolAddress {
   readonly address: string;

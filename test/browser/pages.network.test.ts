@@ -5,6 +5,7 @@ import { enterOwnNetwork } from '../peers/own-network.ts';
 import { checkRoles, useOperators } from './pages/access.ts';
 import { useAccounts, useDomains } from './pages/directory.ts';
 import { useQueue, useTrace } from './pages/mail.ts';
+import { useSending } from './pages/sending.ts';
 import { checkBackups, scheduleBackups, useAudit, useSettings } from './pages/system.ts';
 import { open, shows, startWorld, type World } from './pages/world.ts';
 import { checkPage } from './support/browser.ts';
@@ -40,6 +41,7 @@ const steps: readonly (readonly [string, (world: World) => Promise<void>])[] = [
   ['backups are scheduled', scheduleBackups],
   ['queued mail is held, dropped after a preview, restored by undo and released', useQueue],
   ['mail is found by sender and recipient, and shown as a timeline', useTrace],
+  ['senders, suppressions, webhooks, pools and scheduled mail are managed', useSending],
   ['settings are changed and reset, and a secret is not shown', useSettings],
   ['operators, roles and tokens are managed', useOperators],
   ['the audit log shows a change without its secret', useAudit],

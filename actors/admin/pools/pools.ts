@@ -29,7 +29,7 @@ const alternative = z
     'must be default, wait or pool:NAME',
   );
 
-const poolList = adminRow({
+export const poolList = adminRow({
   name: 'pool-list',
   permission: 'settings.read',
   summary: 'List the IP pools, their addresses and their warm-up',
@@ -41,7 +41,7 @@ const poolList = adminRow({
   },
 });
 
-const poolSet = adminRow({
+export const poolSet = adminRow({
   name: 'pool-set',
   permission: 'settings.write',
   summary: 'Set the fallback and the warm-up of an IP pool',
@@ -75,7 +75,7 @@ const poolReset = adminRow({
   },
 });
 
-const poolWarmUp = adminRow({
+export const poolWarmUp = adminRow({
   name: 'pool-warm-up',
   permission: 'settings.write',
   summary: 'Move a source address to a day of its warm-up, or end the warm-up',

@@ -37,7 +37,7 @@ const providersPerPage = 200;
 const shapingOf = (context: AdminContext, queue: string): Promise<QueueShaping> =>
   query(context, deliveryDomains.ref(queue), { kind: 'shaping' });
 
-const queueProviders = adminRow({
+export const queueProviders = adminRow({
   name: 'queue-providers',
   permission: 'queue.read',
   summary: 'List the mailbox providers whose domains share limits',
@@ -62,7 +62,7 @@ const queueProviders = adminRow({
   },
 });
 
-const queueLimits = adminRow({
+export const queueLimits = adminRow({
   name: 'queue-limits',
   permission: 'queue.read',
   summary: 'Show the limits of a destination domain and its due mail',

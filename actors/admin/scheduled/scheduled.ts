@@ -12,7 +12,7 @@ import { requireFeature } from '../require-feature.ts';
 const mailId = z.string().regex(/^[0-9a-z]{26}$/, 'must be a message id of 26 letters and digits');
 const position = z.strictObject({ sendAtMs: z.int().min(0), mailId });
 
-const scheduledList = adminRow({
+export const scheduledList = adminRow({
   name: 'scheduled-list',
   permission: 'queue.read',
   summary: 'List the scheduled messages, the earliest first',
@@ -32,7 +32,7 @@ const scheduledList = adminRow({
   },
 });
 
-const scheduledCancel = adminRow({
+export const scheduledCancel = adminRow({
   name: 'scheduled-cancel',
   permission: 'queue.write',
   summary: 'Delete a scheduled message before it is sent',

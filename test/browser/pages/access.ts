@@ -53,6 +53,12 @@ export async function useOperators({ page, tab, node, browser }: World): Promise
 
 const paths = {
   Queue: 'queue',
+  Senders: 'senders',
+  Suppressions: 'suppressions',
+  Webhooks: 'webhooks',
+  Providers: 'providers',
+  'IP pools': 'pools',
+  'Scheduled mail': 'scheduled',
   Accounts: 'accounts',
   Domains: 'domains',
   Backups: 'backups',
@@ -69,10 +75,36 @@ const queueButtons = ['Drop', 'Hold', 'Release', 'Retry'];
 
 /** For each role: the pages in its navigation, and the first words of the buttons that it gets on them and their detail pages. */
 const expected: Readonly<Record<string, Partial<Record<keyof typeof paths, readonly string[]>>>> = {
-  support: { Queue: ['Drop', 'Hold', 'Pause', 'Release', 'Retry'], Accounts: ['Reset'], Domains: [] },
-  observer: { Queue: [], Accounts: [], Domains: [], Backups: [], Settings: [], Operators: [], 'Audit log': [] },
+  support: {
+    Queue: ['Drop', 'Hold', 'Pause', 'Release', 'Retry'],
+    Senders: [],
+    Suppressions: ['Add', 'Remove'],
+    Webhooks: [],
+    Providers: [],
+    'Scheduled mail': [],
+    Accounts: ['Reset'],
+    Domains: [],
+  },
+  observer: {
+    Queue: [],
+    Senders: [],
+    Suppressions: [],
+    Webhooks: [],
+    Providers: [],
+    'IP pools': [],
+    'Scheduled mail': [],
+    Accounts: [],
+    Domains: [],
+    Backups: [],
+    Settings: [],
+    Operators: [],
+    'Audit log': [],
+  },
   'domain-admin': {
     Queue: queueButtons,
+    Senders: [],
+    Suppressions: ['Add'],
+    Webhooks: ['Add'],
     Accounts: ['Add', 'Change', 'Disable', 'Remove', 'Reset'],
     Domains: ['Activate', 'Delete', 'Edit', 'Generate', 'Remove', 'Retire'],
     'Audit log': [],

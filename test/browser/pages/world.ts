@@ -20,7 +20,7 @@ export async function startWorld(t: TestContext) {
   const remote = await startRemote({ RCPT: (socket) => socket.write(`451 4.7.1 Try later ${markup}\r\n`) });
   const accepting = await startRemote();
   atEnd(t, () => Promise.all([remote.stop(), accepting.stop()]));
-  const sets = [`dns.servers=${dns.address}`, 'hostname=mail.example.org'];
+  const sets = [`dns.servers=${dns.address}`, 'hostname=mail.example.org', 'courier.sources=news=127.0.0.7'];
   const [node, browser] = await Promise.all([
     RingpostNode.start({ dataDir: join(directory, 'node'), sets }).then((started) => ownedBy(t, started)),
     launchBrowser(),

@@ -1,0 +1,117 @@
+/** The dialogs that add, change, replay and remove a webhook. */
+import { toast } from '../../../common/toast.ts';
+import { type Answer, call } from '../endpoints.ts';
+import { askForm, periods, showSecret, sinceMsOf, wordsOf } from '../parts.ts';
+
+export type Webhook = Answer<'webhook-show'>;
+type EventType = Webhook['events'][number];
+
+export const eventNames: Readonly<Record<EventType, string>> = {
+  accepted: 'Accepted',
+  delivered: 'Delivered',
+  deferred: 'Deferred',
+  bounced: 'Bounced',
+  complained: 'Complained',
+  unsubscribed: 'Unsubscribed',
+  suppressed: 'Suppressed',
+  inDoubt: 'In doubt',
+};
+export const formatNames: Readonly<Record<Webhook['format'], string>> = { ringpost: 'Ringpost', ses: 'Amazon SES' };
+
+export const nameOf = ({ label, url }: Webhook): string => label || url;
+
+const optionsOf = (names: Readonly<Record<string, string>>) =>
+  Object.entries(names).map(([value, label]) => ({ value, label }));
+
+const sharedFields = (webhook?: Webhook) => ({
+  label: { label: 'Label', value: webhook?.label ?? '', input: { maxLength: 100 } },
+  format: { label: 'Format', value: webhook?.format ?? 'ringpost', options: optionsOf(formatNames) },
+  events: {
+    label: 'Events',
+    value: (webhook?.events ?? Object.keys(eventNames)).join(' '),
+    options: optionsOf(eventNames),
+    isMultiple: true,
+  },
+});
+
+function sharedArgs(values: Readonly<Record<'label' | 'format' | 'events', string>>) {
+  const events = wordsOf(values.events) as EventType[];
+  if (events.length === 0) throw new Error('Select at least one event.');
+  return { label: values.label.trim(), format: values.format as Webhook['format'], events };
+}
+
+function scopeArgs(text: string): { account?: string; domain?: string } {
+  if (text === '') return {};
+  return text.indexOf('@') > 0 ? { account: text } : { domain: text.replace('@', '') };
+}
+
+/** @param ownDomains the domains that the operator is limited to, or null */
+export async function addWebhook(ownDomains: readonly string[] | null): Promise<void> {
+  const added = await askForm({
+    title: 'Add webhook',
+    submitLabel: 'Create webhook',
+    fields: {
+      url: { label: 'URL', input: { required: true, type: 'url', placeholder: 'https://app.example.org/events' } },
+      scope: {
+        label: 'Mail of',
+        value: ownDomains?.[0] ?? '',
+        hint: `A domain, or the address of an account.${ownDomains === null ? ' If empty, all senders.' : ''}`,
+        input: { required: ownDomains !== null, autocapitalize: 'off' },
+      },
+      ...sharedFields(),
+    },
+    submit: ({ url, scope, ...values }) =>
+      call('webhook-add', { url: url.trim(), ...scopeArgs(scope.trim()), ...sharedArgs(values) }),
+  });
+  if (added !== null) await showSecret(`Secret of ${nameOf(added)}`, 'signing secret', added.secret);
+}
+
+export const editWebhook = (webhook: Webhook) =>
+  askForm({
+    title: `Edit ${nameOf(webhook)}`,
+    submitLabel: 'Save',
+    fields: {
+      // The listed URL lacks its credentials and query, so it must not be sent back.
+      url: { label: 'New URL', hint: 'If empty, the URL stays as it is.', input: { type: 'url' } },
+      ...sharedFields(webhook),
+    },
+    submit: ({ url, ...values }) =>
+      call('webhook-set', { id: webhook.id, ...(url.trim() !== '' && { url: url.trim() }), ...sharedArgs(values) }),
+  });
+
+export async function replayEvents(webhook: Webhook): Promise<void> {
+  const replayed = await askForm({
+    title: `Replay events to ${nameOf(webhook)}`,
+    text: 'The events that are still stored are sent again with the same ids, also those that the receiver has accepted.',
+    submitLabel: 'Replay events',
+    fields: { hours: { label: 'Period', value: '1', options: periods } },
+    submit: ({ hours }) => call('webhook-replay', { id: webhook.id, sinceMs: sinceMsOf(hours) }),
+  });
+  if (replayed !== null)
+    toast(replayed.isEnabled ? 'Replay started.' : 'The replay starts when you enable the webhook.');
+}
+
+export async function rotateSecret(webhook: Webhook): Promise<void> {
+  const options = [
+    { value: '24', label: 'For 24 hours' },
+    { value: '168', label: 'For 7 days' },
+    { value: '0', label: 'No longer' },
+  ];
+  const rotated = await askForm({
+    title: `Replace the secret of ${nameOf(webhook)}?`,
+    submitLabel: 'Replace secret',
+    fields: { hours: { label: 'Also sign with the old secret', value: '24', options } },
+    submit: ({ hours }) => call('webhook-rotate', { id: webhook.id, overlapMs: Number(hours) * 3_600_000 }),
+  });
+  if (rotated !== null) await showSecret(`Secret of ${nameOf(webhook)}`, 'signing secret', rotated.secret);
+}
+
+export const removeWebhook = (webhook: Webhook) =>
+  askForm({
+    title: `Remove ${nameOf(webhook)}?`,
+    text: 'Its secret and its backlog are deleted. This cannot be undone.',
+    submitLabel: 'Remove webhook',
+    isDanger: true,
+    fields: {},
+    submit: () => call('webhook-remove', { id: webhook.id }),
+  });
