@@ -35,6 +35,7 @@ import {
   badNodeName,
   directoryTaken,
   noDryRun,
+  notAdmittedAsStandby,
   notAMember,
   otherRole,
 } from './codes.ts';
@@ -65,6 +66,7 @@ export interface JoinOptions {
   readonly host: string;
   /** Left out: `full`. */
   readonly role?: NodeRole;
+  readonly isStandby?: boolean | undefined;
   readonly keepsMail: boolean;
   /** Of the program. */
   readonly version: string;
@@ -102,6 +104,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
     answer = decodeJoinAnswer(await askMember(options, joinProtocolVersion, publicKeyPem), address);
     requireOurs(answer, { node, publicKeyPem, caHash: token.caHash, address, nowMs: clock.nowMs() });
     if ((answer.role ?? 'full') !== role) throw otherRole(address, role);
+    if (options.isStandby === true && answer.isStandby !== true) throw notAdmittedAsStandby(address);
     const { clusterId, generation, caCertificate, certificate, nodes } = answer;
     const members = { clusterId, generation, role: 'joined', isWitness: role === 'witness', nodes } as const;
     await writeIdentity(path, { ...members, caCertificate, certificate });
@@ -149,6 +152,7 @@ async function askMember(
     zone,
     host,
     role,
+    ...(options.isStandby === true ? { isStandby: true } : {}),
     version,
     facts: { nowMs: clock.nowMs(), meshProtocol: ownProtocol, features, keepsMail },
   };

@@ -27,6 +27,7 @@ import {
 import type { Configuration } from '../raft/protocol.ts';
 import { assignLeaders } from './leaders.ts';
 import { preferenceLists } from './ring.ts';
+import { standbyGoalsOf } from './standbys.ts';
 import { takesWitness, witnessOf } from './witness.ts';
 
 /** How a shard should look. */
@@ -36,6 +37,8 @@ export interface Goal {
   /** The last of `voters`, where it is to hold no mail. */
   readonly witness?: NodeId;
   readonly learners: readonly NodeId[];
+  /** All standby nodes, including those that are leaving. Absent for the metadata shard, and if there is none. */
+  readonly standbys?: readonly NodeId[];
   /** Null: no matter. */
   readonly assigned: NodeId | null;
 }
@@ -65,7 +68,7 @@ export class DesiredPlacement {
     this.metadataShard = metadataShard(shardCount);
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
     const started = nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
-    const holders = started.filter((node) => node.state === 'member' && !isWitness(node));
+    const holders = started.filter((node) => node.state === 'member' && !isWitness(node) && node.isStandby !== true);
     const witness = witnessOf(started);
     this.#ringOf = JSON.stringify([
       shardCount,
@@ -96,9 +99,10 @@ export class DesiredPlacement {
     // It may lead the metadata for a while, when it has more of that than the one full node that is left.
     if (last.length > copies[shardCount]!.length) assigned.push(last[0]!);
     const learners = started.map(({ id }) => id).filter((id) => !last.includes(id));
+    const standbyGoals = standbyGoalsOf(started, shardCount);
     this.#goals = voters.map((list, shard) => ({
       voters: list,
-      learners: shard === shardCount ? learners : [],
+      ...(shard === shardCount ? { learners } : standbyGoals(shard)),
       assigned: assigned[shard] ?? null,
       ...(shard < shardCount && list.length > copies[shard]!.length ? { witness: list.at(-1)! } : {}),
     }));

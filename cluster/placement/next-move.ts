@@ -110,8 +110,9 @@ export function nextMove(group: GroupView, desired: Goals, nodes: NodesView, at:
   if (to !== undefined && at.mayTransfer) return { move: { kind: 'transfer', to, isUrgent: true }, isPairing: false };
   const promoted = promote(it);
   const move = dropLearner(it) ?? dropWitness(it) ?? promoted ?? addLearner(it) ?? removeVoter(it) ?? lead(it);
-  // No event reports that a voter with more space has caught up.
-  const isWaiting = move.kind === 'rest' && roomier.length > 0;
+  // No event reports that a voter with more space, or a new standby, has caught up.
+  const awaitsStandby = formerStandbys(it).length > 0 && goal.learners.every((node) => nodes.isAlive(node));
+  const isWaiting = move.kind === 'rest' && (roomier.length > 0 || awaitsStandby);
   return { move: isWaiting ? wait : move, isPairing: ready.length > 0 && promoted === null };
 }
 
@@ -135,8 +136,17 @@ export function keepsUp(
   return follower.state === 'replicate' && follower.match + lagEntriesMax >= group.committed;
 }
 
-function dropLearner({ group, goal, desired, nodes }: Case): Move | null {
-  const wanted = [...goal.voters, ...goal.learners];
+/** The standbys that the shard is moving away from. They keep their replicas until the new standby has caught up. */
+function formerStandbys({ group, goal, at }: Case): readonly NodeId[] {
+  const former = group.configuration.learners.filter(
+    (node) => goal.standbys?.includes(node) && !goal.learners.includes(node),
+  );
+  return former.length === 0 || goal.learners.every((node) => keepsUp(group, node, at.lagEntriesMax)) ? [] : former;
+}
+
+function dropLearner(it: Case): Move | null {
+  const { group, goal, desired, nodes } = it;
+  const wanted = [...goal.voters, ...goal.learners, ...formerStandbys(it)];
   const node = group.configuration.learners.find((other) => {
     return !wanted.includes(other) && mayRemove(other, desired, nodes);
   });

@@ -31,6 +31,7 @@ export const kind = {
   readBody: 7,
   inspect: 8,
   promotion: 11,
+  standbyProbe: 12,
 } as const;
 
 export const kindCharactersMax = 64;

@@ -8,6 +8,7 @@ const layers: readonly (readonly string[])[] = [
   ['raft', 'mesh', 'discovery'],
   ['replication', 'membership'],
   ['identity', 'placement', 'rpc'],
+  ['standby'],
   ['admin', 'cluster-options.ts'],
   ['cluster.ts'],
   ['node'],

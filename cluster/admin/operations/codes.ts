@@ -91,3 +91,9 @@ export const drainUnsupported = (node: string): OperationError =>
     problem: `${node} runs an older release, which cannot be drained through another node.`,
     fix: `run "ringpost drain" or "ringpost undrain" on ${node}.`,
   });
+
+export const voterDown = (down: string, node: string): OperationError =>
+  tryLater('nodeDead', {
+    problem: `Cannot make ${node} a standby while ${down} is down: the shards may need its vote.`,
+    fix: `start ${down}, or run "ringpost remove ${down}" if it is permanently lost.`,
+  });

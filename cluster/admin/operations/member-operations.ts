@@ -1,5 +1,5 @@
 /**
- * Runs a membership operation (leave, drain, remove, replace, move, rebalance) after checking that it is safe.
+ * Runs a membership operation (leave, drain, remove, replace, move, standby, rebalance) after checking that it is safe.
  *
  *     order, merged report ─> safety-checks.ts ─> forecast.ts ─> answer        (a dry run ends here)
  *                                                     └─> change the cluster map, or drain this node
@@ -92,6 +92,8 @@ export class MemberOperations {
         return { kind: 'replace', node: order.node, by: order.by };
       case 'move':
         return { kind: 'move', shard: order.shard, from: order.from, to: order.to };
+      case 'standby':
+        return { kind: 'standby', node: order.node, isStandby: order.isStandby };
       case 'rebalance':
         return { kind: 'rebalance' };
     }

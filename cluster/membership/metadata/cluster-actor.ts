@@ -36,7 +36,7 @@ import {
   unknownCommand,
 } from './codes.ts';
 import { feature, featuresOf, judgeFeatures, requireFeature } from './features.ts';
-import { changedMembers, present } from './member-rules.ts';
+import { changedMembers, present, requireStandbyFit, withStandby } from './member-rules.ts';
 import {
   type ClusterAnswers,
   type ClusterCommand,
@@ -84,6 +84,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'absent':
       case 'room':
       case 'move':
+      case 'standby':
       case 'rebalance':
         return changeMembers(turn, command);
       case 'regionPolicy':
@@ -162,17 +163,18 @@ function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): 
   const joiner = { node: node.id, keyHash: node.keyHash };
   const { map, token, known } = judged(turn, secretHash, joiner);
   if (node.role === 'witness') requireFeature(map, feature.witness);
+  if (node.isStandby === true) requireStandbyFit(map, node);
   if (token.usedBy === null) turn.put(tokenKey(secretHash), { ...token, usedBy: joiner } satisfies TokenRow);
   if (sealedCa !== undefined) keepSealed(turn, sealedCa.authority, sealedCa.sealed);
   if (known === undefined) {
     const after = change(turn, { ...node, state: 'member', admittedMs: turn.nowMs, started: null });
     return { map: after, certificate: node.certificate };
   }
-  const { address, region, zone, host, role = 'full' } = node;
+  const { address, region, zone, host, role = 'full', isStandby = false } = node;
   const isMoved = known.address !== address || known.region !== region || known.zone !== zone || known.host !== host;
   // It has not started yet, so nothing rests on what it was to be.
-  const isOther = isMoved || role !== (known.role ?? 'full');
-  const record = withRegion({ ...known, role, address, zone, host }, region);
+  const isOther = isMoved || role !== (known.role ?? 'full') || isStandby !== (known.isStandby === true);
+  const record = withRegion({ ...withStandby(known, isStandby), role, address, zone, host }, region);
   return { map: isOther ? change(turn, record) : map, certificate: known.certificate };
 }
 
@@ -235,10 +237,9 @@ function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'
   return writeMap(turn, map, { ...map, generation, promotedMs: turn.nowMs, nodes });
 }
 
-/** It may have been on its way out, or given up by the others. */
+/** A survivor of a promotion becomes a voting member, even if it was leaving, absent or a standby. */
 function staying(node: NodeRecord): NodeRecord {
-  const { absentSinceMs: _, ...rest } = node;
-  return { ...rest, state: 'member' };
+  return { ...withStandby(present(node), false), state: 'member' };
 }
 
 function renew(turn: Turn, { node, keyHash, certificate }: CommandOf<'renew'>): ClusterMap {

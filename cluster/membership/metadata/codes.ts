@@ -106,6 +106,18 @@ export const keepsNoMail = (node: string): OperationError =>
     fix: 'choose another node, or start it with node.keepsMail = true.',
   });
 
+export const badStandby = (node: string, what: 'a witness' | 'an edge node'): OperationError =>
+  refused('badStandby', {
+    problem: `Node ${node} cannot be a standby: it is ${what} and stores no mail.`,
+    fix: 'use a node that stores mail, without --witness and with node.keepsMail = true.',
+  });
+
+export const standbyHasNoVote = (node: string): OperationError =>
+  refused('badStandby', {
+    problem: `Node ${node} is a standby and holds no voting replicas.`,
+    fix: `choose another node, or run "ringpost standby disable ${node}". To replace a standby, use "ringpost remove".`,
+  });
+
 export const noSuchShard = (shard: number, count: number): OperationError =>
   refused('noSuchShard', {
     problem: `Shard ${shard} does not exist: shards are numbered 0 to ${count - 1}.`,

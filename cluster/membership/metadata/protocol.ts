@@ -144,6 +144,8 @@ export type MemberCommand =
   | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean; readonly isFull?: boolean }
   /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
+  /** Makes a member a standby, or a voter again. @throws `featureOff`, `nodeUnknown`, `nodeRemoved`, `badStandby`, `lastMember` */
+  | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
   /** All copies go back to where the ring wants them. */
   | { readonly kind: 'rebalance' };
 

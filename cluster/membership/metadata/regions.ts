@@ -18,8 +18,7 @@ export const regionOf = (map: Pick<ClusterMap, 'features'>, node: Pick<NodeRecor
   isOn(map, feature.regions) ? (node.region ?? '') : '';
 
 /** Returns the members that hold voting replicas of mail, whether they are up or not. */
-export const storingNodes = (map: ClusterMap): readonly NodeRecord[] =>
-  asPlaced(map).nodes.filter((node) => holdsShards(node) && node.isStandby !== true);
+export const storingNodes = (map: ClusterMap): readonly NodeRecord[] => asPlaced(map).nodes.filter(holdsShards);
 
 /** Returns the sorted regions of `storingNodes`. */
 export function storingRegions(map: ClusterMap): readonly string[] {
