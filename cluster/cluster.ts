@@ -12,6 +12,7 @@
  * clock.
  * Leaves to others: sockets, certificates and files (`node/node-cluster.ts`).
  */
+import type { DurabilityGate } from '../runtime/actor/durability.ts';
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { NodeLog } from '../runtime/actor/log.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
@@ -42,6 +43,7 @@ import { Departure } from './placement/departure.ts';
 import { MetadataClient } from './membership/metadata-client.ts';
 import { asPlaced } from './membership/metadata/duties.ts';
 import { candidatesOf, type DesiredPlacement, desiredOf } from './placement/desired-placement.ts';
+import { ruleOfMap, ruleWithoutMap } from './placement/durability-rule.ts';
 import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
 import type { Configuration } from './raft/protocol.ts';
@@ -110,6 +112,7 @@ export class Cluster implements CoreCluster {
       linkRefused: (peer) => this.liveness.linkRefused(peer),
     });
     this.host = this.#newHost();
+    this.host.regionGate.rule = ruleWithoutMap(options.about, options.parts.shardCount);
     this.calls = this.#newCalls();
     this.router = this.#newRouter();
     this.route = this.#newNoticeTransport();
@@ -153,6 +156,10 @@ export class Cluster implements CoreCluster {
 
   get log(): NodeLog {
     return this.host;
+  }
+
+  get durability(): DurabilityGate {
+    return this.host.regionGate;
   }
 
   get desired(): DesiredPlacement | null {
@@ -236,6 +243,7 @@ export class Cluster implements CoreCluster {
     const { events, parts } = this.#o;
     this.#desired = desiredOf(asPlaced(map), this.#desired);
     this.#knownPeers.mapChanged();
+    this.host.regionGate.rule = ruleOfMap(map);
     // Liveness watches only members, and Raft treats a node as alive until told otherwise, also after a restart of this node.
     // So removed nodes are reported as dead here.
     for (const { id, state } of map.nodes) {

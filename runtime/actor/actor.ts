@@ -163,6 +163,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
   /** True for the kinds of command that are accepted on a full disk, because they free space. Default: none is. */
   readonly runsOnFullDisk?: ((commandKind: string) => boolean) | undefined;
+  /** True for the commands that a majority acknowledges at any durability level (`durability.ts`). Default: none. */
+  readonly needsOnlyMajority?: ((command: { readonly kind: string }) => boolean) | undefined;
   /**
    * Returns since when the actor has held the body with that tag, if it knows. It dates the bodies that exist when object
    * storage is turned on. Default: they count as new.
