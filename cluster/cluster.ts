@@ -48,8 +48,10 @@ import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
 import type { Configuration } from './raft/protocol.ts';
 import { ChangeHints } from './rpc/change-hints.ts';
+import { pollingOf, replicaAgesOf } from './rpc/local-reads.ts';
 import { NoticeTransport } from './rpc/notice-transport.ts';
 import { PeerCalls } from './rpc/peer-calls.ts';
+import type { ReplicaAges } from './rpc/replica-ages.ts';
 import { ShardRouter } from './rpc/shard-router.ts';
 
 export class Cluster implements CoreCluster {
@@ -68,6 +70,7 @@ export class Cluster implements CoreCluster {
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
   readonly calls: PeerCalls;
   readonly #fullReplicas: FullReplicas;
+  readonly #ages: ReplicaAges;
   readonly #freeSpace: FreeSpaceWatch;
   readonly #slackMs: LinkSlack;
   readonly #departure: Departure;
@@ -114,11 +117,12 @@ export class Cluster implements CoreCluster {
     this.host = this.#newHost();
     this.host.regionGate.rule = ruleWithoutMap(options.about, options.parts.shardCount);
     this.calls = this.#newCalls();
-    this.router = this.#newRouter();
-    this.route = this.#newNoticeTransport();
     const { clock } = options.parts;
     const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
     this.hints = new ChangeHints({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
+    this.#ages = replicaAgesOf(options.parts, this);
+    this.router = this.#newRouter();
+    this.route = this.#newNoticeTransport();
     this.mover = this.#newMover();
     const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
@@ -205,6 +209,7 @@ export class Cluster implements CoreCluster {
     this.absence.stop();
     this.#freeSpace.stop();
     this.#departure.stop();
+    this.#ages.stop();
     this.router.stop();
     this.route.stop();
     this.calls.stop();
@@ -250,6 +255,7 @@ export class Cluster implements CoreCluster {
       if (state === 'removed' && id !== parts.self) this.#fullReplicas.alive(id, false);
     }
     this.#fullReplicas.mapChanged(map);
+    this.#ages.setPolling(pollingOf(map));
     for (const { shard, configuration } of this.host.status()) this.#tellCandidates(shard, configuration);
     this.mover.wake();
     events.mapChanged(map);
@@ -396,6 +402,8 @@ export class Cluster implements CoreCluster {
       shardOf: (kind, key) => shardOf(kind, key, shardCount),
       serves: (shard) => this.host.serves(shard),
       holds: (shard) => this.host.holds(shard),
+      ages: this.#ages,
+      roundTripMs: (node) => this.liveness.roundTripMs(node),
       leaderOf: (shard) => this.#leaders.of(shard),
       isAlive: (node) => this.liveness.isAlive(node),
       linkedPeers: () => this.#linkedPeers(),

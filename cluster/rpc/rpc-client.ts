@@ -221,9 +221,7 @@ export class RpcClient {
 
   #anyHolder({ shard, tried }: Call): { readonly to: NodeId; readonly leader: NodeId } | null {
     const { reach } = this.#o;
-    const leader = reach.leaderOf(shard);
-    const holders = [...(leader === null ? [] : [leader]), ...reach.peers()];
-    const to = holders.find((peer) => reach.isOpen(peer) && !tried.includes(peer));
+    const to = reach.readSources(shard).find((peer) => reach.isOpen(peer) && !tried.includes(peer));
     return to === undefined ? null : { to, leader: to };
   }
 
