@@ -97,3 +97,17 @@ export const voterDown = (down: string, node: string): OperationError =>
     problem: `Cannot make ${node} a standby while ${down} is down: the shards may need its vote.`,
     fix: `start ${down}, or run "ringpost remove ${down}" if it is permanently lost.`,
   });
+
+export const moveAcrossRegions = (shard: number, from: string, to: string): OperationError =>
+  refused('moveAcrossRegions', {
+    problem:
+      `Cannot move this replica of shard ${shard}: ` +
+      (to === '' ? 'the target node has no region.' : `region ${to} would hold too many of the shard's voters.`),
+    fix: from === '' ? 'set node.region on every node.' : `choose a node in region ${from}.`,
+  });
+
+export const lastOfRegion = (region: string): OperationError =>
+  refused('lastOfRegion', {
+    problem: `This is the last node that stores mail in region ${region}, and copies.durability = regions needs two regions.`,
+    fix: 'add a node in a second region first, or run "ringpost set copies.durability majority".',
+  });

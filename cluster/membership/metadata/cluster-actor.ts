@@ -47,7 +47,7 @@ import {
   type NodeRecord,
   theCluster,
 } from './protocol.ts';
-import { withPolicy, withRegion } from './regions.ts';
+import { withPolicy, withRegion, withRegionPlacement } from './regions.ts';
 
 /** The map without its nodes, which have a row each: a start writes one of them, not all. */
 type MapRow = Omit<ClusterMap, 'nodes'>;
@@ -305,7 +305,7 @@ function change(turn: Turn, record: NodeRecord | null, fields: Partial<MapRow> =
 /** With its next version, and all that follows from it; nodes are written already. */
 function writeMap(turn: Turn, before: ClusterMap, map: ClusterMap): ClusterMap {
   const changed = stepAuthority({ ...map, version: before.version + 1 });
-  const next = { ...changed, features: featuresOf(changed) };
+  const next = withRegionPlacement({ ...changed, features: featuresOf(changed) });
   if (next.caCertificate !== before.caCertificate) forgetKey(turn, before.caCertificate);
   const { nodes: _, ...row } = next;
   turn.put(mapKey, row satisfies MapRow);

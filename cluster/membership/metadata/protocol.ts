@@ -121,6 +121,8 @@ export interface ClusterMap {
   readonly moves?: readonly MovedCopy[];
   /** The region whose nodes should lead (`copies.leaderRegion`). Absent: leaders are spread over all nodes. */
   readonly leaderRegion?: string;
+  /** Derived on each change. Read it with `placesByRegion`. */
+  readonly isPlacedByRegion?: boolean;
   /** `copies.durability`. Absent: `majority`. */
   readonly durability?: Durability;
 }

@@ -26,6 +26,21 @@ export function storingRegions(map: ClusterMap): readonly string[] {
   return [...regions].filter((region) => region !== '').sort();
 }
 
+/**
+ * Whether replicas are spread over regions. That starts when all nodes that store mail have a label, so that labelling a cluster one
+ * node at a time moves data only once. It then lasts while there are two regions, so that one node without a label cannot end it.
+ */
+export function placesByRegion(map: ClusterMap): boolean {
+  if (storingRegions(map).length < 2) return false;
+  return map.isPlacedByRegion === true || storingNodes(map).every((node) => regionOf(map, node) !== '');
+}
+
+/** Returns the map with `isPlacedByRegion` up to date. */
+export function withRegionPlacement(map: ClusterMap): ClusterMap {
+  const { isPlacedByRegion: _, ...others } = map;
+  return placesByRegion(map) ? { ...others, isPlacedByRegion: true } : others;
+}
+
 /** Returns the record with this label. An empty label is not stored. */
 export function withRegion<T extends Pick<NodeRecord, 'region'>>(record: T, region: string | undefined): T {
   const { region: _, ...others } = record;
