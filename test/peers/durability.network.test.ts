@@ -38,6 +38,7 @@ void test('without a second region, mail is deferred and readable, and a remote 
     directory: tempDir(t),
     proxies: false,
     listeners: ['imap'],
+    sets: ['imap.allowClearAuth=true'],
     setsOf: { n1: ['node.region=east'], n2: ['node.region=west'], n3: ['node.region=north'] },
   });
   atEnd(t, () => cluster.close());

@@ -82,6 +82,7 @@ export class PromotionRun {
     world.count(`promotions of ${this.#heirs.length}`);
     await world.timeline.sleep(this.#dice.spread(300, 5_000));
     for (const machine of this.#heirs) this.#kept.lookAt(machine);
+    if (world.plan.regions !== null && !this.#kept.isAllWhole) world.oracle.fail('a shard was lost with its region');
     // Leaps keep new mail from old UIDs, and cannot help with these (`cluster/admin/quorum-recovery/README.md`).
     for (const mailboxId of world.oracle.boxes.keys()) {
       if (!this.#kept.isForked(mailboxId)) continue;
