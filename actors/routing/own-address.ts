@@ -42,5 +42,6 @@ async function mayUse(
     throw error;
   }
   if (granted.includes(address.normalised) || granted.includes(`@${address.domain}`)) return true;
-  return router.leadsTo(address, mailboxId);
+  const route = router.knownRoute(address) ?? (await router.route(address, true));
+  return route.kind === 'taken' && route.mailboxIds.includes(mailboxId);
 }

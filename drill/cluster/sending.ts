@@ -28,8 +28,6 @@ export class SendRecords {
 export interface Endpoint {
   readonly node: string;
   readonly port: number;
-  /** Default: loopback. */
-  readonly host?: string;
 }
 
 export interface Greeting {
@@ -67,7 +65,7 @@ export class Sender {
 
   /** @returns what it said when it does not let us in */
   static async greet(
-    { node, ...address }: Endpoint,
+    { node, port }: Endpoint,
     { silenceMsMax, login, onAccepted }: Greeting,
   ): Promise<Sender | Answer> {
     const refusals: string[] = [];
@@ -76,7 +74,7 @@ export class Sender {
       // Only the reply to the final dot names an id.
       if (code === 250 && text.includes(' id=')) onAccepted();
     };
-    const client = new SmtpClient({ ...address, silenceMsMax, onReply });
+    const client = new SmtpClient({ port, silenceMsMax, onReply });
     const greeted = await client.hello('drill.example');
     const answer = login !== undefined && isReply(greeted, 250) ? await login(client) : greeted;
     if (isReply(answer, 250, 235)) return new Sender(client, node, refusals);

@@ -22,7 +22,6 @@ import { Commands } from './commands.ts';
 import { Cuts } from './cut/cuts.ts';
 import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
-import { type DurabilityGate, settleWhenConfirmed } from './durability.ts';
 import { Inbox } from './inbox.ts';
 import { Janitor } from './janitor.ts';
 import type { Commit, ShardLog } from './log.ts';
@@ -56,8 +55,6 @@ export interface EngineOptions {
   readonly isStorageFull: (bringsBodies: boolean) => boolean;
   /** True if the shard can commit only with a node whose disk is full. It then accepts only deletions. Default: false. */
   readonly needsFullNode?: (shard: ShardId) => boolean;
-  /** Delays or refuses acknowledgements that need more than a majority. Default: a majority is enough. */
-  readonly durability?: DurabilityGate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
@@ -171,7 +168,7 @@ export class Engine {
   }
 
   get isDrained(): boolean {
-    if (this.#dispatcher.hasWork || (this.#o.durability?.waiting ?? 0) > 0) return false;
+    if (this.#dispatcher.hasWork) return false;
     return this.#shards.served().every((state) => state.isDrained);
   }
 
@@ -197,14 +194,7 @@ export class Engine {
     const settle = withCommandSpan(request, this.#o.shardCount, given);
     if (this.#isStopping) return settle({ ok: false, error: stopping().data });
     if (this.#lacksSpaceFor(request)) return settle({ ok: false, error: storageFull().data });
-    const { durability, kinds, shardCount } = this.#o;
-    if (durability?.isOn !== true || kinds.get(request.kind)?.needsOnlyMajority?.(request.command) === true) {
-      return this.#commands.take(request, settle);
-    }
-    const shard = shardOf(request.kind, request.key, shardCount);
-    const refusal = durability.refusal(shard);
-    if (refusal !== null) return settle({ ok: false, error: refusal });
-    this.#commands.take(request, settleWhenConfirmed(durability, shard, settle));
+    this.#commands.take(request, settle);
   }
 
   /** Answers from committed state, after a majority has confirmed that this node is the leader (immediately on a single node). */
@@ -344,7 +334,7 @@ export class Engine {
   }
 
   #newChannels(): NoticeChannels {
-    const { store, log, clock, route, durability } = this.#o;
+    const { store, log, clock, route } = this.#o;
     return new NoticeChannels({
       store,
       log,
@@ -352,17 +342,15 @@ export class Engine {
       clock,
       take: (state, source, seq, notice) => this.#inbox.take(state, source, seq, notice, []),
       route,
-      durability,
       runner: () => this.#runner,
       wake: () => this.#dispatcher.wake(),
     });
   }
 
   #newInbox(): Inbox {
-    const { log, limits, hasBody, reports, durability } = this.#o;
+    const { log, limits, hasBody, reports } = this.#o;
     return new Inbox({
       log,
-      durability,
       shards: this.#shards,
       attemptsMax: limits.noticeAttemptsMax,
       bodyInlineBytesMax: limits.bodyInlineBytesMax,

@@ -14,7 +14,6 @@ import type { Clock } from '../base/clock.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
-import { confirmNotice, type DurabilityGate } from './durability.ts';
 import { NoticeChannel, queuedMax } from './notice-channel.ts';
 import type { Damage, ShardLog } from './log.ts';
 import type { NoticeOutcome, NoticeRoute } from './notice-route.ts';
@@ -47,7 +46,6 @@ export interface ChannelsOptions {
   readonly take: (state: ShardState, source: ShardId, seq: number, notice: StoredNotice) => LogIndex | undefined;
   /** To shards that are led elsewhere; without one they wait. */
   readonly route: NoticeRoute | undefined;
-  readonly durability: DurabilityGate | undefined;
   readonly runner: () => TurnRunner;
   /** Asks for a loop turn. */
   readonly wake: () => void;
@@ -192,10 +190,7 @@ export class NoticeChannels {
     }
     channel.flown++;
     channel.attempts = 0;
-    const { round } = channel;
-    state.gate.after(index, () =>
-      confirmNotice(this.#o.durability, state.shard, (outcome) => this.#answered(channel, round, sent.seq, outcome)),
-    );
+    state.gate.after(index, () => this.#applied(channel, sent.seq));
     return true;
   }
 

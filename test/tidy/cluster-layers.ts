@@ -5,10 +5,9 @@ import { importsOf } from './syntax.ts';
 
 /** Lowest first. Folders of one layer do not import each other. */
 const layers: readonly (readonly string[])[] = [
-  ['raft', 'mesh', 'discovery'],
+  ['raft', 'mesh'],
   ['replication', 'membership'],
   ['identity', 'placement', 'rpc'],
-  ['standby'],
   ['admin', 'cluster-options.ts'],
   ['cluster.ts'],
   ['node'],

@@ -21,8 +21,7 @@ export const keepsMail = ({ duties }: Pick<NodeRecord, 'duties'>): boolean => du
  * the map. Where nobody keeps any, all do: mail that is there has to be somewhere.
  */
 export function asPlaced(map: ClusterMap): ClusterMap {
-  const isMember = (node: NodeRecord): boolean =>
-    node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
+  const isMember = (node: NodeRecord): boolean => node.state === 'member' && node.started !== null && !isWitness(node);
   if (map.nodes.every(keepsMail) || !map.nodes.some((node) => isMember(node) && keepsMail(node))) return map;
   const placed = (node: NodeRecord): NodeRecord =>
     node.state === 'member' && !keepsMail(node) ? { ...node, state: 'leaving' } : node;
