@@ -33,7 +33,9 @@ export async function readFeed(
   options: AskOptions,
 ): Promise<FeedPage> {
   if (cursor === 'now') {
-    const bounds = await Promise.all(partitions.map((each) => actors.query(partitionRef(each), { kind: 'bounds' }, options)));
+    const bounds = await Promise.all(
+      partitions.map((each) => actors.query(partitionRef(each), { kind: 'bounds' }, options)),
+    );
     return { events: [], cursor: cursorOf(bounds.map(({ lastSeq }) => lastSeq)), hasMore: false, hasGap: false };
   }
   const before = positionsOf(cursor);
@@ -41,7 +43,11 @@ export async function readFeed(
   const share = Math.min(limit, Math.max(25, Math.ceil((2 * limit) / partitionCount)));
   const pages = await Promise.all(
     before.map((after, partition) =>
-      actors.query(partitionRef(partition), { kind: 'read', after, limit: share, ...(sender !== undefined && { sender }) }, options),
+      actors.query(
+        partitionRef(partition),
+        { kind: 'read', after, limit: share, ...(sender !== undefined && { sender }) },
+        options,
+      ),
     ),
   );
   const unread = pages.map(({ events }) => [...events]);

@@ -13,7 +13,10 @@ const columns: readonly Column<ListedSender>[] = [
   { title: 'FINISHED', align: 'right', cell: (row) => formatCount(row.finished) },
   { title: 'HARD BOUNCES', align: 'right', cell: (row) => `${row.bouncePercent}%` },
   { title: 'COMPLAINTS', align: 'right', cell: (row) => `${row.complaintPercent}%` },
-  { title: 'STATE', cell: ({ pause }) => (pause === null ? 'sending' : `paused at ${pause.at} (${causes[pause.cause]})`) },
+  {
+    title: 'STATE',
+    cell: ({ pause }) => (pause === null ? 'sending' : `paused at ${pause.at} (${causes[pause.cause]})`),
+  },
 ];
 
 export const senderCli: readonly CliRow[] = [
@@ -21,7 +24,8 @@ export const senderCli: readonly CliRow[] = [
     name: 'sender list',
     permission: senderList.permission,
     summary: senderList.summary,
-    details: 'The counts are recipients of the last 24 hours. The rates are relative to the finished ones: delivered or bounced.',
+    details:
+      'The counts are recipients of the last 24 hours. The rates are relative to the finished ones: delivered or bounced.',
     options: [{ flags: '--paused', summary: 'only the senders that are paused' }],
     examples: ['ringpost sender list', 'ringpost sender list --paused --json'],
     needs: 'node',
@@ -41,7 +45,9 @@ export const senderCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli, input) {
       await cli.print(await cli.node.call(senderPause, { sender: input.argument('sender') }), (result) =>
-        result.changed ? `Paused ${result.sender}. Its queued messages are still sent.` : `${result.sender} is already paused.`,
+        result.changed
+          ? `Paused ${result.sender}. Its queued messages are still sent.`
+          : `${result.sender} is already paused.`,
       );
     },
   },

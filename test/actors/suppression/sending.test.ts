@@ -30,7 +30,9 @@ interface Sending extends Partial<Submission> {
 
 const { privateKey, publicKey } = generateKeyPairSync('ed25519');
 const sign: typeof signatureLines = (_core, domain, bytes, nowMs, bodyHash) =>
-  Promise.resolve(signatures(domain, bytes, [{ selector: 's', algorithm: 'ed25519-sha256', key: privateKey }], nowMs, bodyHash));
+  Promise.resolve(
+    signatures(domain, bytes, [{ selector: 's', algorithm: 'ed25519-sha256', key: privateKey }], nowMs, bodyHash),
+  );
 
 async function isSigned(message: string): Promise<boolean> {
   const key = publicKey.export({ type: 'spki', format: 'der' }).subarray(-32).toString('base64');

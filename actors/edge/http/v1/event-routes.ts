@@ -24,8 +24,14 @@ const mailEvent = z
     mx: textOrNull,
     ip: textOrNull,
     attempt: z.int().nullable(),
-    decided: z.enum(['retry', 'hold', 'drop']).nullable().openapi({ description: 'Of inDoubt: what the queue does next' }),
-    scope: z.enum(['global', 'sender']).nullable().openapi({ description: 'Of suppressed: the list that has the address' }),
+    decided: z
+      .enum(['retry', 'hold', 'drop'])
+      .nullable()
+      .openapi({ description: 'Of inDoubt: what the queue does next' }),
+    scope: z
+      .enum(['global', 'sender'])
+      .nullable()
+      .openapi({ description: 'Of suppressed: the list that has the address' }),
     late: z.boolean().openapi({ description: 'Reported after the delivery' }),
     simulated: z.boolean(),
     message: z.object({

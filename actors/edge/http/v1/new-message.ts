@@ -114,13 +114,10 @@ export const newMessage = z
       .default([])
       .openapi({ description: 'Labels for the message, which its events repeat' }),
     stream: word.nullable().default(null).openapi({ description: 'Traffic class, such as transactional or bulk' }),
-    sendAt: z
-      .string()
-      .optional()
-      .openapi({
-        description: 'Time of sending (RFC 3339), at most 30 days ahead. Default: now',
-        example: '2027-03-01T09:00:00Z',
-      }),
+    sendAt: z.string().optional().openapi({
+      description: 'Time of sending (RFC 3339), at most 30 days ahead. Default: now',
+      example: '2027-03-01T09:00:00Z',
+    }),
     saveToSent: z
       .boolean()
       .optional()
