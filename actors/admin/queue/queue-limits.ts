@@ -130,7 +130,7 @@ const limits: CliRow = {
   summary: queueLimits.summary,
   details:
     'The provider is the one that the last delivery attempt found. Its limits are in "ringpost queue providers".',
-  args: [{ name: 'domain', summary: 'the destination domain' }],
+  args: [{ name: '<domain>', summary: 'the destination domain' }],
   examples: ['ringpost queue limits example.com', 'ringpost queue limits example.com --json'],
   needs: 'node',
   async run(cli, input) {

@@ -348,7 +348,7 @@ void test('account remove: wherever it is cut off, repeating it finishes it and 
     assert.equal((await world.cli(['account', 'add', 'ann@x.example'])).status, 0);
     return false;
   });
-  assert.equal(steps, 9);
+  assert.equal(steps, 11);
 });
 
 void test('account add: what an interrupted removal left is not brought to life again', async () => {
