@@ -13,8 +13,8 @@ export interface SendingOptions {
   readonly keep: boolean;
 }
 
-export const sendingUsage = `With --sending it sends mail through the HTTP API of three nodes, kills the node that sends the webhooks, and takes the receiver
-down. Every final outcome must reach the receiver with a valid signature. It needs the development dependencies, and also accepts
+export const sendingUsage = `This drill sends mail through the HTTP API of three nodes, kills the node that sends the webhooks, and takes the receiver
+down. Every final outcome must reach the receiver with a valid signature. It also accepts
 --seed, --program, --json and --keep.
 
   --rounds N       how often to inject the faults; each round has two kills (default 1)
@@ -25,7 +25,7 @@ export function parseSendingOptions(words: readonly string[], drawnSeed: number)
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
   const { values } = parseArgs({
     args: [...words],
-    options: { sending: flag, rounds: text, rate: text, seed: text, program: text, json: flag, keep: flag },
+    options: { rounds: text, rate: text, seed: text, program: text, json: flag, keep: flag },
   });
   return {
     rounds: wholeNumber('rounds', values.rounds, 1, 1),

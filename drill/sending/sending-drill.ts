@@ -8,7 +8,7 @@ import { pause, until } from '../harness/wait.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { Sink } from '../sink/sink.ts';
 import type { SendingOptions } from './options.ts';
-import type { WebhookReceiver } from './receiver.ts';
+import { WebhookReceiver } from './receiver.ts';
 import type { SendingResult } from './report.ts';
 import {
   ApiTraffic,
@@ -44,8 +44,7 @@ const settleMsMax = 120_000;
 
 export function runSendingDrill(options: SendingOptions, progress: Progress): Promise<SendingResult> {
   return inSandbox(options, progress, async (directory) => {
-    // Its verifier is a development dependency, which the other drills must not need.
-    const receiver = await (await import('./receiver.ts')).WebhookReceiver.start();
+    const receiver = await WebhookReceiver.start();
     const sink = await Sink.start({ rules: sinkRules, onMail: () => undefined });
     let cluster: ProcessCluster | undefined;
     try {
