@@ -13,6 +13,7 @@ import { greylist } from './greylist/greylist.ts';
 import { localDomain } from './local-domain/local-domain.ts';
 import { loginFailuresKind } from './login-failures/login-failures.ts';
 import { mailbox } from './mailbox/mailbox.ts';
+import { majorityCommands } from './majority-commands.ts';
 import { objectKeysKind } from './object-storage/object-keys.ts';
 import { operatorsKind } from './operators/operators.ts';
 import { ipPoolsKind } from './pools/pools.ts';
@@ -68,5 +69,12 @@ export const kinds: ReadonlyMap<string, ActorKind> = new Map<string, ActorKind>(
     suppressionKind,
     webhookProgressKind,
     webhookRegistryKind,
-  ].map((kind) => [kind.kind, { ...(kind as ActorKind), runsOnFullDisk: fullDiskCommands.get(kind.kind) }]),
+  ].map((kind) => [
+    kind.kind,
+    {
+      ...(kind as ActorKind),
+      runsOnFullDisk: fullDiskCommands.get(kind.kind),
+      needsOnlyMajority: majorityCommands.get(kind.kind),
+    },
+  ]),
 );

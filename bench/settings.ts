@@ -35,6 +35,8 @@ export interface Settings {
   readonly backlog: number;
   /** campaign: recipients in each call of `SendBulkEmail`. */
   readonly entries: number;
+  /** round-trips: the round-trip time between regions. */
+  readonly roundTripMs: number;
   /** backup: the size of the stored mail, in units of 10^9 bytes. */
   readonly gigabytes: number;
   /** storage-disk, storage-cpu: the directory of the SpamAssassin corpus. */
@@ -73,6 +75,7 @@ export const usage = `npm run bench -- <scenario> [flags]
   --suppressed 10000        campaign: addresses on the suppression list
   --backlog 5000            campaign: bulk messages that a transactional message has to pass; 0 skips that part
   --entries 50              campaign: recipients per SendBulkEmail call
+  --round-trip 200          round-trips: milliseconds between regions and back; --mails (10): messages of each kind
   --gigabytes 0.5           backup, object-storage: size of the stored mail
   --corpus DIR              storage-disk, storage-cpu: the SpamAssassin corpus, one message per file
   --postfix-hold defer|stop smtp-out: hold the Postfix queue with defer_transports, or by stopping its queue manager
@@ -109,6 +112,7 @@ const flags = {
   suppressed: { type: 'string', default: '10000' },
   backlog: { type: 'string', default: '5000' },
   entries: { type: 'string', default: '50' },
+  'round-trip': { type: 'string', default: '200' },
   gigabytes: { type: 'string', default: '0.5' },
   corpus: { type: 'string', default: '' },
   signed: { type: 'boolean', default: false },
@@ -173,6 +177,7 @@ export function parseSettings(
     suppressed: number('--suppressed', values.suppressed, 0, 5_000_000),
     backlog: number('--backlog', values.backlog, 0, 10_000_000),
     entries: number('--entries', values.entries, 1, 50),
+    roundTripMs: number('--round-trip', values['round-trip'], 2, 2000),
     gigabytes: number('--gigabytes', values.gigabytes, 0.001, 1000),
     corpus: values.corpus,
     signs: values.signed,

@@ -81,6 +81,8 @@ export const targets = {
   objectStorage: { storeShareMax: 0.1 },
   /** storage-disk: the compacted store over the size of the mail. storage-cpu: the cost of encryption and compression. */
   storage: { diskRatioMax: 0.8, moreCpuPercentMax: 25 },
+  /** round-trips: the median time from MAIL to 250 in the leader region, over the round-trip time between regions. */
+  roundTripsMax: 1.3,
   /** cluster-idle: of each node, 150 MB; application bytes of both directions together. */
   clusterIdle: { cpuShareMax: 0.03, rssAnonMibMax: 143, bytesPerSecondMax: 10_000 },
   /** idle-groups: of each node at rest, 150 MB; of each survivor of a takeover, until all groups are served again. */

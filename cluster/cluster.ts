@@ -12,6 +12,7 @@
  * clock.
  * Leaves to others: sockets, certificates and files (`node/node-cluster.ts`).
  */
+import type { DurabilityGate } from '../runtime/actor/durability.ts';
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { NodeLog } from '../runtime/actor/log.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
@@ -42,12 +43,15 @@ import { Departure } from './placement/departure.ts';
 import { MetadataClient } from './membership/metadata-client.ts';
 import { asPlaced } from './membership/metadata/duties.ts';
 import { candidatesOf, type DesiredPlacement, desiredOf } from './placement/desired-placement.ts';
+import { ruleOfMap, ruleWithoutMap } from './placement/durability-rule.ts';
 import { isWanted } from './placement/leftovers.ts';
 import { Mover } from './placement/mover.ts';
 import type { Configuration } from './raft/protocol.ts';
 import { ChangeHints } from './rpc/change-hints.ts';
+import { pollingOf, replicaAgesOf } from './rpc/local-reads.ts';
 import { NoticeTransport } from './rpc/notice-transport.ts';
 import { PeerCalls } from './rpc/peer-calls.ts';
+import type { ReplicaAges } from './rpc/replica-ages.ts';
 import { ShardRouter } from './rpc/shard-router.ts';
 
 export class Cluster implements CoreCluster {
@@ -66,6 +70,7 @@ export class Cluster implements CoreCluster {
   readonly needsFullNode = (shard: ShardId): boolean => this.#fullReplicas.needsFullNode(shard);
   readonly calls: PeerCalls;
   readonly #fullReplicas: FullReplicas;
+  readonly #ages: ReplicaAges;
   readonly #freeSpace: FreeSpaceWatch;
   readonly #slackMs: LinkSlack;
   readonly #departure: Departure;
@@ -110,12 +115,14 @@ export class Cluster implements CoreCluster {
       linkRefused: (peer) => this.liveness.linkRefused(peer),
     });
     this.host = this.#newHost();
+    this.host.regionGate.rule = ruleWithoutMap(options.about, options.parts.shardCount);
     this.calls = this.#newCalls();
-    this.router = this.#newRouter();
-    this.route = this.#newNoticeTransport();
     const { clock } = options.parts;
     const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
     this.hints = new ChangeHints({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
+    this.#ages = replicaAgesOf(options.parts, this);
+    this.router = this.#newRouter();
+    this.route = this.#newNoticeTransport();
     this.mover = this.#newMover();
     const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
@@ -153,6 +160,10 @@ export class Cluster implements CoreCluster {
 
   get log(): NodeLog {
     return this.host;
+  }
+
+  get durability(): DurabilityGate {
+    return this.host.regionGate;
   }
 
   get desired(): DesiredPlacement | null {
@@ -198,6 +209,7 @@ export class Cluster implements CoreCluster {
     this.absence.stop();
     this.#freeSpace.stop();
     this.#departure.stop();
+    this.#ages.stop();
     this.router.stop();
     this.route.stop();
     this.calls.stop();
@@ -236,12 +248,14 @@ export class Cluster implements CoreCluster {
     const { events, parts } = this.#o;
     this.#desired = desiredOf(asPlaced(map), this.#desired);
     this.#knownPeers.mapChanged();
+    this.host.regionGate.rule = ruleOfMap(map);
     // Liveness watches only members, and Raft treats a node as alive until told otherwise, also after a restart of this node.
     // So removed nodes are reported as dead here.
     for (const { id, state } of map.nodes) {
       if (state === 'removed' && id !== parts.self) this.#fullReplicas.alive(id, false);
     }
     this.#fullReplicas.mapChanged(map);
+    this.#ages.setPolling(pollingOf(map));
     for (const { shard, configuration } of this.host.status()) this.#tellCandidates(shard, configuration);
     this.mover.wake();
     events.mapChanged(map);
@@ -388,6 +402,8 @@ export class Cluster implements CoreCluster {
       shardOf: (kind, key) => shardOf(kind, key, shardCount),
       serves: (shard) => this.host.serves(shard),
       holds: (shard) => this.host.holds(shard),
+      ages: this.#ages,
+      roundTripMs: (node) => this.liveness.roundTripMs(node),
       leaderOf: (shard) => this.#leaders.of(shard),
       isAlive: (node) => this.liveness.isAlive(node),
       linkedPeers: () => this.#linkedPeers(),

@@ -21,6 +21,8 @@ export interface FoundTarget {
   readonly isFiltered?: boolean;
   /** The address at a relay host that gets the mail instead of the target's mailbox. */
   readonly relayAs?: Address;
+  /** Set if the address does not exist, and the domain's postmaster or catch-all gets its mail. */
+  readonly isFallback?: true;
 }
 
 export type Found =
@@ -50,18 +52,42 @@ export interface AddressCache {
 /** The separator that is tried speculatively. A domain with a different one costs an extra round trip. */
 const usualSeparator = '+';
 
+/** Ends a route that rests on a replica's answer, so that the router repeats it with the leaders. */
+export class NeedsConfirmation extends Error {}
+
 export class AddressLookup {
   readonly #core: CoreApi;
   readonly #options: AskOptions;
   readonly #memory: AddressCache | null;
+  #mayBeStale = false;
 
-  constructor(core: CoreApi, options: AskOptions, memory: AddressCache | null) {
+  /** @param acceptsRecent lets nearby replicas answer. Such a lookup serves one recipient only. */
+  constructor(core: CoreApi, options: AskOptions, memory: AddressCache | null, acceptsRecent = false) {
     this.#core = core;
-    this.#options = options;
+    const recent = (): void => {
+      this.#mayBeStale = true;
+    };
+    this.#options = acceptsRecent ? { ...options, recent } : options;
     this.#memory = memory;
   }
 
+  /** True once a replica has answered without confirmation. No answer is cached from then on, so that ages do not add up. */
+  get mayBeStale(): boolean {
+    return this.#mayBeStale;
+  }
+
+  /** @throws {NeedsConfirmation} if the result may be stale and is not a plain target or a foreign domain */
   async find(address: Address): Promise<Found> {
+    const found = await this.#find(address);
+    if (!this.#mayBeStale || found.kind === 'notLocal') return found;
+    // A missing address may be new. Skipping it in an alias, or using the catch-all instead, would lose its mail.
+    if (found.kind !== 'target' || found.isFallback === true || found.relayAs !== undefined) {
+      throw new NeedsConfirmation();
+    }
+    return found;
+  }
+
+  async #find(address: Address): Promise<Found> {
     if (this.#memory?.isForeign(address.domain)) return { kind: 'notLocal' };
     if (address.local.includes(usualSeparator)) return this.#findWithDetail(address);
     const exact = await this.#resolveLocalPart(address.local, address);
@@ -109,7 +135,7 @@ export class AddressLookup {
     const otherwise =
       instead === null || instead === address.normalised
         ? ({ kind: 'unknown' } as const)
-        : ({ kind: 'target', target: { type: 'alias', targets: [instead] }, full: false } as const);
+        : ({ kind: 'target', target: { type: 'alias', targets: [instead] }, full: false, isFallback: true } as const);
     const { relay } = policy;
     const isAssigned = postmaster !== null && otherwise.kind === 'target';
     if (relay == null || isAssigned || !isRelayable(address)) return otherwise;
@@ -136,6 +162,7 @@ export class AddressLookup {
     const changes = this.#memory?.changes ?? 0;
     const found = await this.#core.query(addresses.ref(normalised), { kind: 'resolve' }, this.#options);
     if (
+      !this.#mayBeStale &&
       found.known &&
       !found.full &&
       found.isFiltered !== true &&
@@ -151,7 +178,7 @@ export class AddressLookup {
   async #policyOf(domain: string): Promise<LocalDomainAnswers['policy']> {
     const changes = this.#memory?.changes ?? 0;
     const answer = await this.#core.query(localDomains.ref(domain), { kind: 'policy' } as const, this.#options);
-    if (!answer.exists) this.#memory?.keepForeign(domain, changes);
+    if (!answer.exists && !this.#mayBeStale) this.#memory?.keepForeign(domain, changes);
     return answer;
   }
 }

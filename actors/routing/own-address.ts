@@ -42,6 +42,5 @@ async function mayUse(
     throw error;
   }
   if (granted.includes(address.normalised) || granted.includes(`@${address.domain}`)) return true;
-  const route = router.knownRoute(address) ?? (await router.route(address, true));
-  return route.kind === 'taken' && route.mailboxIds.includes(mailboxId);
+  return router.leadsTo(address, mailboxId);
 }

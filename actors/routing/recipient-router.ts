@@ -7,6 +7,7 @@
  * - Addresses outside the hosted domains are not expanded.
  * - An address goes to a relay host only if its domain is hosted here and names that host.
  * - An account whose forward reaches nobody, because of a loop or a removed target, gets the message itself.
+ * - A router with a cache also accepts answers from replicas that are up to a second old. It confirms every refusal.
  * - One full mailbox does not block delivery to the other targets of an alias.
  *
  * The edges decide whether a client may relay, and translate refusals into their protocol.
@@ -17,7 +18,7 @@ import { accounts } from '../account/protocol.ts';
 import { mailboxBehind } from '../address/protocol.ts';
 import { type Address, conformantAddress, parseAddress, parseSender } from '../mail/address.ts';
 import { clusterSettings } from '../settings/protocol.ts';
-import { AddressLookup, type AddressCache, type Found, type FoundTarget } from './lookup.ts';
+import { AddressLookup, type AddressCache, type Found, type FoundTarget, NeedsConfirmation } from './lookup.ts';
 import type { InboundClient, RelayRecipient, RelayVerdict, RelayVerifier } from './relay.ts';
 
 /** An address at another server. */
@@ -144,21 +145,54 @@ export class RecipientRouter {
    * @param evenFull for checking who owns an address: also returns mailboxes that are over quota or whose mail is relayed
    * @throws {OperationError} if the core cannot answer
    */
-  async route(address: Address, evenFull = false): Promise<Route> {
-    return this.#routeFound(address, await this.#lookup.find(address), evenFull);
+  route(address: Address, evenFull = false): Promise<Route> {
+    if (evenFull) return this.#route(this.#lookup, address, true);
+    return this.#preferRecent(
+      (lookup) => this.#route(lookup, address, false),
+      ({ kind }) => kind !== 'refused',
+    );
   }
 
-  #routeFound(address: Address, found: Found, evenFull: boolean): Route | Promise<Route> {
+  /** Returns whether the address belongs to the mailbox. @throws {OperationError} if the core cannot answer */
+  leadsTo(address: Address, mailboxId: string): Promise<boolean> {
+    const check = async (lookup: AddressLookup): Promise<boolean> => {
+      const route = this.knownRoute(address) ?? (await this.#route(lookup, address, true));
+      return route.kind === 'taken' && route.mailboxIds.includes(mailboxId);
+    };
+    return this.#preferRecent(check, (isOwner) => isOwner);
+  }
+
+  /** Runs `decide` on nearby replicas, and again on the leaders unless its result is positive or was confirmed anyway. */
+  async #preferRecent<T>(
+    decide: (lookup: AddressLookup) => Promise<T>,
+    isPositive: (result: T) => boolean,
+  ): Promise<T> {
+    if (this.#memory === null) return decide(this.#lookup);
+    const lookup = new AddressLookup(this.#core, this.#options, this.#memory, true);
+    try {
+      const result = await decide(lookup);
+      if (!lookup.mayBeStale || isPositive(result)) return result;
+    } catch (error) {
+      if (!(error instanceof NeedsConfirmation)) throw error;
+    }
+    return decide(this.#lookup);
+  }
+
+  async #route(lookup: AddressLookup, address: Address, evenFull: boolean): Promise<Route> {
+    return this.#routeFound(lookup, address, await lookup.find(address), evenFull);
+  }
+
+  #routeFound(lookup: AddressLookup, address: Address, found: Found, evenFull: boolean): Route | Promise<Route> {
     if (found.kind === 'notLocal') return elsewhere;
     if (found.kind === 'relay') {
       return this.#unlessRejected(found, evenFull).then((next) =>
-        next.kind === 'relay' ? toRelayHost(address) : this.#routeFound(address, next, evenFull),
+        next.kind === 'relay' ? toRelayHost(address) : this.#routeFound(lookup, address, next, evenFull),
       );
     }
     if (found.kind === 'unknown') return refuse('unknownUser');
     const { target, full } = found;
     if (target.type !== 'mailbox' || target.forward || found.relayAs !== undefined)
-      return this.#expand(address, found, evenFull);
+      return this.#expand(lookup, address, found, evenFull);
     if (full && !evenFull) return refuse('full');
     const mailboxIds = [target.mailboxId];
     return {
@@ -182,15 +216,22 @@ export class RecipientRouter {
   }
 
   /** Accepts a recipient for a relay host only if it is known to exist there, because the sender may be forged. */
-  async #routeVerified(address: Address, client: InboundClient | null): Promise<InboundRoute> {
-    const found = await this.#lookup.find(address);
-    if (found.kind !== 'relay') return this.#routeFound(address, found, false);
+  #routeVerified(address: Address, client: InboundClient | null): Promise<InboundRoute> {
+    return this.#preferRecent(
+      (lookup) => this.#routeVerifiedBy(lookup, address, client),
+      ({ kind }) => kind === 'taken',
+    );
+  }
+
+  async #routeVerifiedBy(lookup: AddressLookup, address: Address, client: InboundClient | null): Promise<InboundRoute> {
+    const found = await lookup.find(address);
+    if (found.kind !== 'relay') return this.#routeFound(lookup, address, found, false);
     const verdict = await this.#verify(found.recipient, client);
     if (verdict === 'exists') return toRelayHost(address);
     if (verdict === 'unverified') return { kind: 'refused', why: verdict };
     // Even with a catch-all: the relay host would accept the recipient because we do, and return its mail.
     if (verdict === 'loop') return { kind: 'refused', why: 'relayLoop' };
-    return this.#routeFound(address, found.otherwise, false);
+    return this.#routeFound(lookup, address, found.otherwise, false);
   }
 
   /** Returns what applies instead of the relay host if that host rejects the recipient, and else `found` itself. */
@@ -232,7 +273,7 @@ export class RecipientRouter {
    * another remains, so one stale name does not block the rest. A full mailbox receives the message too, because accepted mail
    * is delivered regardless of quota. The recipient is refused only if all targets are full.
    */
-  async #expand(first: Address, start: FoundTarget, evenFull: boolean): Promise<Route> {
+  async #expand(lookup: AddressLookup, first: Address, start: FoundTarget, evenFull: boolean): Promise<Route> {
     const { aliasDepthMax, aliasMailboxesMax } = this.#limits;
     const seen = new Set([first.normalised]);
     const gathered: Gathered = {
@@ -254,7 +295,7 @@ export class RecipientRouter {
       if (next.length > aliasMailboxesMax) return refuse('aliasTooWide');
       const level = next;
       const found = await Promise.all(
-        level.map(async ({ address }) => this.#unlessRejected(await this.#lookup.find(address), evenFull)),
+        level.map(async ({ address }) => this.#unlessRejected(await lookup.find(address), evenFull)),
       );
       next = [];
       for (const [i, each] of found.entries()) {

@@ -21,7 +21,7 @@ export type KnownSetting =
  * @throws {OperationError} `unknownSetting`, which names the nearest one; `badSetting` when the domain is invalid
  */
 export function settingOf(typed: string): KnownSetting {
-  const key = tidyKey(typed);
+  const key = tidySettingKey(typed);
   const setting = Object.hasOwn(settingsTable, key) ? settingsTable[key] : undefined;
   if (setting !== undefined) return { key, is: setting.is, byDefault: setting.byDefault, pattern: null };
   const matched = matchPattern(key);
@@ -34,11 +34,11 @@ export function settingOf(typed: string): KnownSetting {
 }
 
 /** Removes stray blanks, and the final dot of a domain inside the key. */
-const tidyKey = (typed: string): string => typed.trim().replace(/\.(?=\.|$)/, '');
+export const tidySettingKey = (typed: string): string => typed.trim().replace(/\.(?=\.|$)/, '');
 
 /** Whether a key names a cluster-wide setting. */
 export function isSettingKey(typed: string): boolean {
-  const key = tidyKey(typed);
+  const key = tidySettingKey(typed);
   return Object.hasOwn(settingsTable, key) || matchPattern(key, (domain) => domain) !== null;
 }
 

@@ -4,7 +4,15 @@
  */
 import { type ActorRef, defineActor } from '../../runtime/actor/actor.ts';
 
-export { describeSetting, formatSetting, redactSetting, type SettingDescription, settingWarning } from './lookup.ts';
+export {
+  describeSetting,
+  formatSetting,
+  parseSetting,
+  redactSetting,
+  type SettingDescription,
+  settingWarning,
+  tidySettingKey,
+} from './lookup.ts';
 
 /** Of a secret, `before` and `after` say only `set`. */
 export interface SettingChange {

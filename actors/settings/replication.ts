@@ -1,9 +1,9 @@
 /**
- * Cluster-wide settings of replica repair. They are declared here because the settings actor validates every setting and may not
+ * Cluster-wide settings of replication. They are declared here because the settings actor validates every setting and may not
  * import `cluster/`. The composition root passes their values to the cluster.
  */
 import { dayMs, minuteMs } from '../../runtime/base/durations.ts';
-import { duration, permission, type SettingTable, size } from '../setting-kinds.ts';
+import { choice, duration, orNone, permission, type SettingTable, size } from '../setting-kinds.ts';
 import type { SettingsAnswers } from './protocol.ts';
 
 export const replicationSettings: SettingTable = {
@@ -24,7 +24,31 @@ export const replicationSettings: SettingTable = {
       'that mail leaves free. A lower rate disturbs mail less but takes longer.',
     permission,
   },
+  'copies.leaderRegion': {
+    is: orNone('the node.region of a node that stores mail', (text) => (/^[\w.-]{1,64}$/.test(text) ? text : null)),
+    byDefault: '',
+    does:
+      'Region whose nodes lead all shards. Choose the region nearest to the users. Other regions take over while it ' +
+      'is down, and leadership returns when it is back. With none, leaders are spread over all nodes.',
+    permission,
+  },
+  'copies.durability': {
+    is: choice('majority', 'regions'),
+    byDefault: 'majority',
+    does:
+      'Replicas that must have a message on disk before it is acknowledged. With majority, any majority of its ' +
+      'replicas is enough. With regions, full replicas in two regions must also have it, so the loss of a region ' +
+      'loses no mail. New mail is then refused temporarily while only one region can store it.',
+    permission,
+  },
 };
+
+/** The settings that the cluster map stores, with their fields there. The settings actor keeps only their history. */
+export const mapSettingFields = { 'copies.leaderRegion': 'leaderRegion', 'copies.durability': 'durability' } as const;
+
+export type MapSettingKey = keyof typeof mapSettingFields;
+
+export const isMapSetting = (key: string): key is MapSettingKey => Object.hasOwn(mapSettingFields, key);
 
 export interface ReplicationValues {
   readonly repairAfterMs: number;

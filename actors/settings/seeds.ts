@@ -10,6 +10,7 @@ import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { settingPatterns, settingsTable } from '../settings-table.ts';
 import { clusterSettings, type SeededSetting } from './protocol.ts';
 import { formatSetting, isSettingKey, parseSetting, redactSetting, settingOf, settingWarning } from './lookup.ts';
+import { isMapSetting } from './replication.ts';
 
 export interface SplitSets {
   /** `key=value`, as they were given: for the configuration, which rejects unknown keys. */
@@ -41,6 +42,12 @@ export function splitSets(sets: readonly string[]): SplitSets {
       continue;
     }
     const { key, value } = parseSetting(name, set.slice(equals + 1));
+    if (isMapSetting(key)) {
+      throw refused('badSetting', {
+        problem: `${key} cannot be given with --set, because it is checked against the nodes of the running cluster.`,
+        fix: `start without it, then run "ringpost set ${key} ${value || 'none'}" when all nodes have joined.`,
+      });
+    }
     cluster.set(key, value);
     const warning = settingWarning(key, set.slice(equals + 1));
     if (warning !== null) warnings.push(warning);

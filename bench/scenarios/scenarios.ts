@@ -17,6 +17,7 @@ import { objectStorage } from './object-storage.ts';
 import { queueScale } from './queue-scale.ts';
 import { rebalance } from './rebalance.ts';
 import { restart } from './restart.ts';
+import { roundTrips } from './round-trips.ts';
 import type { Scenario } from './scenario.ts';
 import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
@@ -43,6 +44,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cluster-latency', clusterLatency],
   ['cluster-scaling', clusterScaling],
   ['cluster-idle', clusterIdle],
+  ['round-trips', roundTrips],
   ['rebalance', rebalance],
   ['backup', backup],
   ['object-storage', objectStorage],

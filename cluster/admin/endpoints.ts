@@ -49,13 +49,14 @@ const isForced = z.boolean();
 export const memberOrder = adminRow({
   name: 'member-order',
   permission: 'cluster.write',
-  summary: 'Plan or start a membership operation: leave, drain, remove, replace, move or rebalance',
+  summary: 'Plan or start a membership operation: leave, drain, remove, replace, move, standby or rebalance',
   args: z.strictObject({
     isPlan: z.boolean(),
     order: z.discriminatedUnion('kind', [
       z.strictObject({ kind: z.enum(['leave', 'stay', 'drain', 'undrain', 'rebalance']) }),
       z.strictObject({ kind: z.literal('remove'), node, isForced }),
       z.strictObject({ kind: z.literal('replace'), node, by: node, isForced }),
+      z.strictObject({ kind: z.literal('standby'), node, isStandby: z.boolean() }),
       z.strictObject({ kind: z.literal('move'), shard: z.int().min(0).transform(shardId), from: node, to: node }),
     ]),
   }),

@@ -187,3 +187,9 @@ export const otherRole = (address: string, wanted: string): OperationError =>
     problem: `${address} did not admit this node as ${wanted === 'witness' ? 'a witness' : 'a full node'}: its version does not support witnesses.`,
     fix: 'run the same version on all nodes, then join with a new node name.',
   });
+
+export const notAdmittedAsStandby = (address: string): OperationError =>
+  refused('otherRole', {
+    problem: `${address} did not admit this node as a standby: its version does not support standby nodes.`,
+    fix: 'upgrade all nodes, then run this command again.',
+  });

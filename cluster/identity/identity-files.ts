@@ -258,7 +258,7 @@ function isMember(value: unknown): boolean {
   return typeof id === 'string' && typeof address === 'string';
 }
 
-async function readIfThere(path: string): Promise<string | undefined> {
+export async function readIfThere(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (cause) {
@@ -272,7 +272,7 @@ async function readIfThere(path: string): Promise<string | undefined> {
 const underWay = new Map<string, Promise<void>>();
 
 /** Of one file one write after another: they share the name of what is not whole yet. */
-function replaceFile(directory: string, name: string, text: string, mode: number): Promise<void> {
+export function replaceFile(directory: string, name: string, text: string, mode: number): Promise<void> {
   const path = join(resolve(directory), name);
   const written = (underWay.get(path) ?? Promise.resolve()).then(() => replaceNow(path, text, mode));
   // Whoever asked hears of a failure; the next one writes the whole file anyhow.

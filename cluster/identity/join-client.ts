@@ -35,6 +35,7 @@ import {
   badNodeName,
   directoryTaken,
   noDryRun,
+  notAdmittedAsStandby,
   notAMember,
   otherRole,
 } from './codes.ts';
@@ -60,10 +61,12 @@ export interface JoinOptions {
   readonly node: string;
   /** Where this node's mesh will listen, as far as it is known. */
   readonly meshAddress: string;
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   /** Left out: `full`. */
   readonly role?: NodeRole;
+  readonly isStandby?: boolean | undefined;
   readonly keepsMail: boolean;
   /** Of the program. */
   readonly version: string;
@@ -101,6 +104,7 @@ export async function join(options: JoinOptions): Promise<Joined> {
     answer = decodeJoinAnswer(await askMember(options, joinProtocolVersion, publicKeyPem), address);
     requireOurs(answer, { node, publicKeyPem, caHash: token.caHash, address, nowMs: clock.nowMs() });
     if ((answer.role ?? 'full') !== role) throw otherRole(address, role);
+    if (options.isStandby === true && answer.isStandby !== true) throw notAdmittedAsStandby(address);
     const { clusterId, generation, caCertificate, certificate, nodes } = answer;
     const members = { clusterId, generation, role: 'joined', isWitness: role === 'witness', nodes } as const;
     await writeIdentity(path, { ...members, caCertificate, certificate });
@@ -144,9 +148,11 @@ async function askMember(
     node,
     publicKeyPem,
     address: meshAddress,
+    ...(options.region ? { region: options.region } : {}),
     zone,
     host,
     role,
+    ...(options.isStandby === true ? { isStandby: true } : {}),
     version,
     facts: { nowMs: clock.nowMs(), meshProtocol: ownProtocol, features, keepsMail },
   };

@@ -13,6 +13,7 @@ import { errorData } from '../../runtime/base/errors.ts';
 import { authoritiesOf, authorityName } from '../membership/metadata/authority.ts';
 import { notFounded } from '../membership/metadata/codes.ts';
 import { feature, requireFeature } from '../membership/metadata/features.ts';
+import { requireStandbyFit } from '../membership/metadata/member-rules.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
 import type { Newcomer, MemberPlan } from '../membership/member-plan.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
@@ -92,8 +93,14 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
   const unfit = judgeFitness(request, before, arrivedMs);
   if (unfit !== null) throw unfit;
   if (role === 'witness') requireFeature(before, feature.witness);
+  const keepsMail = facts?.keepsMail ?? true;
+  const standby = request.isStandby === true ? { isStandby: true } : {};
+  if (request.isStandby === true) {
+    requireStandbyFit(before, { id: node, role, duties: { keepsMail, takesMail: false, hostname: '' } });
+  }
   const ca = await openCa(commands, key());
-  const plan = planOf(before, { id: node, role, zone, host, keepsMail: facts?.keepsMail ?? true });
+  const labels = { ...(request.region === undefined ? {} : { region: request.region }), zone, host };
+  const plan = planOf(before, { id: node, role, ...standby, ...labels, keepsMail });
   if (request.protocol === dryRunProtocol) return { plan };
   const issued =
     may.certificate ??
@@ -101,9 +108,9 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
   const record = {
     id: node,
     ...(role === 'witness' ? { role } : {}),
+    ...standby,
     address,
-    zone,
-    host,
+    ...labels,
     keyHash,
     certificate: issued,
   };
@@ -111,13 +118,15 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
   const sealedCa = { authority: authorityName(ca.certificate), sealed: sealForNodes(ca.key, [record]) };
   const order = { kind: 'admit', secretHash, node: record, sealedCa } as const;
   const { map, certificate } = await commands.ask(theCluster, order, askMsMax);
+  const admitted = map.nodes.find(({ id }) => id === node);
   return {
     clusterId: map.clusterId,
     generation: map.generation,
     shardCount: map.shardCount,
     caCertificate: bundleFor(authoritiesOf(map), certificate),
     certificate,
-    role: map.nodes.find(({ id }) => id === node)?.role ?? 'full',
+    role: admitted?.role ?? 'full',
+    ...(admitted?.isStandby === true ? { isStandby: true } : {}),
     nodes: map.nodes.filter(({ state }) => state !== 'removed').map((each) => ({ id: each.id, address: each.address })),
     plan,
     ...(options.listeners === undefined ? {} : { listeners: options.listeners }),
@@ -127,6 +136,7 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
 const statusOf: Readonly<Record<string, number>> = {
   badJoinRequest: 400,
   badNodeKey: 400,
+  badStandby: 400,
   badClusterRecord: 400,
   tokenUnknown: 403,
   tokenExpired: 403,

@@ -30,10 +30,14 @@ export interface JoinRequest {
   readonly publicKeyPem: string;
   /** Where the joiner's mesh will listen; '' when it does not know yet: its first start says it. */
   readonly address: string;
+  /** Absent if the node has no region label. An older member ignores it, and the node's first start reports it. */
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   /** Left out: `full`. */
   readonly role?: NodeRole;
+  /** An older member ignores it, which the joiner sees in the answer. */
+  readonly isStandby?: true;
   /** Of the program: for the log and the map. */
   readonly version: string;
   /** An older joiner says none, and is judged at its first start. */
@@ -68,6 +72,7 @@ export interface JoinAnswer extends Partial<JoinForecast> {
   readonly certificate: string;
   /** As what the joiner was let in. A member that is older than witnesses knows none, and says nothing. */
   readonly role?: NodeRole;
+  readonly isStandby?: true;
   /** The joiner included. */
   readonly nodes: readonly MemberAddress[];
   readonly listeners?: SharedListeners;
@@ -105,6 +110,7 @@ export function decodeJoinRequest(value: unknown): JoinRequest {
     node: nodeId(node),
     publicKeyPem: text('publicKeyPem', pemCharactersMax),
     address: text('address', 300),
+    ...(fields.region === undefined || fields.region === '' ? {} : { region: text('region', 255) }),
     zone: text('zone', 255),
     host: text('host', 255),
     ...roleIn(fields),
@@ -173,8 +179,10 @@ function listenersIn({ listeners }: Fields): Pick<JoinAnswer, 'listeners'> {
 }
 
 /** What is no role reads as none: the joiner then finds that it was not let in as what it asked for. */
-const roleIn = ({ role }: Fields): { readonly role?: NodeRole } =>
-  role === 'full' || role === 'witness' ? { role } : {};
+const roleIn = ({ role, isStandby }: Fields): Pick<JoinRequest, 'role' | 'isStandby'> => ({
+  ...(role === 'full' || role === 'witness' ? { role } : {}),
+  ...(isStandby === true ? { isStandby } : {}),
+});
 
 /** What the other end refused, as far as it can be read. */
 export function decodeRefusal(value: unknown): ErrorData | null {

@@ -16,11 +16,19 @@ const label = {
 export const memberConfig = configPart({
   keys: (machine) => ({
     node: {
+      region: text({
+        ...label,
+        default: '',
+        does:
+          'Region of this node, such as a data centre or a cloud region. Replicas are spread over regions first, then ' +
+          'over the zones and hosts in each, so that the cluster can survive the loss of a region. Set it on all nodes ' +
+          'or on none. A change takes effect when the node restarts, and can move replicas.',
+      }),
       zone: text({
         ...label,
         default: '',
         does:
-          'Failure domain of this node, such as a room, a data centre or a provider. Replicas are spread over zones ' +
+          'Failure domain of this node, such as a rack, a room or an availability zone. Replicas are spread over zones ' +
           'when there are several. Replicas in distant zones add their round-trip time to each message.',
       }),
       host: text({

@@ -15,7 +15,7 @@ export interface MemberPlan {
 }
 
 /** The properties of a joining node that decide which replicas it receives. */
-export interface Newcomer extends Pick<NodeRecord, 'id' | 'zone' | 'host'> {
+export interface Newcomer extends Pick<NodeRecord, 'id' | 'isStandby' | 'region' | 'zone' | 'host'> {
   readonly role: NodeRole;
   readonly keepsMail: boolean;
 }

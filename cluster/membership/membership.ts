@@ -89,12 +89,14 @@ export class Membership {
     this.#o.changed(map);
   }
 
-  /** Is the newest start of this node in the map? `partly`: without what it can do. */
+  /** Whether the map has this node's latest start. `partly`: an older leader recorded it without its features or region. */
   #isIn(): boolean | 'partly' {
     const mark = this.#o.marks()[0]!;
-    const started = this.#map?.nodes.find(({ id }) => id === this.#o.self)?.started;
+    const record = this.#map?.nodes.find(({ id }) => id === this.#o.self);
+    const started = record?.started;
     if (started?.mark.number !== mark.number || started.mark.nonce !== mark.nonce) return false;
-    return started.features?.join() === this.#o.about.features.join() ? true : 'partly';
+    const { features, region } = this.#o.about;
+    return started.features?.join() === features.join() && record?.region === region ? true : 'partly';
   }
 
   async #settleIn(): Promise<void> {

@@ -6,6 +6,8 @@ import type { Duties } from './metadata/duties.ts';
 export interface AboutNode {
   /** '' when nobody can dial it. Asked for anew each time: a machine may get another address while the node runs. */
   readonly address: string;
+  /** Absent if the node has no region label. */
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   readonly version: string;
@@ -24,6 +26,7 @@ export function aboutNode(
     get address() {
       return meshAddress({ mesh }, ownAddress) ?? '';
     },
+    ...(node.region === '' ? {} : { region: node.region }),
     zone: node.zone,
     host: node.host,
     ...program,

@@ -14,6 +14,9 @@ export const clusterMetrics = {
     ringpost_shards_without_spare: {
       help: 'Shards led by this node that have three or more replicas and would lose quorum if one more node failed.',
     },
+    ringpost_shards_without_second_region: {
+      help: 'Shards led by this node that refuse changes because copies.durability is regions and no second region can store them.',
+    },
     ringpost_mesh_in_bytes: { help: 'Bytes received from other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_out_bytes: { help: 'Bytes sent to other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_links: { help: 'Other nodes that this node is connected to.' },

@@ -44,8 +44,11 @@ import { MetadataClient } from '../membership/metadata-client.ts';
 import { type Promotion, readPromotionOf } from '../admin/quorum-recovery/apply-promotion.ts';
 import { promotionFiles } from '../admin/quorum-recovery/promotion-files.ts';
 import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordinator.ts';
+import { LagMonitor } from '../standby/lag-monitor.ts';
+import { pointsFile } from '../standby/points-file.ts';
 import { backupFactsOf } from './backup-facts.ts';
 import { readingsOf } from './readings.ts';
+import { regionSettingHandlers } from './region-settings.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
 import { clusterApi } from '../admin/api.ts';
@@ -109,6 +112,7 @@ export class NodeCluster {
   readonly #seeds: Seeds;
   readonly #cancels = new Map<string, () => void>();
   readonly #promotions: PromotionCoordinator;
+  readonly #lag: LagMonitor;
   #identity: Identity;
   #map: ClusterMap | null = null;
   readonly #eviction: EvictionDetector;
@@ -163,6 +167,7 @@ export class NodeCluster {
       status: () => this.cluster.host.status(),
       isAlive: (node) => this.cluster.liveness.isAlive(node),
     });
+    this.#lag = new LagMonitor({ parts, cluster: this.cluster, file: pointsFile(directory.path), log: o.log });
     this.#promotions = new PromotionCoordinator({
       parts,
       order: promotion,
@@ -171,6 +176,7 @@ export class NodeCluster {
       restart: o.restart,
       kinds: o.kinds,
       lostMs: (peer) => this.#reporting.lostMs(peer),
+      recoveryPointOf: (shard) => this.#lag.pointOf(shard),
       generation: () => this.#generation,
       identity: () => this.#identity,
       files: promotionFiles(directory.path),
@@ -212,13 +218,17 @@ export class NodeCluster {
   /** What is asked of the core and is the cluster's to answer. */
   get inspections(): ReadonlyMap<string, Inspection> {
     return new Map<string, Inspection>([
-      clusterApi.report.handledBy(() => this.#reporting.report(this.#map)),
+      clusterApi.report.handledBy(() => {
+        const standby = this.#lag.report();
+        return { ...this.#reporting.report(this.#map), ...(standby === null ? {} : { standby }) };
+      }),
       clusterApi.ledGroups.handledBy((which) => this.#reporting.ledHere(which === 'lacking')),
       clusterApi.createJoinToken.handledBy((order) => this.#joining.create(order)),
       clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#map)),
       // `withMergedReports` has added the report by now.
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
+      ...regionSettingHandlers(this.#commands),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#map)),
       clusterPort.requireRetention.handledBy(() => {
@@ -288,6 +298,7 @@ export class NodeCluster {
     for (const cancel of this.#cancels.values()) cancel();
     const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#seeds, this.#gossip];
     for (const part of parts) part.stop();
+    await this.#lag.stop();
     await this.#transport.close();
     await this.#writing;
   }
@@ -309,6 +320,7 @@ export class NodeCluster {
     this.#map = map;
     this.#reporting.mapChanged(map);
     this.#keeper.mapChanged(map);
+    this.#lag.mapChanged(map);
     const members = rememberedOf(map, this.#identity, this.#generation);
     this.#gossip.membersAre(members.nodes.map(({ id }) => id));
     this.#findPeers();

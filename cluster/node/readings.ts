@@ -34,6 +34,7 @@ export function readingsOf(
     ringpost_shards_without_quorum: shardsWithoutQuorum(cluster, shardCount + 1),
     ringpost_shards_led: host.claims().length,
     ringpost_shards_without_spare: spares.shardsWithout,
+    ringpost_shards_without_second_region: host.regionGate.closedShards.length,
   };
 }
 

@@ -60,8 +60,10 @@ export class AbsenceWatch {
       if (isAlive(id)) this.#silentSinceMs.delete(id);
       else if (!this.#silentSinceMs.has(id)) this.#silentSinceMs.set(id, clock.monotonicMs());
     }
-    const heard = members.filter(({ id }) => isAlive(id)).length;
-    if (!leadsMetadata() || 2 * heard < members.length) return;
+    // The loss of the standby region must not stop repairs in the main region.
+    const voters = members.filter(({ isStandby }) => isStandby !== true);
+    const heard = voters.filter(({ id }) => isAlive(id)).length;
+    if (!leadsMetadata() || 2 * heard < voters.length) return;
     const wrong = members.find(({ id, absentSinceMs }) => {
       // Silent and absent by an earlier leader's word: it stays so, however long this node has listened.
       return absentSinceMs === undefined ? this.dueInMs(id) === 0 : isAlive(id);

@@ -8,6 +8,8 @@
  *     5 and more               3, or 5 by the map     5
  *     2, and a witness         2, and the witness     3
  *
+ * With nodes in several regions, `region-layout.ts` decides these numbers and the order of the nodes.
+ *
  * A node holds shards once it is a `member` and has started. All other nodes are learners of the metadata shard, including a
  * leaving one, which needs the map to know when it may stop. An `absent` node ranks last: its replicas, even manually placed
  * ones, go to the next node if there is one. A node that is low on space keeps its replicas and leads only where no other can.
@@ -24,9 +26,12 @@ import {
   type MovedCopy,
   type NodeRecord,
 } from '../membership/metadata/protocol.ts';
+import { regionOf } from '../membership/metadata/regions.ts';
 import type { Configuration } from '../raft/protocol.ts';
 import { assignLeaders } from './leaders.ts';
+import { fitsQuota, type Quota, RegionLayout } from './region-layout.ts';
 import { preferenceLists } from './ring.ts';
+import { standbyGoalsOf } from './standbys.ts';
 import { takesWitness, witnessOf } from './witness.ts';
 
 /** How a shard should look. */
@@ -36,6 +41,8 @@ export interface Goal {
   /** The last of `voters`, where it is to hold no mail. */
   readonly witness?: NodeId;
   readonly learners: readonly NodeId[];
+  /** All standby nodes, including those that are leaving. Absent for the metadata shard, and if there is none. */
+  readonly standbys?: readonly NodeId[];
   /** Null: no matter. */
   readonly assigned: NodeId | null;
 }
@@ -48,6 +55,7 @@ export class DesiredPlacement {
   readonly generation: number;
   readonly version: number;
   readonly metadataShard: ShardId;
+  readonly #map: ClusterMap;
   readonly #nodes: ReadonlyMap<NodeId, NodeRecord>;
   /** Of all shards, the metadata's last. */
   readonly #preferences: readonly (readonly NodeId[])[];
@@ -56,19 +64,21 @@ export class DesiredPlacement {
   readonly #goals: readonly Goal[];
 
   /** @param before of an earlier map: its ring is kept where the nodes are the same, since most maps tell of a start only */
-  constructor(
-    { generation, version, shardCount, replicas, nodes, moves = [] }: ClusterMap,
-    before: DesiredPlacement | null = null,
-  ) {
-    this.generation = generation;
-    this.version = version;
+  constructor(map: ClusterMap, before: DesiredPlacement | null = null) {
+    const { shardCount, replicas, nodes, moves = [] } = map;
+    this.generation = map.generation;
+    this.version = map.version;
     this.metadataShard = metadataShard(shardCount);
+    this.#map = map;
     this.#nodes = new Map(nodes.map((node) => [node.id, node]));
     const started = nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
-    const holders = started.filter((node) => node.state === 'member' && !isWitness(node));
-    const witness = witnessOf(started);
+    const holders = started.filter((node) => node.state === 'member' && !isWitness(node) && node.isStandby !== true);
+    const layout = RegionLayout.of(map, started, holders);
+    const quotas = layout && { mail: layout.quota(replicas, false), metadata: layout.quota(metadataVotersMax, true) };
+    const quotaOf = (shard: number): Quota | undefined => quotas?.[shard === shardCount ? 'metadata' : 'mail'];
     this.#ringOf = JSON.stringify([
       shardCount,
+      layout && [replicas, map.leaderRegion, layout.witness, holders.map(({ region }) => region)],
       ...holders.map(({ id, place, zone, host, absentSinceMs }) => [
         id,
         place,
@@ -78,30 +88,57 @@ export class DesiredPlacement {
       ]),
     ]);
     this.#preferences =
-      before !== null && before.#ringOf === this.#ringOf ? before.#preferences : preferencesOf(holders, shardCount + 1);
-    const isPresent = (id: NodeId): boolean => this.#nodes.get(id)?.absentSinceMs === undefined;
-    const takesMoves = (id: NodeId): boolean => isPresent(id) && holders.some((holder) => holder.id === id);
+      before !== null && before.#ringOf === this.#ringOf
+        ? before.#preferences
+        : (layout?.preferences(shardCount + 1, (shard) => quotaOf(shard)!) ?? preferencesOf(holders, shardCount + 1));
+    const takesMoves = (id: NodeId): boolean => this.#isPresent(id) && holders.some((holder) => holder.id === id);
     const copies = this.#preferences.map((list, shard) => {
-      const wanted = list.slice(0, votersOf(holders.length, shard === shardCount ? metadataVotersMax : replicas));
-      return moves.filter((move) => move.shard === shard && takesMoves(move.to)).reduce(withMove, wanted);
+      const quota = quotaOf(shard);
+      const count = quota?.count ?? votersOf(holders.length, shard === shardCount ? metadataVotersMax : replicas);
+      return moves
+        .filter((move) => move.shard === shard && takesMoves(move.to))
+        .reduce<readonly NodeId[]>((wanted, move) => this.#withMove(wanted, move, quota), list.slice(0, count));
     });
-    const voters = copies.map((list) => (witness !== null && takesWitness(list) ? [...list, witness] : list));
+    const witness = layout?.witness ?? witnessOf(started);
+    const voters = copies.map((list, shard) => {
+      const breaksTie = takesWitness(list) || (shard === shardCount && witness === layout?.witness);
+      return witness !== null && breaksTie ? [...list, witness] : list;
+    });
     const last = voters[shardCount]!;
-    const mayLead = copies.slice(0, shardCount).map((list) => {
-      const present = preferring(list, isPresent);
-      const least = Math.min(...present.map((id) => this.shortage(id)));
-      return present.filter((id) => this.shortage(id) === least);
-    });
-    const assigned = holders.length === 0 ? [] : [...assignLeaders(mayLead)];
-    // It may lead the metadata for a while, when it has more of that than the one full node that is left.
-    if (last.length > copies[shardCount]!.length) assigned.push(last[0]!);
+    const mayLead = copies.map((list) => this.#mayLead(list));
+    const assigned = holders.length === 0 ? [] : [...assignLeaders(mayLead.slice(0, shardCount))];
+    const metadataLeader = mayLead[shardCount]!.find((id) => this.isInLeaderRegion(id));
+    if (metadataLeader !== undefined) assigned.push(metadataLeader);
+    // The witness may lead the metadata shard for a while, when its log is ahead of the one full node that is left.
+    else if (last.length > copies[shardCount]!.length) assigned.push(last[0]!);
     const learners = started.map(({ id }) => id).filter((id) => !last.includes(id));
+    const standbyGoals = standbyGoalsOf(started, shardCount);
     this.#goals = voters.map((list, shard) => ({
       voters: list,
-      learners: shard === shardCount ? learners : [],
+      ...(shard === shardCount ? { learners } : standbyGoals(shard)),
       assigned: assigned[shard] ?? null,
       ...(shard < shardCount && list.length > copies[shard]!.length ? { witness: list.at(-1)! } : {}),
     }));
+  }
+
+  #isPresent(node: NodeId): boolean {
+    return this.#nodes.get(node)?.absentSinceMs === undefined;
+  }
+
+  /** Returns the replicas that are equally suited to lead: present, with the most disk space, and in the leader region. */
+  #mayLead(replicas: readonly NodeId[]): readonly NodeId[] {
+    const present = preferring(replicas, (id) => this.#isPresent(id));
+    const least = Math.min(...present.map((id) => this.shortage(id)));
+    const roomy = present.filter((id) => this.shortage(id) === least);
+    return preferring(roomy, (id) => this.isInLeaderRegion(id));
+  }
+
+  /** A manual move is ignored while it would put too many replicas in one region. */
+  #withMove(replicas: readonly NodeId[], { from, to }: MovedCopy, quota: Quota | undefined): readonly NodeId[] {
+    if (replicas.includes(to)) return replicas;
+    const moved = replicas.map((node) => (node === from ? to : node));
+    const regions = moved.map((node) => this.regionOf(node));
+    return quota === undefined || fitsQuota(regions, quota) ? moved : replicas;
   }
 
   get metadataVoters(): readonly NodeId[] {
@@ -122,7 +159,7 @@ export class DesiredPlacement {
     return this.goal(shard).voters;
   }
 
-  /** Nodes in the order in which the shard prefers them, eight at most; `voters` is where it begins. */
+  /** The first nodes in the order in which the shard prefers them. The list begins with `voters`. */
   preference(shard: ShardId): readonly NodeId[] {
     return this.#preferences[shard]!;
   }
@@ -133,8 +170,8 @@ export class DesiredPlacement {
   }
 
   /**
-   * `nodes` in the order in which they should try to lead: first who is assigned, so that a restart of all needs no moves;
-   * then by preference, so that what a dead node led is spread; last those that are far from holding the shard, by name.
+   * Sorts `nodes` in the order in which they should try to lead. The assigned leader is first, so that a restart of all nodes needs
+   * no transfers. The leader region is next. The rest follow by preference, which spreads the shards of a dead node, then by name.
    * Nodes that are short of disk space come after all others.
    */
   candidates(shard: ShardId, nodes: readonly NodeId[]): NodeId[] {
@@ -143,9 +180,19 @@ export class DesiredPlacement {
     const rank = (node: NodeId): number => {
       if (node === assigned) return -1;
       const at = order.indexOf(node);
-      return at === -1 ? order.length : at;
+      return (at === -1 ? order.length : at) + (this.isInLeaderRegion(node) ? 0 : order.length + 1);
     };
     return [...nodes].sort((a, b) => this.shortage(a) - this.shortage(b) || rank(a) - rank(b) || (a < b ? -1 : 1));
+  }
+
+  /** Returns '' for a node without a region. */
+  regionOf(node: NodeId): string {
+    return regionOf(this.#map, this.#nodes.get(node) ?? {});
+  }
+
+  /** False for every node if no leader region is set, and always for a witness. */
+  isInLeaderRegion(node: NodeId): boolean {
+    return this.regionOf(node) === this.#map.leaderRegion && !isWitness(this.#nodes.get(node) ?? {});
   }
 
   /** How short of disk space a node is: 0 if it has enough, 1 if it is low, 2 if it is full. */
@@ -168,7 +215,10 @@ export class DesiredPlacement {
 }
 
 /** What the mover needs of it. */
-export type Goals = Pick<DesiredPlacement, 'metadataShard' | 'goal' | 'candidates' | 'isKnown' | 'isGone' | 'shortage'>;
+export type Goals = Pick<
+  DesiredPlacement,
+  'metadataShard' | 'goal' | 'candidates' | 'isKnown' | 'isGone' | 'shortage' | 'regionOf' | 'isInLeaderRegion'
+>;
 
 /** @param before what was made of an earlier map: kept when this one is the same */
 export function desiredOf(map: ClusterMap, before: DesiredPlacement | null): DesiredPlacement {
@@ -203,9 +253,6 @@ function ringOf(holders: readonly NodeRecord[], shardCount: number): readonly (r
   const lists = preferenceLists(nodes, shardCount, preferenceNodesMax);
   return lists.map((list) => list.map((place) => byPlace.get(place)!));
 }
-
-const withMove = (voters: readonly NodeId[], { from, to }: MovedCopy): readonly NodeId[] =>
-  voters.includes(to) ? voters : voters.map((voter) => (voter === from ? to : voter));
 
 /** Returns the leader candidates of a shard, in order. Without a map (`desired` is null) the order rotates by shard. */
 export function candidatesOf(

@@ -110,8 +110,9 @@ export function nextMove(group: GroupView, desired: Goals, nodes: NodesView, at:
   if (to !== undefined && at.mayTransfer) return { move: { kind: 'transfer', to, isUrgent: true }, isPairing: false };
   const promoted = promote(it);
   const move = dropLearner(it) ?? dropWitness(it) ?? promoted ?? addLearner(it) ?? removeVoter(it) ?? lead(it);
-  // No event reports that a voter with more space has caught up.
-  const isWaiting = move.kind === 'rest' && roomier.length > 0;
+  // No event reports that a voter with more space, or a new standby, has caught up.
+  const awaitsStandby = formerStandbys(it).length > 0 && goal.learners.every((node) => nodes.isAlive(node));
+  const isWaiting = move.kind === 'rest' && (roomier.length > 0 || awaitsStandby);
   return { move: isWaiting ? wait : move, isPairing: ready.length > 0 && promoted === null };
 }
 
@@ -135,8 +136,17 @@ export function keepsUp(
   return follower.state === 'replicate' && follower.match + lagEntriesMax >= group.committed;
 }
 
-function dropLearner({ group, goal, desired, nodes }: Case): Move | null {
-  const wanted = [...goal.voters, ...goal.learners];
+/** The standbys that the shard is moving away from. They keep their replicas until the new standby has caught up. */
+function formerStandbys({ group, goal, at }: Case): readonly NodeId[] {
+  const former = group.configuration.learners.filter(
+    (node) => goal.standbys?.includes(node) && !goal.learners.includes(node),
+  );
+  return former.length === 0 || goal.learners.every((node) => keepsUp(group, node, at.lagEntriesMax)) ? [] : former;
+}
+
+function dropLearner(it: Case): Move | null {
+  const { group, goal, desired, nodes } = it;
+  const wanted = [...goal.voters, ...goal.learners, ...formerStandbys(it)];
   const node = group.configuration.learners.find((other) => {
     return !wanted.includes(other) && mayRemove(other, desired, nodes);
   });
@@ -161,13 +171,16 @@ function mayLeave(voter: NodeId, group: GroupView, desired: Goals, nodes: NodesV
 }
 
 /** A dead voter and a witness have no copy to lose. Of the others, who votes may still lack the mail: it was away, or is new. */
-function isSpare({ group, goal, nodes, at, ready }: Case, voter: NodeId): boolean {
+function isSpare({ group, goal, desired, nodes, at, ready }: Case, voter: NodeId): boolean {
   const { voters, witness } = group.configuration;
   if (!nodes.isAlive(voter) || voter === witness) return true;
   const others = [...voters, ...ready].filter((node) => ![voter, witness, goal.witness].includes(node));
   const whole = others.filter((node) => node === nodes.self || keepsUp(group, node, at.lagEntriesMax));
   const wanted = goal.voters.filter((node) => node !== goal.witness);
-  return whole.length >= Math.min(wholeCopiesMin, wanted.length);
+  const regionsOf = (replicas: readonly NodeId[]): number => new Set(replicas.map((id) => desired.regionOf(id))).size;
+  // The voter may hold the only complete replica outside one region.
+  const isSpread = regionsOf(whole) >= Math.min(wholeCopiesMin, regionsOf(wanted));
+  return isSpread && whole.length >= Math.min(wholeCopiesMin, wanted.length);
 }
 
 function promote(it: Case): Move | null {
@@ -236,12 +249,20 @@ function handOver({ group, goal, desired, nodes, at }: Case, isUrgent: boolean):
   return candidates.length > 0 ? wait : rest;
 }
 
-/** Copies are as they can be: whoever should lead gets the shard. */
+/** Returns the node that should lead now. While the assigned leader is down, another voter in the leader region stands in. */
+function leaderOf({ group, goal, desired, nodes }: Case): NodeId | null {
+  const { assigned, voters } = goal;
+  if (assigned === null || nodes.isAlive(assigned) || desired.isInLeaderRegion(nodes.self)) return assigned;
+  const near = voters.filter((node) => desired.isInLeaderRegion(node) && nodes.isAlive(node));
+  return desired.candidates(group.shard, near)[0] ?? assigned;
+}
+
+/** The last step, when the replicas are in place: transfers leadership to the node that should have it. */
 function lead(it: Case): Move {
-  const { group, goal, nodes, at, missing, ready } = it;
+  const { group, nodes, at, missing, ready } = it;
   // A leader that changes while a copy is on its way would begin it anew.
   if (missing.some((node) => !ready.includes(node) && nodes.isAlive(node)) || lacking(it).length > 0) return wait;
-  const { assigned } = goal;
+  const assigned = leaderOf(it);
   // Nobody tells when another has caught up, so that a copy can go.
   const idle = it.removable.every((node) => isSpare(it, node)) ? rest : wait;
   if (assigned === null || assigned === nodes.self || !nodes.isAlive(assigned)) return idle;

@@ -111,8 +111,9 @@ class SnapshotBudget {
           if (!keepsUp(group, node, settings.lagEntriesMax)) count(this.#own, node);
         }
       } else if (group.shard !== desired.metadataShard && group.leader !== null && nodes.isAlive(group.leader)) {
-        // A learner of a shard is promoted once it has its copy; those of the metadata group stay what they are.
-        for (const node of learners) count(this.#others, node);
+        // A learner is promoted when its snapshot ends, unless it is a standby or belongs to the metadata shard.
+        const permanent = desired.goal(group.shard).learners;
+        for (const node of learners) if (!permanent.includes(node)) count(this.#others, node);
       }
     }
   }

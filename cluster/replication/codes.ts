@@ -1,5 +1,5 @@
 /** Operating errors of replication. */
-import { type OperationError, refused } from '../../runtime/base/errors.ts';
+import { type OperationError, refused, tryLater } from '../../runtime/base/errors.ts';
 
 const restore = 'check the disk, then restore a backup into an empty directory with "ringpost restore".';
 
@@ -21,4 +21,18 @@ export const logDamaged = (batch: number): OperationError =>
   refused('logDamaged', {
     problem: `The headers of log batch ${batch} are corrupt on this disk, and no other node holds replicas of its shards.`,
     fix: restore,
+  });
+
+/** The command was not started. SMTP clients see this text, so it names no node. */
+export const secondRegionMissing = (): OperationError =>
+  tryLater('secondRegionMissing', {
+    problem: 'Changes must be stored in two regions (copies.durability), and only one is available.',
+    fix: 'try again later; "ringpost cluster status" shows what to repair.',
+  });
+
+/** The command is committed, so this is no refusal. */
+export const secondRegionUnconfirmed = (): OperationError =>
+  tryLater('outcomeUnknown', {
+    problem: 'A second region did not confirm the request (copies.durability). It may or may not have taken effect.',
+    fix: 'try again later.',
   });

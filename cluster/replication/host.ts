@@ -21,6 +21,7 @@ import type { HostedGroup } from './hosted-group.ts';
 import { type RecoverySource, inherit, waitingRows } from './recovery/forced-recovery.ts';
 import { payloadOf } from './log/payload.ts';
 import { hasOtherCopies, isWholeElsewhere } from './recovery/quarantine.ts';
+import { RegionGate } from './region-gate.ts';
 import { type GroupStatus, statusOf } from './status.ts';
 
 /** The minimum time between two leadership changes of one shard because of a corrupt row. */
@@ -35,6 +36,7 @@ export interface HostInternals extends Pick<HostOptions, 'store' | 'bodies'> {
 }
 
 export class GroupHost implements ShardLog {
+  readonly regionGate: RegionGate;
   readonly #o: HostOptions;
   readonly #parts: HostParts;
   readonly #groups: readonly HostedGroup[];
@@ -59,6 +61,12 @@ export class GroupHost implements ShardLog {
       next: () => this.flush(),
     });
     this.#groups = this.#parts.groups;
+    this.regionGate = new RegionGate({
+      clock: options.clock,
+      groups: this.#groups,
+      copies: (shard, index) => this.copies(shard, index),
+      wake: () => this.#wake(),
+    });
     options.transport.listen(this.#parts.incoming);
     const alone = this.#groups.filter((group) => group.isAlone).map(({ shard }) => shard);
     if (alone.length > 0) this.campaign(alone);
@@ -196,6 +204,7 @@ export class GroupHost implements ShardLog {
     this.#parts.copying.stop();
     this.#parts.staging.stop();
     this.#parts.shardBodies.stop();
+    this.regionGate.stop();
   }
 
   // ---- liveness --------------------------------------------------------------------------------------------------
@@ -385,6 +394,7 @@ export class GroupHost implements ShardLog {
     const { roles, applying, reads } = this.#parts;
     roles.tell(applying.takeLessPending());
     reads.tell();
+    this.regionGate.release();
   }
 
   /** Schedules one flush at the end of the turn, however many events arrive. */

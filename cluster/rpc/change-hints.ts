@@ -48,6 +48,10 @@ export class ChangeHints {
     calls.beforeAnswer(() => this.flush());
   }
 
+  get kinds(): readonly string[] {
+    return this.#o.kinds;
+  }
+
   /** Follows the engine: what it changes here is spread. @returns what ends that */
   follow(engine: { watchKind(kind: string, changed: (key: string) => void): () => void }): () => void {
     const ends = this.#o.kinds.map((of) => engine.watchKind(of, (key) => this.changed(of, key)));

@@ -39,6 +39,7 @@ export function wholeTarget(
     calls,
     isAlive,
     members,
+    roundTripMs: (node) => liveness.roundTripMs(node),
     readHere: (hash, range) => local.readBody(hash, range),
     sizeHere: (hash) => sizeOf(store, hash),
   });

@@ -6,6 +6,8 @@ export interface LeaderLocatorOptions {
   readonly isAlive: (node: NodeId) => boolean;
   readonly isLinked: (node: NodeId) => boolean;
   readonly linkedPeers: () => readonly NodeId[];
+  /** The peers that are known to have a readable replica, nearest first. */
+  readonly holders?: (shard: ShardId) => readonly NodeId[];
 }
 
 export class LeaderLocator {
@@ -30,6 +32,12 @@ export class LeaderLocator {
 
   peers(): readonly NodeId[] {
     return this.#o.linkedPeers();
+  }
+
+  /** Returns the peers to ask for a local read, in order: known replicas by distance, the leader, then any other. */
+  readSources(shard: ShardId): readonly NodeId[] {
+    const leader = this.leaderOf(shard);
+    return [...(this.#o.holders?.(shard) ?? []), ...(leader === null ? [] : [leader]), ...this.peers()];
   }
 
   hasPeers(): boolean {

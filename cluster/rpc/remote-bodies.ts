@@ -1,5 +1,5 @@
 /**
- * Reads bodies that are missing or corrupt on this node from other nodes, in chunks.
+ * Reads bodies that are missing or corrupt on this node from other nodes, nearest first, in chunks.
  *
  * Guarantees: a complete body matches its hash. For a range, the sender has verified each chunk's checksum. `bodyMissing` is
  * returned only when every other member has reported it.
@@ -12,6 +12,7 @@ import { bodyHash, bodyReadBytesMax } from '../../runtime/store/body-rows.ts';
 import type { BodyRange } from '../../runtime/threads/core-target.ts';
 import { bodyElsewhere, bodyMissing, frameRefused } from './codes.ts';
 import { FrameFields } from './frame-fields.ts';
+import { nearestFirst, type RoundTripMs } from './nearest.ts';
 import type { PeerCalls, ReceivedCall } from './peer-calls.ts';
 import { refusal } from './peer-calls.ts';
 import { kind } from './wire.ts';
@@ -20,6 +21,7 @@ import { bodyBytesMax } from './wire-bodies.ts';
 export interface RemoteBodiesOptions {
   readonly calls: PeerCalls;
   readonly isAlive: (node: NodeId) => boolean;
+  readonly roundTripMs: RoundTripMs;
   /** All others that are in the cluster, linked or not. */
   readonly members: () => readonly NodeId[];
   /** Of this node alone. @throws {OperationError} `bodyMissing`, `bodyDamaged` */
@@ -65,11 +67,11 @@ export class RemoteBodies {
     throw isMissingEverywhere ? bodyMissing(hash) : bodyElsewhere(hash);
   }
 
-  /** Those that answer first. */
+  /** Returns the reachable members before the others, each group by distance. */
   #inOrder(): NodeId[] {
-    const { calls, isAlive, members } = this.#o;
+    const { calls, isAlive, members, roundTripMs } = this.#o;
     const isOpen = (member: NodeId): boolean => calls.isLinked(member) && isAlive(member);
-    return [...members()].sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)));
+    return nearestFirst(members(), roundTripMs).sort((a, b) => Number(isOpen(b)) - Number(isOpen(a)));
   }
 
   /** An error, or null where no answer came or it was not the body. */

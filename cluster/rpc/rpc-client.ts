@@ -20,6 +20,7 @@ import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
 import { PendingCalls } from '../../runtime/threads/pending-calls.ts';
+import { secondRegionUnconfirmed } from '../replication/codes.ts';
 import { callsBusy, notReached, outcomeUnknown, routerStopping } from './codes.ts';
 import type { Ending } from './in-flight-calls.ts';
 import type { PeerCalls } from './peer-calls.ts';
@@ -220,9 +221,7 @@ export class RpcClient {
 
   #anyHolder({ shard, tried }: Call): { readonly to: NodeId; readonly leader: NodeId } | null {
     const { reach } = this.#o;
-    const leader = reach.leaderOf(shard);
-    const holders = [...(leader === null ? [] : [leader]), ...reach.peers()];
-    const to = holders.find((peer) => reach.isOpen(peer) && !tried.includes(peer));
+    const to = reach.readSources(shard).find((peer) => reach.isOpen(peer) && !tried.includes(peer));
     return to === undefined ? null : { to, leader: to };
   }
 
@@ -352,6 +351,10 @@ export class RpcClient {
 
   #answered(call: Call, outcome: Outcome): void {
     if (outcome.ok || call.of.is === 'query' || call.doubt === 'none') return this.#over(call, outcome);
+    // A lost region does not return within the deadline, so the caller is told at once that an earlier attempt is in doubt.
+    if (outcome.error.code === 'secondRegionMissing') {
+      return this.#over(call, { ok: false, error: secondRegionUnconfirmed().data });
+    }
     // This refusal says nothing about earlier attempts. A retry may find out.
     if (beforeLookup.has(outcome.error.code)) return this.#wait(call);
     this.#over(call, call.doubt === 'open' ? { ok: false, error: outcomeUnknown().data } : outcome);

@@ -10,7 +10,7 @@
  * Guarantees: see `rpc-client.ts` and `rpc-server.ts`.
  * Leaves to others: running commands (the engine), tracking leaders (`leader-hints.ts`), links (`../mesh/`).
  */
-import type { CommandRequest, QueryRequest, Settle } from '../../runtime/actor/request.ts';
+import type { CommandRequest, Outcome, QueryRequest, Settle } from '../../runtime/actor/request.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
@@ -18,6 +18,8 @@ import type { Random } from '../../runtime/base/random.ts';
 import { RpcClient, type RpcClientStats } from './rpc-client.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { LeaderLocator } from './leader-locator.ts';
+import { nearestFirst, type RoundTripMs } from './nearest.ts';
+import type { ReplicaAges } from './replica-ages.ts';
 import type { Request } from './request-sending.ts';
 import { RpcServer } from './rpc-server.ts';
 
@@ -39,6 +41,8 @@ export interface ShardRouterOptions {
   readonly leaderOf: (shard: ShardId) => NodeId | null;
   readonly isAlive: (node: NodeId) => boolean;
   readonly linkedPeers: () => readonly NodeId[];
+  readonly roundTripMs: RoundTripMs;
+  readonly ages: Pick<ReplicaAges, 'ageMs' | 'recentAgeMs' | 'holders' | 'wanted'>;
   readonly limits: Pick<Limits, 'callsInFlightMax' | 'askTimeoutMs'>;
 }
 
@@ -55,7 +59,13 @@ export class ShardRouter {
   constructor(options: ShardRouterOptions) {
     this.#o = options;
     const { self, clock, random, calls, shardOf, leaderOf, isAlive, linkedPeers, limits } = options;
-    const reach = new LeaderLocator({ leaderOf, isAlive, linkedPeers, isLinked: (node) => calls.isLinked(node) });
+    const reach = new LeaderLocator({
+      leaderOf,
+      isAlive,
+      linkedPeers,
+      isLinked: (node) => calls.isLinked(node),
+      holders: (shard) => nearestFirst(options.ages.holders(shard), options.roundTripMs),
+    });
     const serves = (shard: ShardId, isLocal: boolean): boolean =>
       isLocal ? options.holds(shard) : options.serves(shard);
     const here = (of: Request, leftMs: number, settle: Settle): void => this.#here(of, leftMs, settle);
@@ -77,6 +87,8 @@ export class ShardRouter {
 
   query(request: QueryRequest, settle: Settle): void {
     const shard = this.#o.shardOf(request.kind, request.key);
+    if (this.#answerIfRecent(request, shard, settle)) return;
+    if (isClientRead(request)) this.#o.ages.wanted();
     this.#client.start({ is: 'query', request }, shard, this.#o.limits.askTimeoutMs, settle);
   }
 
@@ -99,8 +111,42 @@ export class ShardRouter {
 
   #here(of: Request, leftMs: number, settle: Settle): void {
     const { engine } = this.#o;
-    if (of.is === 'query') engine.query(of.request, settle);
+    if (of.is === 'query') this.#queryHere(of.request, settle);
     else if (leftMs === of.request.timeoutMs) engine.ask(of.request, settle);
     else engine.ask({ ...of.request, timeoutMs: Math.max(0, leftMs) }, settle);
   }
+
+  #queryHere(request: QueryRequest, settle: Settle): void {
+    const { engine, ages, shardOf } = this.#o;
+    if (request.local !== true && request.recent !== true) return engine.query(request, settle);
+    const shard = shardOf(request.kind, request.key);
+    if (this.#answerIfRecent(request, shard, settle)) return;
+    if (isClientRead(request)) ages.wanted();
+    const ageMs = request.local === true ? ages.ageMs(shard) : null;
+    engine.query(request, ageMs === null ? settle : this.#withAge(ageMs, settle));
+  }
+
+  /** Returns false if the query must take the usual route. */
+  #answerIfRecent(request: QueryRequest, shard: ShardId, settle: Settle): boolean {
+    const ageMs = request.recent === true ? this.#o.ages.recentAgeMs(shard) : null;
+    if (ageMs === null) return false;
+    let outcome: Outcome | undefined;
+    this.#o.engine.query({ ...request, local: true }, (answered) => {
+      outcome = answered;
+    });
+    // A failure, such as a corrupt row, may concern only this replica.
+    if (outcome?.ok !== true) return false;
+    this.#withAge(ageMs, settle)(outcome);
+    return true;
+  }
+
+  /** The engine knows only the time of the shard's latest change, which is long ago for an idle shard. */
+  #withAge(ageMs: number, settle: Settle): Settle {
+    const completeMs = Math.floor(this.#o.clock.nowMs() - ageMs);
+    return (outcome) =>
+      settle(outcome.ok ? { ...outcome, asOfMs: Math.max(outcome.asOfMs ?? 0, completeMs) } : outcome);
+  }
 }
+
+/** The node's own services read locally all the time, and do not use the age. */
+const isClientRead = ({ local, principal }: QueryRequest): boolean => local === true && principal.kind !== 'node';

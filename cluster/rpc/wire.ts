@@ -31,6 +31,8 @@ export const kind = {
   readBody: 7,
   inspect: 8,
   promotion: 11,
+  standbyProbe: 12,
+  logPositions: 13,
 } as const;
 
 export const kindCharactersMax = 64;
@@ -77,8 +79,11 @@ export function decodeAsk(fields: FrameFields): ReceivedAsk {
   return { onTo, request: { kind: of, key, command, id, settledBelow, principal, trace, bodies, timeoutMs }, staged };
 }
 
-export function queryFields({ kind: of, key, query, principal, local }: QueryRequest, onTo: NodeId | null): unknown[] {
-  return [onTo, of, key, query, principalKinds.indexOf(principal.kind), principal.id, local === true];
+export function queryFields(request: QueryRequest, onTo: NodeId | null): unknown[] {
+  const { kind: of, key, query, principal, local, recent } = request;
+  // Older nodes ignore the trailing field, and confirm the query.
+  const optional = recent === true ? [true] : [];
+  return [onTo, of, key, query, principalKinds.indexOf(principal.kind), principal.id, local === true, ...optional];
 }
 
 export interface ReceivedQuery {
@@ -94,7 +99,8 @@ export function decodeQuery(fields: FrameFields): ReceivedQuery {
   const query = fields.kinded('query');
   const principal = decodePrincipal(fields);
   const local = fields.flag('local');
-  return { onTo, request: { kind: of, key, query, principal, ...(local ? { local } : {}) } };
+  const recent = fields.next() === true;
+  return { onTo, request: { kind: of, key, query, principal, ...(local && { local }), ...(recent && { recent }) } };
 }
 
 function decodePrincipal(fields: FrameFields): Principal {

@@ -28,6 +28,8 @@ export class SendRecords {
 export interface Endpoint {
   readonly node: string;
   readonly port: number;
+  /** Default: loopback. */
+  readonly host?: string;
 }
 
 export interface Greeting {
@@ -65,7 +67,7 @@ export class Sender {
 
   /** @returns what it said when it does not let us in */
   static async greet(
-    { node, port }: Endpoint,
+    { node, ...address }: Endpoint,
     { silenceMsMax, login, onAccepted }: Greeting,
   ): Promise<Sender | Answer> {
     const refusals: string[] = [];
@@ -74,7 +76,7 @@ export class Sender {
       // Only the reply to the final dot names an id.
       if (code === 250 && text.includes(' id=')) onAccepted();
     };
-    const client = new SmtpClient({ port, silenceMsMax, onReply });
+    const client = new SmtpClient({ ...address, silenceMsMax, onReply });
     const greeted = await client.hello('drill.example');
     const answer = login !== undefined && isReply(greeted, 250) ? await login(client) : greeted;
     if (isReply(answer, 250, 235)) return new Sender(client, node, refusals);

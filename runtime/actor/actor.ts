@@ -163,6 +163,8 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
   /** True for the kinds of command that are accepted on a full disk, because they free space. Default: none is. */
   readonly runsOnFullDisk?: ((commandKind: string) => boolean) | undefined;
+  /** True for the commands that a majority acknowledges at any durability level (`durability.ts`). Default: none. */
+  readonly needsOnlyMajority?: ((command: { readonly kind: string }) => boolean) | undefined;
   /**
    * Returns since when the actor has held the body with that tag, if it knows. It dates the bodies that exist when object
    * storage is turned on. Default: they count as new.
@@ -194,10 +196,14 @@ export interface AskOptions {
   readonly onCopies?: (copies: Copies) => void;
   /**
    * For queries only: read from a nearby replica without confirming that it is current. The result may be stale. The callback
-   * receives the time (ms since 1970) of the replica's latest change; the result includes everything committed up to that
-   * time.
+   * receives a time (ms since 1970); the result includes everything committed before it.
    */
   readonly local?: (asOfMs: number) => void;
+  /**
+   * For queries only: in a cluster that spans regions, accept an answer from a replica that was complete at most a second ago.
+   * The callback is called only for such an answer. Any other answer is confirmed as usual. See `read-recent.ts`.
+   */
+  readonly recent?: (asOfMs: number) => void;
 }
 
 /** The interface through which edges and tools call actors. It is the same in the core and in a worker. */

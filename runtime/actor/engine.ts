@@ -22,6 +22,7 @@ import { Commands } from './commands.ts';
 import { Cuts } from './cut/cuts.ts';
 import { DeadLetterAdmin } from './dead-letter-admin.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { type DurabilityGate, settleWhenConfirmed } from './durability.ts';
 import { Inbox } from './inbox.ts';
 import { Janitor } from './janitor.ts';
 import type { Commit, ShardLog } from './log.ts';
@@ -55,6 +56,8 @@ export interface EngineOptions {
   readonly isStorageFull: (bringsBodies: boolean) => boolean;
   /** True if the shard can commit only with a node whose disk is full. It then accepts only deletions. Default: false. */
   readonly needsFullNode?: (shard: ShardId) => boolean;
+  /** Delays or refuses acknowledgements that need more than a majority. Default: a majority is enough. */
+  readonly durability?: DurabilityGate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly limits: Limits;
@@ -168,7 +171,7 @@ export class Engine {
   }
 
   get isDrained(): boolean {
-    if (this.#dispatcher.hasWork) return false;
+    if (this.#dispatcher.hasWork || (this.#o.durability?.waiting ?? 0) > 0) return false;
     return this.#shards.served().every((state) => state.isDrained);
   }
 
@@ -194,7 +197,14 @@ export class Engine {
     const settle = withCommandSpan(request, this.#o.shardCount, given);
     if (this.#isStopping) return settle({ ok: false, error: stopping().data });
     if (this.#lacksSpaceFor(request)) return settle({ ok: false, error: storageFull().data });
-    this.#commands.take(request, settle);
+    const { durability, kinds, shardCount } = this.#o;
+    if (durability?.isOn !== true || kinds.get(request.kind)?.needsOnlyMajority?.(request.command) === true) {
+      return this.#commands.take(request, settle);
+    }
+    const shard = shardOf(request.kind, request.key, shardCount);
+    const refusal = durability.refusal(shard);
+    if (refusal !== null) return settle({ ok: false, error: refusal });
+    this.#commands.take(request, settleWhenConfirmed(durability, shard, settle));
   }
 
   /** Answers from committed state, after a majority has confirmed that this node is the leader (immediately on a single node). */
@@ -334,7 +344,7 @@ export class Engine {
   }
 
   #newChannels(): NoticeChannels {
-    const { store, log, clock, route } = this.#o;
+    const { store, log, clock, route, durability } = this.#o;
     return new NoticeChannels({
       store,
       log,
@@ -342,15 +352,17 @@ export class Engine {
       clock,
       take: (state, source, seq, notice) => this.#inbox.take(state, source, seq, notice, []),
       route,
+      durability,
       runner: () => this.#runner,
       wake: () => this.#dispatcher.wake(),
     });
   }
 
   #newInbox(): Inbox {
-    const { log, limits, hasBody, reports } = this.#o;
+    const { log, limits, hasBody, reports, durability } = this.#o;
     return new Inbox({
       log,
+      durability,
       shards: this.#shards,
       attemptsMax: limits.noticeAttemptsMax,
       bodyInlineBytesMax: limits.bodyInlineBytesMax,

@@ -19,6 +19,7 @@ import type { BodyAttachment } from './actor.ts';
 import { isRowDamaged, noNotices, noticeDamaged, wrongShard } from './codes.ts';
 import { damagedNoticeKind } from './damaged-rows.ts';
 import { deadLetterEntry } from './dead-letters.ts';
+import { confirmNotice, type DurabilityGate } from './durability.ts';
 import type { ShardLog } from './log.ts';
 import type { ReceivedNotice } from './notice-route.ts';
 import type { StoredNotice } from './outbox.ts';
@@ -32,6 +33,7 @@ const burstMax = 64;
 
 export interface InboxOptions {
   readonly log: ShardLog;
+  readonly durability: DurabilityGate | undefined;
   readonly shards: ShardTable;
   readonly attemptsMax: number;
   readonly bodyInlineBytesMax: number;
@@ -79,6 +81,7 @@ export class Inbox {
     notice: StoredNotice,
     bodies: readonly BodyAttachment[],
   ): LogIndex | undefined {
+    if (this.#o.durability?.refusal(state.shard) != null) return undefined;
     const last = state.inboxLast(source, seq);
     if (last === undefined) return undefined;
     // Taken before; only its acknowledgement was lost.
@@ -106,7 +109,10 @@ export class Inbox {
     }
     const index = this.take(state, source, seq, notice, bodies);
     if (index === undefined) return done('failed');
-    state.gate.afterOrLost(index, (isCommitted) => done(isCommitted ? 'applied' : 'notLeader'));
+    state.gate.afterOrLost(index, (isCommitted) => {
+      if (isCommitted) confirmNotice(this.#o.durability, target, done);
+      else done('notLeader');
+    });
   }
 
   /**

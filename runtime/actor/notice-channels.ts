@@ -14,6 +14,7 @@ import type { Clock } from '../base/clock.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
+import { confirmNotice, type DurabilityGate } from './durability.ts';
 import { NoticeChannel, queuedMax } from './notice-channel.ts';
 import type { Damage, ShardLog } from './log.ts';
 import type { NoticeOutcome, NoticeRoute } from './notice-route.ts';
@@ -46,6 +47,7 @@ export interface ChannelsOptions {
   readonly take: (state: ShardState, source: ShardId, seq: number, notice: StoredNotice) => LogIndex | undefined;
   /** To shards that are led elsewhere; without one they wait. */
   readonly route: NoticeRoute | undefined;
+  readonly durability: DurabilityGate | undefined;
   readonly runner: () => TurnRunner;
   /** Asks for a loop turn. */
   readonly wake: () => void;
@@ -190,7 +192,10 @@ export class NoticeChannels {
     }
     channel.flown++;
     channel.attempts = 0;
-    state.gate.after(index, () => this.#applied(channel, sent.seq));
+    const { round } = channel;
+    state.gate.after(index, () =>
+      confirmNotice(this.#o.durability, state.shard, (outcome) => this.#answered(channel, round, sent.seq, outcome)),
+    );
     return true;
   }
 

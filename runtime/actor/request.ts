@@ -34,6 +34,8 @@ export interface QueryRequest {
    * the shard, which the engine does not check.
    */
   readonly local?: boolean;
+  /** Lets the router answer from a replica that was complete less than a second ago. The engine ignores it. */
+  readonly recent?: boolean;
 }
 
 /** How many of a shard's voters had it on disk when the answer left, and of how many. */
@@ -45,7 +47,7 @@ export type Outcome =
       readonly answer: unknown;
       /** Of a command: of all that its answer rests on. */
       readonly copies?: Copies;
-      /** Of a local query: all that was committed before this instant is in the answer, in ms since 1970. */
+      /** Set if no quorum confirmed the answer. It includes everything committed before this time, in ms since 1970. */
       readonly asOfMs?: number;
     }
   | { readonly ok: false; readonly error: ErrorData };

@@ -11,6 +11,7 @@ import { newClusterSettings } from '../../actors/settings/seeds.ts';
 import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
 import { feature, isOn } from '../../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../../cluster/mesh/advertised-address.ts';
+import { durabilityProblems } from '../../cluster/node/durability-report.ts';
 import { leadersFound, watchCutOff } from '../../cluster/node/leaders-found.ts';
 import { NodeCluster, type NodeClusterOptions } from '../../cluster/node/node-cluster.ts';
 import { systemClock } from '../base/clock.ts';
@@ -74,7 +75,11 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
-    problems: () => [...services.problems(), ...scrub!.problems()],
+    problems: () => [
+      ...services.problems(),
+      ...scrub!.problems(),
+      ...durabilityProblems(opened!.cluster.host.regionGate.closedShards),
+    ],
     topics(core) {
       services.attach(core);
       const { engine } = core;

@@ -59,6 +59,12 @@ export interface PublicHost {
   readonly takesMail: boolean;
 }
 
+/** The settings that the cluster map stores: `copies.leaderRegion` ('' for none) and `copies.durability`. */
+export interface RegionSettings {
+  readonly leaderRegion: string;
+  readonly durability: 'majority' | 'regions';
+}
+
 export const clusterPort = {
   summary: coreMethod<void, ClusterSummary>('clusterSummary'),
   /** The other direction: the runtime answers, and the cluster passes the problems on to other nodes. */
@@ -70,4 +76,9 @@ export const clusterPort = {
   requireRetention: coreMethod<void, void>('requireRetention'),
   /** Fails with `featureOff` until all nodes support the named feature (`cluster/membership/metadata/features.ts`). */
   requireFeature: coreMethod<string, void>('requireFeature'),
+  regionSettings: coreMethod<void, RegionSettings>('regionSettings'),
+  /** Fails if the nodes of the cluster cannot satisfy the new value. */
+  setRegionSettings: coreMethod<Partial<RegionSettings>, Record<'before' | 'after', RegionSettings>>(
+    'setRegionSettings',
+  ),
 };

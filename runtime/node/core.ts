@@ -5,6 +5,7 @@
  * order. A failure while opening leaves nothing locked. Mail, threads and replication are left to the caller.
  */
 import type { ActorKind } from '../actor/actor.ts';
+import type { DurabilityGate } from '../actor/durability.ts';
 import { Engine, type EngineReports } from '../actor/engine.ts';
 import type { GroupCommit, LogParts, NodeLog } from '../actor/log.ts';
 import type { NoticeRoute } from '../actor/notice-route.ts';
@@ -51,6 +52,8 @@ export interface CoreCluster {
   mayConvertStore?(): boolean;
   /** True if the shard can commit only with a node whose disk is full. */
   needsFullNode?(shard: ShardId): boolean;
+  /** Enforces a durability level above the majority. */
+  readonly durability?: DurabilityGate;
   /** The engine is there, and does not run yet. */
   connect?(engine: Engine): void;
   /** Returns a target that also reaches actors on other nodes. */
@@ -169,6 +172,7 @@ export async function openCore(options: CoreOptions): Promise<Core> {
       reports: options.reports,
       ...(route === undefined ? {} : { route }),
       needsFullNode: (shard) => cluster.needsFullNode?.(shard) === true,
+      durability: cluster.durability,
       mayReuseSlots: () => cluster.mayReuseSlots?.() ?? true,
       mayTier: () => cluster.mayTier?.() ?? true,
       fatal,

@@ -98,9 +98,10 @@ export class CoreClient implements CoreApi {
 
   query(ref: ActorRef, query: { readonly kind: string }, options: AskOptions): Promise<never> {
     return promised((settle) => {
-      const { principal, local } = options;
-      const item: Item = [0, op.query, ref.kind, ref.key, sendable(query), principal, local !== undefined];
-      this.#port.call(item, options.timeoutMs ?? limits.askTimeoutMs, reportingAge(local, settle));
+      const { principal, local, recent } = options;
+      const flags = [local !== undefined, recent !== undefined];
+      const item: Item = [0, op.query, ref.kind, ref.key, sendable(query), principal, ...flags];
+      this.#port.call(item, options.timeoutMs ?? limits.askTimeoutMs, reportingAge(options, settle));
     });
   }
 

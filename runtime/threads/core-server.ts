@@ -61,10 +61,11 @@ export class CoreServer {
         this.#ask(item, settle);
         break;
       case op.query: {
-        const [, , kind, key, query, principal, local] = item as [
-          ...[number, number, string, string, Kinded, Principal, boolean],
+        const [, , kind, key, query, principal, local, recent] = item as [
+          ...[number, number, string, string, Kinded, Principal, boolean, boolean],
         ];
-        this.#target.query({ kind, key, query, principal, ...(local ? { local } : {}) }, this.#settlePlain(settle));
+        const request = { kind, key, query, principal, ...(local && { local }), ...(recent && { recent }) };
+        this.#target.query(request, this.#settlePlain(settle));
         break;
       }
       case op.readBody: {

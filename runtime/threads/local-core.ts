@@ -56,14 +56,15 @@ export class LocalCore implements CoreApi {
 
   query(ref: ActorRef, query: { readonly kind: string }, options: AskOptions): Promise<never> {
     return promised((settle) => {
-      const { principal, local } = options;
-      const answer = this.#expect(options.timeoutMs ?? this.#timeoutMs, reportingAge(local, settle));
+      const { principal, local, recent } = options;
+      const answer = this.#expect(options.timeoutMs ?? this.#timeoutMs, reportingAge(options, settle));
       const request = {
         kind: ref.kind,
         key: ref.key,
         query,
         principal,
         ...(local === undefined ? {} : { local: true }),
+        ...(recent === undefined ? {} : { recent: true }),
       };
       settleRefusal(answer, () => this.#target.query(request, answer));
     });

@@ -4,6 +4,7 @@
  * Every call settles exactly once: with its answer, with `deadlinePassed`, or through `failAll`. One timer, set to the
  * earliest deadline, serves all calls. A timer per call would cost more than the call, and would almost always be cancelled.
  */
+import type { AskOptions } from '../actor/actor.ts';
 import type { Outcome, Settle } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { type ErrorData, OperationError } from '../base/errors.ts';
@@ -89,11 +90,12 @@ export class PendingCalls {
   }
 }
 
-/** A local query's answer: its age is told before it is. */
-export function reportingAge(tell: ((asOfMs: number) => void) | undefined, settle: Settle): Settle {
-  if (tell === undefined) return settle;
+/** Reports the age of an answer from a replica before the query settles. */
+export function reportingAge({ local, recent }: Pick<AskOptions, 'local' | 'recent'>, settle: Settle): Settle {
+  if (local === undefined && recent === undefined) return settle;
   return (outcome) => {
-    if (outcome.ok) tell(outcome.asOfMs ?? 0);
+    if (outcome.ok) local?.(outcome.asOfMs ?? 0);
+    if (outcome.ok && outcome.asOfMs !== undefined) recent?.(outcome.asOfMs);
     settle(outcome);
   };
 }

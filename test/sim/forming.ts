@@ -46,7 +46,8 @@ export function aboutOf({ plan, machines }: SimWorld, machine: Machine): AboutNo
   const index = machines.indexOf(machine);
   const features = machine.isEarlier ? [] : ownFeatures;
   const zone = plan.zones === 1 ? '' : `z${index % plan.zones}`;
-  return { address: `${machine.id}:4700`, zone, host: `h${index}`, version: 'sim', features, duties };
+  const label = plan.regions === null ? {} : { region: plan.regions.labels[index]! };
+  return { address: `${machine.id}:4700`, ...label, zone, host: `h${index}`, version: 'sim', features, duties };
 }
 
 /**
@@ -154,10 +155,11 @@ async function tryTakenName(world: SimWorld, core: CoreApi, machine: Machine, di
 
 /** @param name its own, or one that it should not have */
 function recordOf(world: SimWorld, machine: Machine, name: Machine['id']) {
-  const { address, zone, host } = aboutOf(world, machine);
+  const { address, region, zone, host } = aboutOf(world, machine);
+  const label = region === undefined ? {} : { region };
   const role = isWitness(world, machine) ? ({ role: 'witness' } as const) : {};
   const keyHash = sha256(`key of ${machine.id}`);
-  return { id: name, ...role, address, zone, host, keyHash, certificate: `of ${machine.id}` };
+  return { id: name, ...role, address, ...label, zone, host, keyHash, certificate: `of ${machine.id}` };
 }
 
 /** Looks now and then, for 12 s at most. @returns whether it came to be so */

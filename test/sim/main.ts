@@ -12,6 +12,8 @@ const addedProfiles = [
   ['backup', 10],
   ['sieve', 10],
   ['tiering', 20],
+  ['regions', 20],
+  ['regionLoss', 20],
 ] as const;
 const progressMs = 5_000;
 

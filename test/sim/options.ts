@@ -1,6 +1,6 @@
 /** The simulator's command line. */
 import { parseArgs } from 'node:util';
-import { formings, type Given, needsMap, profiles } from './plan.ts';
+import { formings, type Given, hasRegions, needsMap, profiles } from './plan.ts';
 
 export interface SimOptions {
   readonly seeds: number;
@@ -24,7 +24,8 @@ ledger of all replies. Exit status: 0 if all seeds pass; 1 on a failure or if a 
   --from K       first seed (default 1)
   --fresh        start at a random seed, and print it
   --nodes N      nodes of each cluster, 1 to 7 (default: drawn per seed)
-  --mix NAME     usual, quiet, elections or long (default: drawn per seed); or a special mix: promotion, backup, sieve or tiering
+  --mix NAME     usual, quiet, elections or long (default: drawn per seed); or a special mix: promotion, backup, sieve,
+                 tiering, regions or regionLoss
   --forming NAME founded, configured or mapless (default: drawn per seed)
   --workers N    number of processes (default 2)
   --verbose      with SEED: print every event
@@ -51,8 +52,9 @@ export function parseOptions(
       verbose: { type: 'boolean' },
     },
   });
-  if (values.mix === 'promotion' && (Number(values.nodes) === 1 || (values.forming ?? 'founded') !== 'founded'))
-    throw new TypeError('--mix promotion requires a founded cluster of 2 or more nodes.');
+  const needsFounding = values.mix === 'promotion' || hasRegions(values.mix);
+  if (needsFounding && (Number(values.nodes) === 1 || (values.forming ?? 'founded') !== 'founded'))
+    throw new TypeError(`--mix ${values.mix} requires a founded cluster of 2 or more nodes.`);
   if (needsMap(values.mix) && values.forming === 'mapless')
     throw new TypeError(`--mix ${values.mix} requires a cluster map.`);
   const without = environment['WITHOUT'] ?? '';

@@ -4,6 +4,7 @@
  */
 import type { CheckpointRows } from '../../cluster/replication/log/checkpoints.ts';
 import type { Limits } from '../../runtime/base/limits.ts';
+import { drawRegions, regionNodeCounts, type RegionPlan } from './regions/layout.ts';
 import type { DiskSettings } from './world/disk.ts';
 import { Dice } from './world/random.ts';
 
@@ -84,14 +85,29 @@ export interface Mix {
 /**
  * Some seeds are of one kind, for bugs that need much of the same: of `quiet` ones little is asked, and nodes are back before
  * anybody misses them; in `elections` leaders and voters fall one after another; `long` ones show that shards come back while
- * faults go on. `promotion`, `backup`, `sieve` and `tiering` are never drawn, and have their own folders.
+ * faults go on. The other mixes are never drawn, and have their own folders; `regionLoss` is a `promotion` with regions.
  */
-export const profiles = ['usual', 'quiet', 'elections', 'long', 'promotion', 'backup', 'sieve', 'tiering'] as const;
+export const profiles = [
+  'usual',
+  'quiet',
+  'elections',
+  'long',
+  'promotion',
+  'backup',
+  'sieve',
+  'tiering',
+  'regions',
+  'regionLoss',
+] as const;
 export type Profile = (typeof profiles)[number];
 
 /** These mixes need the features of the cluster map. */
 export const needsMap = (profile: string | undefined): boolean =>
   profile === 'backup' || profile === 'sieve' || profile === 'tiering';
+
+export const isPromotion = (profile: string | undefined): boolean =>
+  profile === 'promotion' || profile === 'regionLoss';
+export const hasRegions = (profile: string | undefined): boolean => profile === 'regions' || profile === 'regionLoss';
 
 /**
  * `founded`: one node makes the cluster, the others join it. `configured`: those of the beginning vote from their first start
@@ -111,6 +127,8 @@ export interface Plan {
   readonly repairAfterMs: number;
   /** Machines are spread over so many. */
   readonly zones: number;
+  /** Null: the machines have no region labels. */
+  readonly regions: RegionPlan | null;
   /** Indexes of the machines that vote from the start, unless one of them founds the cluster alone. */
   readonly voters: readonly number[];
   /** All begin as the previous program was (`earlier-program.ts`). */
@@ -158,20 +176,25 @@ const manyNodesShare = 0.5;
 /** Of the seeds that have a map. */
 const upgradedPart = 0.2;
 /** How many times longer than usual the clients and faults of a mix run. */
-const lengths: Partial<Record<Profile, number>> = { long: 4, backup: 2, tiering: 2 };
+const lengths: Partial<Record<Profile, number>> = { long: 4, backup: 2, tiering: 2, regions: 2 };
 
 export function drawPlan(seed: number, given: Given): Plan {
   const dice = new Dice(`seed ${seed}`).split('plan');
   const drawn = dice.split('cluster');
   const profile = given.profile ?? drawProfile(dice.split('profile'));
-  const isPromoted = profile === 'promotion';
-  const count = given.nodes ?? drawn.pick(isPromoted ? promotedNodeCounts : nodeCounts);
+  const isPromoted = isPromotion(profile);
+  const count =
+    given.nodes ?? drawn.pick(profile === 'regions' ? regionNodeCounts : isPromoted ? promotedNodeCounts : nodeCounts);
+  const layout = hasRegions(profile) ? drawRegions(dice.split('regions'), count, isPromoted) : null;
   const activeMs = Math.round(dice.spread(2_000, 7_000) * (lengths[profile] ?? 1) * (count > 3 ? manyNodesShare : 1));
   const forming =
-    count === 1 || isPromoted ? 'founded' : (given.forming ?? drawForming(dice.split('forming'), count, profile));
-  const witness = hasWitness(dice.split('witness'), forming, count) ? 2 : null;
+    count === 1 || isPromoted || layout !== null
+      ? 'founded'
+      : (given.forming ?? drawForming(dice.split('forming'), count, profile));
+  const witness = layout !== null ? layout.witness : hasWitness(dice.split('witness'), forming, count) ? 2 : null;
   // Nobody is let in as a witness before all can bear it.
-  const mayUpgrade = forming !== 'mapless' && ofProfile[profile] === null && witness === null && profile !== 'sieve';
+  const mayUpgrade =
+    forming !== 'mapless' && ofProfile[profile] === null && witness === null && profile !== 'sieve' && layout === null;
   const isUpgraded = mayUpgrade && dice.split('versions').chance(upgradedPart);
   const faults = drawFaults(dice.split('faults'), { profile, forming, nodes: count, activeMs, isUpgraded });
   const skews = faults.some(({ kind }) => kind === 'skew');
@@ -189,6 +212,7 @@ export function drawPlan(seed: number, given: Given): Plan {
     replicas: count > 3 ? dice.split('replicas').pick([3, 3, 5]) : 3,
     repairAfterMs: dice.split('repair').pick([0, 2_000]),
     zones: count > 3 ? dice.split('zones').pick([1, 1, 2]) : 1,
+    regions: layout?.regions ?? null,
     voters: first.slice(0, votersMax),
     witness,
     shardCount: dice.pick([1, 2, 4, 8]),
@@ -265,6 +289,8 @@ const slowdown: Readonly<Record<Profile, number>> = {
   backup: 1,
   sieve: 1,
   tiering: 2,
+  regions: 1,
+  regionLoss: 1,
 };
 
 /** What there is in a seed of one kind, and how often at most; null: some of everything. */
@@ -274,9 +300,18 @@ const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | n
   backup: null,
   sieve: null,
   tiering: null,
+  regions: null,
+  regionLoss: { kill: 2, powerLoss: 1 },
   quiet: { blink: 6 },
   elections: { lostVote: 4, nap: 3, powerLoss: 3, kill: 3, partial: 3, pause: 2 },
   promotion: { kill: 4, powerLoss: 3 },
+};
+
+const excludedFaults: Partial<Record<Profile, readonly FaultKind[]>> = {
+  // Taking the disk's copy drains a node, which then reclaims no space until it restarts.
+  tiering: ['oldDisk'],
+  // These could leave a shard without a second region permanently, and it would then rightly refuse all mail.
+  regions: ['oldDisk', 'leave', 'removal', 'membership', 'move'],
 };
 
 type Frame = Pick<Plan, 'profile' | 'forming' | 'activeMs' | 'isUpgraded'> & { readonly nodes: number };
@@ -287,12 +322,10 @@ function drawFaults(dice: Dice, { profile, forming, nodes, activeMs, isUpgraded 
   const kinds = (Object.keys(faultKinds) as FaultKind[]).filter(
     (kind) => needs[kind] <= nodes && (often === null || kind in often) && (kind !== 'upgrade' || isUpgraded),
   );
-  // Taking the disk's copy drains a node, which then reclaims no space until it restarts.
-  const excluded = profile === 'tiering' ? 'oldDisk' : null;
   const faults: Fault[] = [];
   // Mail survives one bad disk, not two.
   const badDisk = dice.split('bad disk').whole(0, nodes - 1);
-  for (const kind of kinds.filter((each) => each !== excluded)) {
+  for (const kind of kinds.filter((each) => excludedFaults[profile]?.includes(each) !== true)) {
     const own = dice.split(kind);
     // Few seeds have nodes enough for it, or come to it.
     if (often === null && !own.chance((forming === 'mapless' ? byHand[kind] : chances[kind]) ?? 0.3)) continue;

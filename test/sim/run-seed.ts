@@ -22,8 +22,10 @@ import { Availability } from './oracle/availability.ts';
 import { whatIsMisplaced } from './oracle/placement-check.ts';
 import { whatIsUnsettled } from './oracle/replica-check.ts';
 import { runPhase } from './phase.ts';
-import type { Plan } from './plan.ts';
+import { isPromotion, type Plan } from './plan.ts';
 import { PromotionRun } from './promotion/promotion-run.ts';
+import { scheduleRegionFaults } from './regions/region-faults.ts';
+import { setUpRegions, watchDurability } from './regions/region-run.ts';
 import { SieveRun } from './sieve/sieve-run.ts';
 import { TieringRun } from './tiering/tiering-run.ts';
 import type { Machine } from './world/machine.ts';
@@ -50,7 +52,7 @@ export async function runSeed(plan: Plan, print: ((line: string) => void) | null
   // The tracker imports this on first use, which would take real time.
   await import('../../actors/settings/lookup.ts');
   const world = new SimWorld(plan, print);
-  await (plan.profile === 'promotion' ? new PromotionRun(world) : new SeedRun(world)).toTheEnd();
+  await (isPromotion(plan.profile) ? new PromotionRun(world) : new SeedRun(world)).toTheEnd();
   return resultOf(world);
 }
 
@@ -109,6 +111,11 @@ class SeedRun {
     await this.#phase('setting up', setUp(world), setUpMsMax);
     if (this.#sieve !== null) await this.#phase('storing scripts', this.#sieve.setUp(), setUpMsMax);
     if (this.#tiering !== null) await this.#phase('creating mailboxes', this.#tiering.setUp(), setUpMsMax);
+    if (plan.regions !== null) {
+      await this.#phase('setting up regions', setUpRegions(world), restMsMax);
+      watchDurability(world);
+      scheduleRegionFaults(world);
+    }
     world.isSetUp = true;
     new Availability(world).watch();
     const clients = this.#startClients();

@@ -1,4 +1,4 @@
-/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts and 2 with object storage. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage and 4 with regions. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -15,6 +15,7 @@ const promotionSeeds = [1, 2, 3, 4, 5, 6, 7, 8, 11, 14, 25, 26];
 const backupSeeds = 8;
 const sieveSeeds = 4;
 const tieringSeeds = [5, 9];
+const regionSeeds = 2;
 const storiesMax = 2;
 
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);
@@ -79,4 +80,16 @@ void test('tiered bodies stay readable and no object leaks, with faults of three
   const happened = batch.summary.lines().join('\n');
   for (const what of ['tiering: commitUpload', 'tiering: deleted', 'tiering: recall', 'reads of objects', 'store: '])
     assert.ok(happened.includes(what), `in none of these seeds: ${what}`);
+});
+
+void test('with durability regions, accepted mail is in two regions and survives the destruction of one', async () => {
+  for (const [profile, what] of [
+    ['regions', 'mails in two regions'],
+    ['regionLoss', 'copies owed'],
+  ] as const) {
+    const batch = new Batch(pool, { nodes: 3, profile });
+    await batch.run(range(1, regionSeeds));
+    assert.equal(await stories(batch), '');
+    assert.ok(batch.summary.lines().join('\n').includes(what), `in none of these seeds: ${what}`);
+  }
 });

@@ -5,9 +5,10 @@ import { importsOf } from './syntax.ts';
 
 /** Lowest first. Folders of one layer do not import each other. */
 const layers: readonly (readonly string[])[] = [
-  ['raft', 'mesh'],
+  ['raft', 'mesh', 'discovery'],
   ['replication', 'membership'],
   ['identity', 'placement', 'rpc'],
+  ['standby'],
   ['admin', 'cluster-options.ts'],
   ['cluster.ts'],
   ['node'],

@@ -5,6 +5,7 @@ import { visibleSetting } from '../../access/visible-setting.ts';
 import { clusterSettings, describeSetting, formatSetting, type SettingDescription } from '../../settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
+import { allSettings } from './map-settings.ts';
 
 export interface DescribedSetting extends SettingDescription {
   readonly key: string;
@@ -28,7 +29,7 @@ export const settingsDescribe = adminRow({
   access: clusterWide,
   async run(context) {
     const [all, patterns] = await Promise.all([
-      query(context, clusterSettings, { kind: 'all' }),
+      allSettings(context),
       query(context, clusterSettings, { kind: 'patterns' }),
     ]);
     const settings = Object.entries(all).map(([key, { value, isDefault }]): DescribedSetting => {

@@ -7,11 +7,13 @@ import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { visibleSetting } from '../../access/visible-setting.ts';
 import { keepDeletedKey } from '../../mailbox/protocol.ts';
-import { clusterSettings, formatSetting, settingWarning } from '../../settings/protocol.ts';
+import { clusterSettings, formatSetting, settingWarning, tidySettingKey } from '../../settings/protocol.ts';
+import { isMapSetting } from '../../settings/replication.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
 import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';
 import { requireFeature } from '../require-feature.ts';
+import { allSettings, getMapSetting, setMapSetting } from './map-settings.ts';
 
 const historyLinesMax = 100;
 
@@ -21,6 +23,8 @@ export const settingsSet = adminRow({
   summary: 'Change a cluster setting',
   args: z.strictObject({ key: z.string(), value: z.string().nullable() }),
   async run(context, { key, value }) {
+    const name = tidySettingKey(key);
+    if (isMapSetting(name)) return await setMapSetting(context, name, value);
     if (key.trim() === keepDeletedKey && value !== null) await requireRetentionSupport(context);
     // An older node would accept what the others refuse, and would hide the setting from them whenever it leads the settings.
     if (key.trim() === 'inbound.enforce' && value?.trim().toLowerCase() === 'true') {
@@ -40,6 +44,8 @@ const settingsGet = adminRow({
   summary: 'Print the value of one setting',
   args: z.strictObject({ key: z.string() }),
   async run(context, { key }) {
+    const name = tidySettingKey(key);
+    if (isMapSetting(name)) return await getMapSetting(context, name);
     const one = await query(context, clusterSettings, { kind: 'one', key });
     return { ...one, value: visibleSetting(context.caller, one.key, one.value) };
   },
@@ -51,7 +57,7 @@ const settingsAll = adminRow({
   summary: 'List the cluster settings',
   args: z.strictObject({}),
   async run(context) {
-    const all = await query(context, clusterSettings, { kind: 'all' });
+    const all = await allSettings(context);
     const rows = Object.entries(all).map(([key, { value, isDefault }]) => ({
       key,
       value: visibleSetting(context.caller, key, value),

@@ -1,4 +1,5 @@
 /** Checks whether the credential of an open session is still valid. */
+import type { ReadOptions } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../account/authenticate.ts';
@@ -13,8 +14,9 @@ export async function currentCredential(
   { core, clock }: { readonly core: CoreApi; readonly clock: Clock },
   { facts, credential, principal }: Extract<Authentication, { readonly kind: 'authenticated' }>,
   timeoutMs: number,
+  how: ReadOptions = {},
 ): Promise<Credential | null> {
-  const [ref, options] = [accounts.ref(facts.accountId), { principal, timeoutMs }];
+  const [ref, options] = [accounts.ref(facts.accountId), { principal, timeoutMs, ...how }];
   if (credential.id !== bearerCredentialId) {
     return await core.query(ref, { kind: 'credential', credentialId: credential.id } as const, options);
   }

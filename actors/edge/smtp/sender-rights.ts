@@ -1,4 +1,5 @@
 /** Checks that an authenticated account is still enabled and owns its sender addresses (`routing/own-address.ts`). */
+import { readRecent } from '../../../runtime/actor/read-recent.ts';
 import { accounts } from '../../account/protocol.ts';
 import { type Authors, resendersOf } from '../../mail/authors.ts';
 import { foreignAddress } from '../../routing/own-address.ts';
@@ -38,24 +39,30 @@ export async function authorRefusal(
 }
 
 /**
- * The account as it is now; null when it has been disabled or removed since, or the credential that it came with has been
- * removed or is expired. Both in one round trip, or none when that was asked a moment ago.
- * @throws {OperationError} cannot say now
+ * Returns the account as it was at most a second ago. Returns null if it is disabled or removed, or if the session's credential
+ * is revoked or has expired. Null is always confirmed by the leader.
+ * @param mustConfirm set if the account's facts may lead to a refusal
+ * @throws {OperationError} if the account cannot be reached
  */
-export async function freshAccount(edge: Edge, account: Account): Promise<Account | null> {
+export async function freshAccount(edge: Edge, account: Account, mustConfirm = false): Promise<Account | null> {
   const { core, limits, knownAccounts } = edge;
   const known = knownAccounts.get(account);
   if (known !== null) return { ...account, facts: known.facts };
   const { changes } = knownAccounts;
   const options = { principal: account.principal, timeoutMs: limits.queryMsMax };
   const ref = accounts.ref(account.facts.accountId);
-  const [facts, credential] = await Promise.all([
-    core.query(ref, { kind: 'facts' } as const, options),
-    currentCredential(edge, account, limits.queryMsMax),
-  ]);
+  const { value, isConfirmed } = await readRecent(
+    (how) =>
+      Promise.all([
+        core.query(ref, { kind: 'facts' } as const, { ...options, ...how }),
+        currentCredential(edge, account, limits.queryMsMax, how),
+      ]),
+    ([facts, credential]) => !mustConfirm && facts.enabled && credential !== null,
+  );
+  const [facts, credential] = value;
   if (!facts.enabled || credential === null) return null;
   const fresh = { ...account, facts, credential };
-  knownAccounts.keep(fresh, changes);
+  if (isConfirmed) knownAccounts.keep(fresh, changes);
   return fresh;
 }
 
@@ -64,7 +71,7 @@ async function forbiddenAddress(edge: Edge, account: Account, addresses: readonl
   const { mailboxId } = account.facts;
   const foreign = await foreignAddress(edge.router, mailboxId, addresses);
   if (foreign === null) return null;
-  const granted = (await freshAccount(edge, account))?.facts.sendAs ?? [];
+  const granted = (await freshAccount(edge, account, true))?.facts.sendAs ?? [];
   return granted.length === 0 ? foreign : await foreignAddress(edge.router, mailboxId, addresses, granted);
 }
 

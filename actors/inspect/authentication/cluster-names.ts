@@ -1,5 +1,6 @@
 /** Tells sender authentication which domains and host names are the cluster's own. */
 import { isIP } from 'node:net';
+import { readRecent } from '../../../runtime/actor/read-recent.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { networkMatcher } from '../../../runtime/base/ip-networks.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
@@ -42,9 +43,14 @@ export class ClusterNames {
     const { core, clock } = this.#context;
     const nowMs = clock.monotonicMs();
     if (nowMs < (this.#foreign.get(domain) ?? nowMs)) return 'foreign';
-    const { exists, policy } = await core.query(localDomains.ref(domain), { kind: 'policy' } as const, queryOptions);
+    // The policy for our own domains may reject the message, so only "foreign" is accepted from a replica.
+    const { value, isConfirmed } = await readRecent(
+      (how) => core.query(localDomains.ref(domain), { kind: 'policy' } as const, { ...queryOptions, ...how }),
+      ({ exists }) => !exists,
+    );
+    const { exists, policy } = value;
     if (!exists) {
-      this.#foreign.set(domain, nowMs + keptMs);
+      if (isConfirmed) this.#foreign.set(domain, nowMs + keptMs);
       return 'foreign';
     }
     const relayHost = parseHostPort(policy.relay?.to ?? '')?.host;

@@ -1,6 +1,7 @@
 /** The table of the cluster's subcommands, in the order in which help shows them, and what their nouns are. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { rebuildRow } from '../rebuild/rebuild-row.ts';
+import { standbyRows } from '../standby/standby-rows.ts';
 import { clusterRows } from './cluster-rows.ts';
 import { drillRow, type StartDrill } from './drill-row.ts';
 import { type FormingCommands, formingRows } from './forming-rows.ts';
@@ -21,6 +22,7 @@ export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
     ...formingRows(commands),
     ...clusterRows,
     ...memberRows,
+    ...standbyRows,
     rebuildRow,
     promoteRow,
     upgradeRow(commands),

@@ -1,5 +1,6 @@
 /** `ringpost init` and `ringpost join`: how a directory becomes a node of a cluster. */
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
+import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readSecret } from '../../../runtime/cli/io.ts';
 import { configOptions, dataOption, sourcesOf } from '../../../runtime/cli/node-rows.ts';
@@ -82,6 +83,10 @@ function joinRow(commands: FormingCommands): CliRow {
         summary: 'join as a tie-breaker for two nodes: it votes, stores no mail and needs 256 MB of memory',
       },
       {
+        flags: '--standby',
+        summary: 'join as a standby for a second region: it stores mail, but never votes or leads',
+      },
+      {
         flags: '--cluster-defaults',
         summary:
           "copy the member's listeners, listen for nodes on :2580, create a store key, and name this node after --hostname",
@@ -111,6 +116,9 @@ function joinRow(commands: FormingCommands): CliRow {
       const sets = hostname === null ? node : [...node, `hostname=${hostname.toLowerCase()}`];
       if (name === null && sources.file === undefined && !takesDefaults) throw nodeNameMissing();
       const isWitness = input.flag('witness');
+      const isStandby = input.flag('standby');
+      if (isWitness && isStandby)
+        throw wrongUsage('--witness and --standby cannot be combined: a witness stores no mail.');
       const token = await tokenIn(cli, input);
       const { joinCluster, planJoining } = await import('./forming.ts');
       const given: JoinOrder = {
@@ -120,6 +128,7 @@ function joinRow(commands: FormingCommands): CliRow {
         address: input.argument('host:port'),
         token,
         role: isWitness ? 'witness' : 'full',
+        isStandby,
         version: commands.version,
         features: await commands.features(),
         clock: cli.clock,
@@ -136,7 +145,7 @@ function joinRow(commands: FormingCommands): CliRow {
       for (const note of formed.defaults?.notes ?? []) cli.note(`note: ${note}`);
       if (takesDefaults) await noteKeyFile(cli, order);
       const nodes = formed.members.map(({ id }) => id).join(', ');
-      const what = isWitness ? 'the witness of' : 'a member of';
+      const what = isWitness ? 'the witness of' : isStandby ? 'a standby of' : 'a member of';
       await printFormed(cli, input, formed, `${formed.node} is now ${what} cluster ${formed.clusterId} (${nodes}).`);
     },
   };

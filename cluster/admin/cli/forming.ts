@@ -56,6 +56,7 @@ export interface JoinOrder extends FormingOrder {
   readonly address: string;
   readonly token: string;
   readonly role: NodeRole;
+  readonly isStandby?: boolean;
   /** Whether `store.keyFile` is created if it does not exist. */
   readonly createsKey?: boolean;
   /** Of the program. */
@@ -130,16 +131,18 @@ export async function planJoining(order: JoinOrder): Promise<{ readonly node: st
 }
 
 /** All that can be refused without a member, before anything is written. */
-function checkJoin({ address, token, role, version, features, clock }: JoinOrder, config: ClusterConfig) {
-  const { id: node, zone, host, keepsMail } = config.node;
+function checkJoin({ address, token, role, isStandby, version, features, clock }: JoinOrder, config: ClusterConfig) {
+  const { id: node, region, zone, host, keepsMail } = config.node;
   const options: JoinOptions = {
     address,
     token,
     role,
+    isStandby,
     version,
     features,
     clock,
     node,
+    region,
     zone,
     host,
     keepsMail,

@@ -17,12 +17,15 @@ import { formatSpan } from '../status/format.ts';
 
 const { permission } = memberOrder;
 export const dryRun: OptionSpec = { flags: '--dry-run', summary: 'show the plan without changing anything' };
-const detach: OptionSpec = { flags: '--detach', summary: 'start the operation without waiting for it to finish' };
+export const detach: OptionSpec = {
+  flags: '--detach',
+  summary: 'start the operation without waiting for it to finish',
+};
 const force: OptionSpec = {
   flags: '--force',
   summary: 'proceed even if the node is running or shards would stop; lists those shards',
 };
-const resumable =
+export const resumable =
   'The cluster does the work in the background, so you can interrupt and repeat this command at any time.';
 
 const electionMsMax = 5_000;
@@ -46,7 +49,7 @@ interface Told {
   readonly done: (node: string, left: number) => string;
 }
 
-async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }: Told): Promise<void> {
+export async function give(cli: Cli, input: Input, order: MemberOrder, { begun, done }: Told): Promise<void> {
   const isPlan = input.flag('dry-run');
   const answer = await answerTo(cli, order, isPlan);
   const { node, plan } = answer;

@@ -8,6 +8,7 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
+import { standbyStatusOf } from '../standby/standby-status.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { leaveUnfinished } from './codes.ts';
 import { awayCodes } from './watch.ts';
@@ -65,6 +66,11 @@ function leftOf(order: MemberOrder, { node, mapVersion }: MemberAnswer, facts: C
   const own = members.find(({ id }) => id === node);
   if (order.kind === 'drain') return own?.leads ?? 0;
   if (order.kind === 'leave') return own?.replicas ?? 0;
+  if (order.kind === 'standby' && order.isStandby) {
+    const standby = standbyStatusOf(report).nodes.find(({ id }) => id === order.node);
+    // A node that is down receives its shards when it returns. One that has not seen the new map yet reports nothing.
+    if (standby?.alive === true) return sum.total - sum.atGoal + (standby.missingShards ?? 1);
+  }
   return sum.total - sum.atGoal;
 }
 

@@ -28,7 +28,8 @@ export const promoteRow: CliRow = {
     'Mail that only the lost nodes stored is lost, and those nodes must never start again with their data. Start all surviving nodes ' +
     'and run this on one of them. It first shows, per shard, what remains and what may be missing. It is refused while every shard ' +
     'has a quorum. Each shard continues from its best replica in a new generation of the cluster, which accepts mail and new nodes ' +
-    'at once. If the command is interrupted, run it again.',
+    'at once. Surviving standby nodes become voters, and the command reports their recovery point. If the command is interrupted, ' +
+    'run it again.',
   options: [
     { flags: '--dry-run', summary: 'show what remains and what may be lost without changing anything' },
     { flags: '--accept-loss <shards>', summary: 'proceed although exactly this many shards have no complete replica' },
@@ -56,8 +57,9 @@ export const promoteRow: CliRow = {
     if (isShown && !cli.isJson) await cli.io.out(`${planScreen({ ...plan, refusal: null })}\n`);
     if (plan.refusal !== null) throw new OperationError({ ...plan.refusal, transient: false });
     await requireConsent(cli, plan, input.flag('yes'));
-    await cli.node.call(clusterPromote, { isDryRun: false, fellows: [...plan.fellows], ...wish });
-    await finish(cli, { ...plan, toGeneration: plan.generation + 1 });
+    const ordered = await cli.node.call(clusterPromote, { isDryRun: false, fellows: [...plan.fellows], ...wish });
+    const { recoveryPointMs } = 'toGeneration' in ordered ? plan : ordered;
+    await finish(cli, { ...plan, toGeneration: plan.generation + 1 }, recoveryPointMs);
   },
 };
 
@@ -82,14 +84,22 @@ async function justPromotedMs({ node }: Cli, { refusal, others, shards }: Promot
   return hasGrown || nowMs - promotedMs > repeatedMsMax ? null : promotedMs;
 }
 
-async function finish(cli: Cli, promotion: PromotionUnderWay): Promise<void> {
+async function finish(cli: Cli, promotion: PromotionUnderWay, recoveryPointMs?: number | null): Promise<void> {
   const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'now runs alone' : 'now run'}`;
-  await cli.print(await untilServed(cli, promotion), ({ generation, shards }) => {
+  const point = recoveryPointMs === undefined ? {} : { recoveryPointMs };
+  await cli.print({ ...(await untilServed(cli, promotion)), ...point }, ({ generation, shards }) => {
     return [
       `${who} as generation ${ordinalOf(generation)} of the cluster. ${formatCount(shards)} shards are served.`,
+      ...recoveryPointLines(recoveryPointMs),
       'To add nodes, run "ringpost token create" here and "ringpost join" on each machine, with an empty data directory and a new name.',
     ].join('\n');
   });
+}
+
+function recoveryPointLines(recoveryPointMs: number | null | undefined): string[] {
+  if (recoveryPointMs === undefined) return [];
+  if (recoveryPointMs === null) return ['Recovery point: unknown. The standby nodes have not confirmed every shard.'];
+  return [`Recovery point: ${formatTime(recoveryPointMs)}. Every message acknowledged before that time is kept.`];
 }
 
 async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boolean): Promise<void> {
@@ -153,7 +163,7 @@ const risksOfLoss = [
 
 /** Positions by shard are many; those that are alike stand in one line, and `--json` has each. */
 export function planScreen(plan: PromotionPlan): string {
-  const { fellows, generation, others, shards, refusal } = plan;
+  const { fellows, generation, others, shards, refusal, standbys = [] } = plan;
   const how = fellows.length === 0 ? 'alone' : 'together';
   const removed = others.map(({ id, isWitness, lostMs }) => {
     const since = lostMs === null ? 'not seen since this node started' : `down since ${formatTime(lostMs)}`;
@@ -163,6 +173,8 @@ export function planScreen(plan: PromotionPlan): string {
     `${namesOf(plan)} would continue ${how} as generation ${ordinalOf(generation) + 1} of the cluster. These nodes would be removed permanently:`,
     ...removed,
     ...keptKinds.flatMap((kept) => linesOf(shards.filter((shard) => shard.kept === kept))),
+    ...(standbys.length === 0 ? [] : [`These standby nodes would become voters: ${standbys.join(', ')}`]),
+    ...recoveryPointLines(plan.recoveryPointMs),
     ...(fellows.length === 0 ? [] : risksOfSeveral),
     ...(shards.some(isLacking) ? risksOfLoss : []),
     ...(refusal === null ? [] : ['', `! The promotion would be refused: ${refusal.text}`]),

@@ -91,3 +91,23 @@ export const drainUnsupported = (node: string): OperationError =>
     problem: `${node} runs an older release, which cannot be drained through another node.`,
     fix: `run "ringpost drain" or "ringpost undrain" on ${node}.`,
   });
+
+export const voterDown = (down: string, node: string): OperationError =>
+  tryLater('nodeDead', {
+    problem: `Cannot make ${node} a standby while ${down} is down: the shards may need its vote.`,
+    fix: `start ${down}, or run "ringpost remove ${down}" if it is permanently lost.`,
+  });
+
+export const moveAcrossRegions = (shard: number, from: string, to: string): OperationError =>
+  refused('moveAcrossRegions', {
+    problem:
+      `Cannot move this replica of shard ${shard}: ` +
+      (to === '' ? 'the target node has no region.' : `region ${to} would hold too many of the shard's voters.`),
+    fix: from === '' ? 'set node.region on every node.' : `choose a node in region ${from}.`,
+  });
+
+export const lastOfRegion = (region: string): OperationError =>
+  refused('lastOfRegion', {
+    problem: `This is the last node that stores mail in region ${region}, and copies.durability = regions needs two regions.`,
+    fix: 'add a node in a second region first, or run "ringpost set copies.durability majority".',
+  });

@@ -13,7 +13,7 @@ export interface Measures {
   readonly copyBytesPerSecond: number;
 }
 
-type PlacedShard = Pick<ShardFact, 'shard' | 'voters' | 'leader'>;
+type PlacedShard = Pick<ShardFact, 'shard' | 'voters' | 'leader'> & Partial<Pick<ShardFact, 'learners'>>;
 
 /** Of a disk and a network that also serve mail. */
 const commonBytesPerSecond = 20_000_000;
@@ -29,9 +29,12 @@ export function forecast(
   let copies = 0;
   let leaders = 0;
   const givers = new Set<NodeId>();
-  for (const { shard, voters, leader } of shards) {
-    const { voters: wanted, witness, assigned } = desired.goals[shard]!;
-    const lacking = wanted.filter((node) => node !== witness && voters?.includes(node) !== true);
+  for (const { shard, voters, leader, learners = [] } of shards) {
+    const { voters: wanted, learners: standbys, witness, assigned } = desired.goals[shard]!;
+    const lacking = [
+      ...wanted.filter((node) => node !== witness && voters?.includes(node) !== true),
+      ...standbys.filter((node) => !learners.includes(node)),
+    ];
     copies += lacking.length;
     if (lacking.length > 0 && leader !== null) givers.add(leader);
     if (assigned !== null && leader !== null && assigned !== leader) leaders++;
@@ -50,7 +53,7 @@ export function forecast(
 /** What its first start adds to whatever is under way. @param asked whose measures these are */
 export function forecastJoin(map: ClusterMap, newcomer: Newcomer, asked: NodeId, measures: Measures): MemberPlan {
   const goals = new DesiredPlacement(asPlaced(map)).goals.slice(0, map.shardCount);
-  const shards = goals.map(({ voters, assigned }, shard) => ({ shard, voters, leader: assigned }));
+  const shards = goals.map(({ voters, learners, assigned }, shard) => ({ shard, voters, learners, leader: assigned }));
   const nodes = [...map.nodes.filter(({ id }) => id !== newcomer.id), asStarted(newcomer)];
   nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
   const isEmpty = map.nodes.some((node) => node.id === asked && (isWitness(node) || !keepsMail(node)));

@@ -1,5 +1,5 @@
 /**
- * Runs a membership operation (leave, drain, remove, replace, move, rebalance) after checking that it is safe.
+ * Runs a membership operation (leave, drain, remove, replace, move, standby, rebalance) after checking that it is safe.
  *
  *     order, merged report ─> safety-checks.ts ─> forecast.ts ─> answer        (a dry run ends here)
  *                                                     └─> change the cluster map, or drain this node
@@ -18,6 +18,7 @@ import type { ClusterReport } from '../status/report.ts';
 import { mapUnknown } from './codes.ts';
 import { forecast, forecastJoin, type Measures } from './forecast.ts';
 import type { Newcomer, MemberPlan } from '../../membership/member-plan.ts';
+import { judgeNewcomerRegion, judgeRegions } from './region-checks.ts';
 import { judgeOrder, refuseWhileStarting } from './safety-checks.ts';
 import type { MemberAnswer, MemberOrder } from './orders.ts';
 
@@ -62,7 +63,8 @@ export class MemberOperations {
   }
 
   planOfJoin(map: ClusterMap, newcomer: Newcomer): MemberPlan {
-    return forecastJoin(map, newcomer, this.#o.self, this.#o.measures());
+    const plan = forecastJoin(map, newcomer, this.#o.self, this.#o.measures());
+    return { ...plan, warnings: [...plan.warnings, ...judgeNewcomerRegion(map, newcomer)] };
   }
 
   #plan(order: MemberOrder, command: MemberCommand | null, report: ClusterReport, map: ClusterMap): MemberPlan {
@@ -70,7 +72,7 @@ export class MemberOperations {
     refuseWhileStarting(order, facts);
     // Before it is judged: whether there is such a node or shard at all.
     const next = command === null ? map : (changedMembers(map, command, this.#o.clock.nowMs()) ?? map);
-    const warnings = judgeOrder(order, facts);
+    const warnings = [...judgeOrder(order, facts), ...judgeRegions(order, map, next)];
     if (command !== null) return { ...forecast(facts.shards, asPlaced(next), this.#o.measures()), warnings };
     const led = facts.members.find(({ isSelf }) => isSelf)?.leads ?? 0;
     return { copies: 0, bytes: 0, tookMs: 0, leaders: order.kind === 'drain' ? led : 0, warnings };
@@ -92,6 +94,8 @@ export class MemberOperations {
         return { kind: 'replace', node: order.node, by: order.by };
       case 'move':
         return { kind: 'move', shard: order.shard, from: order.from, to: order.to };
+      case 'standby':
+        return { kind: 'standby', node: order.node, isStandby: order.isStandby };
       case 'rebalance':
         return { kind: 'rebalance' };
     }

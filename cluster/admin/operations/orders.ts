@@ -18,6 +18,7 @@ export type MemberOrder =
   | { readonly kind: 'remove'; readonly node: NodeId; readonly isForced: boolean }
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId; readonly isForced: boolean }
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
+  | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
   | { readonly kind: 'rebalance' };
 
 export interface MemberAnswer {

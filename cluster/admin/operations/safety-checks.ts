@@ -21,6 +21,7 @@ import {
   nodeStarting,
   noSuchCopy,
   removeSelf,
+  voterDown,
 } from './codes.ts';
 import type { MemberOrder } from './orders.ts';
 
@@ -49,6 +50,8 @@ export function judgeOrder(order: MemberOrder, facts: ClusterFacts): readonly st
       return [];
     case 'move':
       return ofMove(order, facts);
+    case 'standby':
+      return ofStandby(order, facts);
   }
 }
 
@@ -72,17 +75,35 @@ function ofDrain({ members, report }: ClusterFacts): string[] {
 
 function ofLeave(facts: ClusterFacts): string[] {
   const others = facts.members.filter((member) => !member.isSelf && isStorageMember(member));
-  const isEdge = facts.members.some(({ isSelf, keepsMail }) => isSelf && !keepsMail);
+  const hasNoVote = facts.members.some(({ isSelf, keepsMail, isStandby }) => isSelf && (!keepsMail || isStandby));
   const dead = others.filter(({ alive }) => !alive);
   const found = dead.map(
     ({ id }) =>
       `${id} is down, and shards that must move to it will wait. If it is permanently lost, run "ringpost remove ${id}".`,
   );
-  return isEdge ? [] : [...found, ...ofNumber(others.length, facts)];
+  return hasNoVote ? [] : [...found, ...ofNumber(others.length, facts)];
 }
 
-const isStorageMember = ({ state, isWitness, keepsMail }: MemberFact): boolean =>
-  state === 'member' && !isWitness && keepsMail;
+function ofStandby({ node, isStandby }: Extract<MemberOrder, { kind: 'standby' }>, facts: ClusterFacts): string[] {
+  requireServed(facts);
+  const member = memberOf(facts, node);
+  if (member.isStandby === isStandby) return [];
+  if (!isStandby) {
+    if (!member.alive) throw nodeDead(node);
+    return [`Writes will wait for ${node} wherever a quorum needs it. If it is far away, that adds latency.`];
+  }
+  const others = facts.members.filter((other) => other.id !== node && isStorageMember(other));
+  const down = others.find(({ alive }) => !alive);
+  // Its votes would have to move to, or rest on, a node that is down.
+  if (down !== undefined) throw voterDown(down.id, node);
+  if (!member.alive) throw nodeDead(node);
+  return others.length > 2
+    ? []
+    : [`Only ${formatPlural(others.length, 'voting node')} will store mail. A standby does not replace one.`];
+}
+
+const isStorageMember = ({ state, isWitness, isStandby, keepsMail }: MemberFact): boolean =>
+  state === 'member' && !isWitness && !isStandby && keepsMail;
 
 /** @param left nodes that hold mail */
 function ofNumber(left: number, { members }: ClusterFacts): string[] {
@@ -96,7 +117,7 @@ type Removal = Extract<MemberOrder, { kind: 'remove' | 'replace' }>;
 function ofRemoval({ kind, node, isForced }: Removal, facts: ClusterFacts): string[] {
   const member = memberOf(facts, node);
   const others = facts.members.filter((other) => other.id !== node && isStorageMember(other));
-  const isFewer = kind === 'remove' && member.state !== 'removed' && member.keepsMail;
+  const isFewer = kind === 'remove' && member.state !== 'removed' && member.keepsMail && !member.isStandby;
   const found = isFewer ? ofNumber(others.length, facts) : [];
   if (member.isSelf) throw removeSelf(node);
   const after = member.alive ? onceCutOff(member.id, facts) : facts;

@@ -1,6 +1,6 @@
 /** A surviving node's report of its replicas, from which the best replica of each shard is chosen. */
 import { type ChannelEnds, channelEndsOf } from '../../../runtime/actor/channel-repair.ts';
-import { type NodeId, shardId } from '../../../runtime/base/ids.ts';
+import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import { LayeredStore, type ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { GroupHost } from '../../replication/host.ts';
 import type { GroupStatus } from '../../replication/status.ts';
@@ -29,6 +29,8 @@ export interface Copy {
   readonly isStopped: boolean;
   /** As they are with `last` applied. Only a halted node tells any. */
   readonly channels: ChannelEnds;
+  /** Only on a standby: the replica has its part of every message that was acknowledged before this time. */
+  readonly recoveryPointMs?: number;
 }
 
 export interface Holdings {
@@ -44,12 +46,15 @@ export interface CopiesView {
   readonly self: NodeId;
   readonly host: Pick<GroupHost, 'status' | 'appliedTimeMs' | 'readableEnd' | 'isWitness'>;
   readonly isAlive: (node: NodeId) => boolean;
+  /** Returns the recovery point of this node's replica, if the node is a standby and knows one. */
+  readonly recoveryPointOf?: ((shard: ShardId) => number | null) | undefined;
 }
 
-export function copiesOf({ self, host, isAlive }: CopiesView): readonly Copy[] {
+export function copiesOf({ self, host, isAlive, recoveryPointOf }: CopiesView): readonly Copy[] {
   return host.status().map((group) => {
     const { voters, learners } = group.configuration;
     const alive = voters.filter((node) => node === self || isAlive(node));
+    const recoveryPointMs = recoveryPointOf?.(group.shard) ?? null;
     return {
       // Who asks by an old map may not know it for one.
       kept: host.isWitness(group.shard) ? 'none' : keptOf(group, self),
@@ -58,6 +63,7 @@ export function copiesOf({ self, host, isAlive }: CopiesView): readonly Copy[] {
       newestMs: host.appliedTimeMs(group.shard),
       isStopped: [...voters, ...learners].includes(self) && alive.length * 2 <= voters.length,
       channels: { letGo: [], taken: [] },
+      ...(recoveryPointMs === null ? {} : { recoveryPointMs }),
     };
   });
 }

@@ -53,6 +53,13 @@ export interface PromotionPlan {
   readonly others: readonly { readonly id: NodeId; readonly isWitness: boolean; readonly lostMs: number | null }[];
   /** The metadata's last. */
   readonly shards: readonly PromotedShard[];
+  /** The surviving nodes that are standbys, and become voters. Absent if there is none. */
+  readonly standbys?: readonly NodeId[];
+  /**
+   * Every message that was acknowledged before this time survives, by the clocks of the standbys. Null if some shard has no
+   * recovery point. Absent if no standby survives.
+   */
+  readonly recoveryPointMs?: number | null;
   /** Null if the promotion may proceed. */
   readonly refusal: Omit<ErrorData, 'transient'> | null;
   /** Distinguishes the refusals, which share one error code. Absent without a refusal, and from nodes of the first release. */
@@ -88,12 +95,14 @@ export function planOf(view: PromotionView): PromotionPlan {
     const kept = isWholeElsewhere ? 'newest' : copy.kept;
     return { shard: shardId(shard), node, lastIndex: last.index, lastTerm: last.term, newestMs, kept };
   });
+  const standbys = survivors.filter((node) => map?.nodes.some(({ id, isStandby }) => id === node && isStandby));
   const plan = {
     node: self,
     generation: map?.generation ?? 1,
     fellows: survivors.slice(1),
     others: others.map((node) => ({ id: node.id, isWitness: isWitness(node), lostMs: lostMs(node.id) })),
     shards,
+    ...(standbys.length === 0 ? {} : { standbys, recoveryPointMs: recoveryPointOf(holdings) }),
   };
   const found = refusalOf(view, shards);
   if (found === null) return { ...plan, refusal: null };
@@ -101,14 +110,26 @@ export function planOf(view: PromotionView): PromotionPlan {
   return { ...plan, refusal: fix === undefined ? { code, text } : { code, text, fix }, refusalReason };
 }
 
+/** The recovery source of a shard has every committed entry that any survivor has, so the best point of each shard counts. */
+function recoveryPointOf(holdings: readonly Holdings[]): number | null {
+  const points = holdings[0]!.copies.map((_, shard) => {
+    const usable = holdings.map(({ copies }) => copies[shard]!).filter((copy) => !isLacking(copy));
+    return Math.max(...usable.flatMap(({ recoveryPointMs }) => recoveryPointMs ?? []));
+  });
+  const oldest = Math.min(...points);
+  return Number.isFinite(oldest) ? oldest : null;
+}
+
 function refusalOf(view: PromotionView, shards: readonly PromotedShard[]): Refusal | null {
   const { self, map, holdings, wish, isAlive } = view;
   if (map === null) return ['mapUnknown', noMapYet()];
-  const members = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
-  const own = members.find(({ id }) => id === self);
+  const all = map.nodes.filter(({ state, started }) => state !== 'removed' && started !== null);
+  const own = all.find(({ id }) => id === self);
   if (own !== undefined && isWitness(own)) return ['witness', witnessCannotPromote(self)];
-  const others = members.filter(({ id }) => id !== self);
-  const alive = others.filter(({ id }) => isAlive(id)).length + 1;
+  // Standbys do not vote, so they neither make a quorum nor break one.
+  const members = all.filter(({ isStandby }) => isStandby !== true);
+  const others = all.filter(({ id }) => id !== self);
+  const alive = members.filter(({ id }) => id === self || isAlive(id)).length;
   const isAnyStopped =
     holdings.some(({ isHalted }) => isHalted) ||
     shards.some(({ shard, kept }) => kept === 'none' || bestCopyOf(holdings, shard).copy.isStopped);

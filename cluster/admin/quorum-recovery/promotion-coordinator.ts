@@ -7,7 +7,8 @@
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import type { LogParts } from '../../../runtime/actor/log.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import type { NodeId } from '../../../runtime/base/ids.ts';
+import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
+import { formatTime } from '../../../runtime/cli/units.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { ClusterParts } from '../cluster-parts.ts';
 import type { Identity, PromotionOrder } from '../../identity/identity-files.ts';
@@ -33,6 +34,7 @@ export interface PromotionCoordinatorOptions {
   readonly kinds: Iterable<ActorKind>;
   readonly cluster: Pick<ClusterParts, 'host' | 'liveness' | 'calls' | 'membership'>;
   readonly lostMs: (node: NodeId) => number | null;
+  readonly recoveryPointOf?: (shard: ShardId) => number | null;
   /** Of the cluster, now. */
   readonly generation: () => number;
   readonly restart: () => void;
@@ -62,6 +64,7 @@ export class PromotionCoordinator {
       calls: cluster.calls,
       prepared,
       isAlive: (node) => cluster.liveness.isAlive(node),
+      recoveryPointOf: options.recoveryPointOf,
       living: () => this.#living(),
       write: (written) => {
         // Closing the one before would delete this one.
@@ -96,6 +99,11 @@ export class PromotionCoordinator {
     else {
       const judge = (all: readonly Holdings[]): void => requireWished(this.#planOf(all, wish), wish);
       await this.#agreement.reach(generation, [self, ...plan.fellows], judge);
+    }
+    const { recoveryPointMs = null } = plan;
+    if (recoveryPointMs !== null) {
+      const text = `promotion: every message acknowledged before ${formatTime(recoveryPointMs)} is kept`;
+      this.#o.log.warn({ recoveryPointMs }, text);
     }
     return plan;
   }

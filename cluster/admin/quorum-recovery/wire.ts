@@ -16,9 +16,11 @@ export const step = { survey: 0, halt: 1, prepare: 2 } as const;
 const nodesMax = 1_000;
 
 export function encodeHoldings({ fellows, isHalted, copies }: Holdings): unknown {
-  const each = copies.map(({ kept, last, reached, newestMs, isStopped, channels }) => [
+  const each = copies.map(({ kept, last, reached, newestMs, isStopped, channels, recoveryPointMs }) => [
     ...[keptKinds.indexOf(kept), last.index, last.term, reached.index, reached.term],
     ...[newestMs, isStopped, channels.letGo, channels.taken],
+    // Last and optional: older nodes ignore trailing fields.
+    ...(recoveryPointMs === undefined ? [] : [recoveryPointMs]),
   ]);
   return [fellows, isHalted, each];
 }
@@ -34,6 +36,7 @@ export function decodeHoldings(node: NodeId, value: unknown, shardCount: number)
     newestMs: copy.number('newestMs'),
     isStopped: copy.flag('isStopped'),
     channels: { letGo: decodeSequences(copy, shardCount), taken: decodeSequences(copy, shardCount) },
+    ...decodeRecoveryPoint(copy.next()),
   }));
   return { node, fellows, isHalted, copies };
 }
@@ -69,6 +72,9 @@ function ofEachGroup(fields: FrameFields, shardCount: number): readonly FrameFie
   if (all.length < groupCount(shardCount)) throw frameRefused('the shard list is incomplete');
   return all.map((each) => new FrameFields(each));
 }
+
+const decodeRecoveryPoint = (value: unknown): { readonly recoveryPointMs?: number } =>
+  value === undefined ? {} : { recoveryPointMs: new FrameFields([value]).number('recoveryPointMs') };
 
 const decodePosition = (fields: FrameFields): Position => ({
   index: logIndex(fields.count('index')),

@@ -44,6 +44,8 @@ export interface MemberFact {
   readonly isSelf: boolean;
   /** It votes and holds no mail. */
   readonly isWitness: boolean;
+  /** It stores mail and does not vote. */
+  readonly isStandby: boolean;
   readonly keepsMail: boolean;
   readonly alive: boolean;
   readonly sinceMs: number | null;
@@ -245,6 +247,7 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       id,
       isSelf,
       isWitness: record !== undefined && isWitness(record),
+      isStandby: record?.isStandby === true,
       keepsMail: record === undefined || keepsMail(record),
       state: isAdmitted ? 'admitted' : (record?.state ?? 'unknown'),
       alive: living.has(id),
@@ -273,8 +276,8 @@ export const replicaCount = ({ voters, witness }: ShardFact): number =>
 /** True for nodes that are in the cluster map and not removed. */
 export const isInCluster = ({ state }: MemberFact): boolean => state !== 'removed' && state !== 'unknown';
 
-/** True for started members that count towards a quorum. Edge nodes do not. */
-export const isVoter = ({ state, keepsMail }: MemberFact): boolean =>
-  keepsMail && (state === 'member' || state === 'leaving');
+/** True for started members that count towards a quorum. Edge nodes and standbys do not. */
+export const isVoter = ({ state, keepsMail, isStandby }: MemberFact): boolean =>
+  keepsMail && !isStandby && (state === 'member' || state === 'leaving');
 
 export const holdsMail = (member: MemberFact): boolean => isVoter(member) && !member.isWitness;

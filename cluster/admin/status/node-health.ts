@@ -2,6 +2,7 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { clusterPort, type NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import type { StandbyReport } from '../../standby/lag-monitor.ts';
 import { clusterApi } from '../api.ts';
 import type { NodeHealth } from './report.ts';
 
@@ -15,7 +16,7 @@ export function withNodeHealth(local: CoreTarget): CoreTarget {
 }
 
 async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
-  const [problems, { self, groups, peers }] = await Promise.all([
+  const [problems, { self, groups, peers, standby }] = await Promise.all([
     clusterPort.nodeProblems.call(local),
     clusterApi.report.call(local),
   ]);
@@ -25,6 +26,7 @@ async function ownHealth(local: CoreTarget): Promise<NodeHealth> {
     mesh: messageOf(self.meshProblem, self.meshFix),
     damagedShards: groups.filter(({ damagedFrom }) => damagedFrom !== null).map(({ shard }) => shard),
     unreachable: peers.filter(({ status }) => status !== 'alive').map(({ id }) => id),
+    ...(standby === undefined ? {} : { standby }),
   };
 }
 
@@ -41,7 +43,7 @@ const isProblem = (value: unknown): value is NodeProblem =>
 
 /** Returns null for a malformed answer. Unknown fields and problem codes of a newer release are accepted. */
 export function parseNodeHealth(value: unknown): NodeHealth | null {
-  const { problems, unfit, mesh, damagedShards, unreachable } = fieldsOf(value);
+  const { problems, unfit, mesh, damagedShards, unreachable, standby } = fieldsOf(value);
   if (!Array.isArray(problems) || !problems.every(isProblem)) return null;
   if (!Array.isArray(damagedShards) || !damagedShards.every((shard) => Number.isSafeInteger(shard))) return null;
   if (!Array.isArray(unreachable) || !unreachable.every((node) => typeof node === 'string')) return null;
@@ -51,5 +53,14 @@ export function parseNodeHealth(value: unknown): NodeHealth | null {
     mesh: messageOf(fieldsOf(mesh)['text'], fieldsOf(mesh)['fix']),
     damagedShards: damagedShards as number[],
     unreachable: unreachable as NodeId[],
+    ...(isStandbyReport(standby) ? { standby } : {}),
   };
+}
+
+function isStandbyReport(value: unknown): value is StandbyReport {
+  const { nowMs, points, shards, missingShards, recoveryPointMs, lagEntries, shardsWithNotices } = fieldsOf(value);
+  const isTime = (ms: unknown): boolean =>
+    ms === null || (typeof ms === 'number' && !Number.isNaN(new Date(ms).getTime()));
+  const areNumbers = [nowMs, shards, missingShards, lagEntries, shardsWithNotices].every(Number.isFinite);
+  return areNumbers && isTime(recoveryPointMs) && Array.isArray(points) && points.every(isTime);
 }

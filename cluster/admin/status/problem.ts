@@ -23,6 +23,8 @@ export type ProblemCode =
   | 'singleReplica'
   | 'metadataLeaderless'
   | 'zoneAtRisk'
+  | 'standbyIncomplete'
+  | 'standbyLagging'
   | 'clockSkew'
   | 'peerRejected';
 
@@ -38,6 +40,8 @@ export interface Problem {
   readonly cure: string;
   /** For `nodeRejected` and `peerRejected`: the error code of the rejection. */
   readonly refusalCode?: string;
+  /** For `standbyLagging`: the age of the recovery point. */
+  readonly lagMs?: number;
 }
 
 export function nodeProblem(code: ProblemCode, node: NodeId, text: string, fix: string): Problem {

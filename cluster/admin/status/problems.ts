@@ -6,6 +6,7 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { livenessSettings } from '../../membership/liveness/settings.ts';
+import { standbyProblems } from '../standby/standby-status.ts';
 import { type ClusterFacts, holdsMail, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
 import { clauseOf, nodeProblem, type Problem, type ProblemCode } from './problem.ts';
@@ -26,6 +27,7 @@ export function problemsOf(facts: ClusterFacts): Problem[] {
     ...surveyedProblems(facts),
     ...facts.members.flatMap((member) => buildingProblems(member, facts)),
     ...zoneProblems(facts),
+    ...standbyProblems(facts.report),
     ...clockProblems(facts),
     ...rejectionProblems(facts),
   ];
@@ -233,7 +235,8 @@ const hasTwoVoters = ({ members }: ClusterFacts): boolean => members.filter(isVo
 
 /** Zones whose loss would stop shards. Checked only if the nodes are in at least two zones. */
 function zoneProblems({ members, shards }: ClusterFacts): Problem[] {
-  const zones = new Map(members.filter(isInCluster).map(({ id, zone }) => [id, zone]));
+  const voting = members.filter((member) => isInCluster(member) && !member.isStandby);
+  const zones = new Map(voting.map(({ id, zone }) => [id, zone]));
   const names = [...new Set(zones.values())].filter((zone) => zone !== '').sort();
   if (names.length < 2) return [];
   return names.flatMap((zone): Problem[] => {

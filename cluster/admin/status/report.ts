@@ -11,6 +11,7 @@ import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
 import type { Role } from '../../raft/protocol.ts';
+import type { StandbyReport } from '../../standby/lag-monitor.ts';
 
 export interface ClusterReport {
   readonly nowMs: number;
@@ -45,6 +46,8 @@ export interface ClusterReport {
   readonly backup?: BackupStatus | null;
   /** Null while ACME is off. Nodes of the first release omit it. */
   readonly acme?: AcmeStatus | null;
+  /** Absent unless this node is a standby. */
+  readonly standby?: StandbyReport;
 }
 
 export interface NodeSurvey {
@@ -69,6 +72,8 @@ export interface NodeHealth {
   readonly damagedShards: readonly number[];
   /** Peers that it does not hear from. */
   readonly unreachable: readonly NodeId[];
+  /** Absent unless the node is a standby. */
+  readonly standby?: StandbyReport;
 }
 
 export interface SelfReport {

@@ -5,6 +5,7 @@
  */
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
 import type { ClusterHealth } from '../../../runtime/node/cluster-port.ts';
+import { standbyLines, standbyStatusOf } from '../standby/standby-status.ts';
 import type { ClusterReport } from './report.ts';
 import { type ClusterFacts, factsOf, isInCluster, type MemberFact, type ShardFact, type ShardState } from './facts.ts';
 import { ordinalOf } from '../../mesh/generation.ts';
@@ -56,6 +57,7 @@ export function statusJson(report: ClusterReport) {
     metadata: shardJson(facts.metadata),
     takeovers: report.takeovers.map(({ atMs, ...rest }) => ({ ...rest, at: formatTime(atMs) })),
     backup: report.backup?.summary ?? null,
+    standby: facts.members.some(({ isStandby }) => isStandby) ? standbyStatusOf(report) : null,
     problems,
     warnings: warningsOf(facts),
     says: [...toleranceLines(facts), ...olderNodeLines(facts)],
@@ -100,6 +102,7 @@ export function statusScreen(report: ClusterReport): string {
     `  shards    ${shardsLine(facts)}`,
     ...(growth === null ? [] : [`  progress  ${growth}`]),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
+    ...standbyLines(report),
     ...(report.backup ? [`  backup    ${report.backup.line}`] : []),
     ...(report.acme ? [`  acme      ${report.acme.line}`] : []),
     ...[...toleranceLines(facts), ...olderNodeLines(facts)].map((line) => `  ${line}`),
@@ -233,9 +236,10 @@ function shardsLine({ sum }: ClusterFacts): string {
 const replicasText = (count: string): string =>
   count === '?' ? 'unknown replicas' : formatPlural(Number(count), 'replica');
 
-function replicasCell({ isWitness, keepsMail, replicas, catchingUp }: MemberFact): string {
+function replicasCell({ isWitness, isStandby, keepsMail, replicas, catchingUp }: MemberFact): string {
   if (isWitness) return 'witness, no mail';
   if (!keepsMail) return 'edge, no mail';
+  if (isStandby && replicas === 0) return 'standby, no vote';
   const current = `replicas ${formatCount(replicas - catchingUp)}`;
   return catchingUp === 0 ? current : `${current} · catching up ${formatCount(catchingUp)}`;
 }

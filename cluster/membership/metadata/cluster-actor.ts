@@ -36,7 +36,7 @@ import {
   unknownCommand,
 } from './codes.ts';
 import { feature, featuresOf, judgeFeatures, requireFeature } from './features.ts';
-import { changedMembers, present } from './member-rules.ts';
+import { changedMembers, present, requireStandbyFit, withStandby } from './member-rules.ts';
 import {
   type ClusterAnswers,
   type ClusterCommand,
@@ -47,6 +47,7 @@ import {
   type NodeRecord,
   theCluster,
 } from './protocol.ts';
+import { withPolicy, withRegion, withRegionPlacement } from './regions.ts';
 
 /** The map without its nodes, which have a row each: a start writes one of them, not all. */
 type MapRow = Omit<ClusterMap, 'nodes'>;
@@ -83,8 +84,11 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'absent':
       case 'room':
       case 'move':
+      case 'standby':
       case 'rebalance':
         return changeMembers(turn, command);
+      case 'regionPolicy':
+        return changePolicy(turn, command);
       case 'sealCa':
         nodesOnly(turn, 'access the CA key');
         sealCa(turn, requireMap(turn), command);
@@ -159,17 +163,19 @@ function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): 
   const joiner = { node: node.id, keyHash: node.keyHash };
   const { map, token, known } = judged(turn, secretHash, joiner);
   if (node.role === 'witness') requireFeature(map, feature.witness);
+  if (node.isStandby === true) requireStandbyFit(map, node);
   if (token.usedBy === null) turn.put(tokenKey(secretHash), { ...token, usedBy: joiner } satisfies TokenRow);
   if (sealedCa !== undefined) keepSealed(turn, sealedCa.authority, sealedCa.sealed);
   if (known === undefined) {
     const after = change(turn, { ...node, state: 'member', admittedMs: turn.nowMs, started: null });
     return { map: after, certificate: node.certificate };
   }
-  const { address, zone, host, role = 'full' } = node;
-  const isMoved = known.address !== address || known.zone !== zone || known.host !== host;
+  const { address, region, zone, host, role = 'full', isStandby = false } = node;
+  const isMoved = known.address !== address || known.region !== region || known.zone !== zone || known.host !== host;
   // It has not started yet, so nothing rests on what it was to be.
-  const isOther = isMoved || role !== (known.role ?? 'full');
-  return { map: isOther ? change(turn, { ...known, role, address, zone, host }) : map, certificate: known.certificate };
+  const isOther = isMoved || role !== (known.role ?? 'full') || isStandby !== (known.isStandby === true);
+  const record = withRegion({ ...withStandby(known, isStandby), role, address, zone, host }, region);
+  return { map: isOther ? change(turn, record) : map, certificate: known.certificate };
 }
 
 function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
@@ -190,12 +196,14 @@ function started(turn: Turn, command: CommandOf<'started'>): ClusterMap {
     before.version === version &&
     before.features?.join() === features.join() &&
     known.address === address &&
+    (known.region ?? '') === (command.region ?? '') &&
     known.zone === zone &&
     known.host === host &&
     JSON.stringify(known.duties) === JSON.stringify(duties);
   if (isRepeated && known.absentSinceMs === undefined) return map;
   const label = duties === undefined ? {} : { duties };
-  return change(turn, { ...present(known), address, zone, host, ...label, started: { ...now, atMs: turn.nowMs } });
+  const record = { ...present(known), address, zone, host, ...label, started: { ...now, atMs: turn.nowMs } };
+  return change(turn, withRegion(record, command.region));
 }
 
 function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
@@ -205,6 +213,13 @@ function changeMembers(turn: Turn, command: MemberCommand): ClusterMap {
   if (next === null) return map;
   for (const record of next.nodes) if (!map.nodes.includes(record)) turn.put(nodeKey(record.id), record);
   return writeMap(turn, map, next);
+}
+
+function changePolicy(turn: Turn, command: CommandOf<'regionPolicy'>): ClusterMap {
+  nodesOnly(turn, 'change region settings');
+  const map = requireMap(turn);
+  const next = withPolicy(map, command.change);
+  return next === null ? map : writeMap(turn, map, next);
 }
 
 function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'>): ClusterMap {
@@ -222,10 +237,9 @@ function promote(turn: Turn, { generation, survivors = [] }: CommandOf<'promote'
   return writeMap(turn, map, { ...map, generation, promotedMs: turn.nowMs, nodes });
 }
 
-/** It may have been on its way out, or given up by the others. */
+/** A survivor of a promotion becomes a voting member, even if it was leaving, absent or a standby. */
 function staying(node: NodeRecord): NodeRecord {
-  const { absentSinceMs: _, ...rest } = node;
-  return { ...rest, state: 'member' };
+  return { ...withStandby(present(node), false), state: 'member' };
 }
 
 function renew(turn: Turn, { node, keyHash, certificate }: CommandOf<'renew'>): ClusterMap {
@@ -291,7 +305,7 @@ function change(turn: Turn, record: NodeRecord | null, fields: Partial<MapRow> =
 /** With its next version, and all that follows from it; nodes are written already. */
 function writeMap(turn: Turn, before: ClusterMap, map: ClusterMap): ClusterMap {
   const changed = stepAuthority({ ...map, version: before.version + 1 });
-  const next = { ...changed, features: featuresOf(changed) };
+  const next = withRegionPlacement({ ...changed, features: featuresOf(changed) });
   if (next.caCertificate !== before.caCertificate) forgetKey(turn, before.caCertificate);
   const { nodes: _, ...row } = next;
   turn.put(mapKey, row satisfies MapRow);

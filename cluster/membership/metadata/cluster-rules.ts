@@ -169,10 +169,12 @@ export function unfitCertificate(pem: unknown): OperationError | null {
 
 function unfitPlace(of: {
   readonly address: string;
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
 }): OperationError | null {
   if (!isText(of.address, 300)) return badLabel('address', 300, 'mesh.advertise');
+  if (!isText(of.region ?? '', 255)) return badLabel('region', 255, 'node.region');
   if (!isText(of.zone, 255)) return badLabel('zone', 255, 'node.zone');
   return isText(of.host, 255) ? null : badLabel('host', 255, 'node.host');
 }

@@ -106,6 +106,18 @@ export const keepsNoMail = (node: string): OperationError =>
     fix: 'choose another node, or start it with node.keepsMail = true.',
   });
 
+export const badStandby = (node: string, what: 'a witness' | 'an edge node'): OperationError =>
+  refused('badStandby', {
+    problem: `Node ${node} cannot be a standby: it is ${what} and stores no mail.`,
+    fix: 'use a node that stores mail, without --witness and with node.keepsMail = true.',
+  });
+
+export const standbyHasNoVote = (node: string): OperationError =>
+  refused('badStandby', {
+    problem: `Node ${node} is a standby and holds no voting replicas.`,
+    fix: `choose another node, or run "ringpost standby disable ${node}". To replace a standby, use "ringpost remove".`,
+  });
+
 export const noSuchShard = (shard: number, count: number): OperationError =>
   refused('noSuchShard', {
     problem: `Shard ${shard} does not exist: shards are numbered 0 to ${count - 1}.`,
@@ -140,4 +152,27 @@ export const caKeyNotHere = (node: string): OperationError =>
   tryLater('caKeyNotHere', {
     problem: `Node ${node} has not received the cluster's CA key yet.`,
     fix: 'try again in a few minutes, after another node has shared it.',
+  });
+
+export const noSuchRegion = (region: string, regions: readonly string[]): OperationError =>
+  refused('noSuchRegion', {
+    problem: `No node in region "${region}" can lead. Witnesses, standby nodes and edge nodes never do.`,
+    fix:
+      regions.length === 0
+        ? 'set node.region on the nodes that store mail, and restart them one at a time.'
+        : `use one of these regions: ${regions.join(', ')}.`,
+  });
+
+export const tooFewRegions = (regions: readonly string[]): OperationError =>
+  refused('tooFewRegions', {
+    problem:
+      'copies.durability = regions needs nodes that store mail in two regions, and this cluster has them in ' +
+      `${regions.length === 0 ? 'none' : `${regions.join(', ')} only`}. Witnesses and standby nodes do not count.`,
+    fix: 'set node.region on each node, and add a node in a second region.',
+  });
+
+export const unlabelledNodes = (nodes: readonly string[]): OperationError =>
+  refused('unlabelledNodes', {
+    problem: `copies.durability = regions needs the region of every node that stores mail, and it is not set on ${nodes.join(', ')}.`,
+    fix: 'set node.region there, and restart one node at a time.',
   });

@@ -21,7 +21,8 @@ export const keepsMail = ({ duties }: Pick<NodeRecord, 'duties'>): boolean => du
  * the map. Where nobody keeps any, all do: mail that is there has to be somewhere.
  */
 export function asPlaced(map: ClusterMap): ClusterMap {
-  const isMember = (node: NodeRecord): boolean => node.state === 'member' && node.started !== null && !isWitness(node);
+  const isMember = (node: NodeRecord): boolean =>
+    node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
   if (map.nodes.every(keepsMail) || !map.nodes.some((node) => isMember(node) && keepsMail(node))) return map;
   const placed = (node: NodeRecord): NodeRecord =>
     node.state === 'member' && !keepsMail(node) ? { ...node, state: 'leaving' } : node;

@@ -59,6 +59,8 @@ export const feature = {
   objectStorage: 'objectStorage',
   /** The mail of applications is tracked and shaped (`actors/mail/tracking.ts`), by actors and fields that older nodes lack. */
   sendingAtScale: 'sendingAtScale',
+  /** Region labels, standby nodes and the settings of `regions.ts` apply. Older nodes would compute a different placement. */
+  regions: 'regions',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

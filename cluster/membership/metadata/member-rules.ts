@@ -10,15 +10,18 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import {
   badMove,
+  badStandby,
   keepsNoMail,
   lastMember,
   nodeRemoved,
   nodeUnknown,
   noSuchShard,
   notStarted,
+  standbyHasNoVote,
   tooManyMoves,
 } from './codes.ts';
-import { asPlaced } from './duties.ts';
+import { asPlaced, keepsMail } from './duties.ts';
+import { feature, requireFeature } from './features.ts';
 import { type ClusterMap, isWitness, type MemberCommand, type MovedCopy, type NodeRecord } from './protocol.ts';
 
 /** Each node reads the map at each of its changes; a cluster that needs more of them wants other weights. */
@@ -43,6 +46,8 @@ export function changedMembers(map: ClusterMap, command: MemberCommand, nowMs: n
       return withRoom(map, recordOf(map, command.node), command.isLow, command.isFull === true);
     case 'move':
       return moved(map, command);
+    case 'standby':
+      return changedStandby(map, knownHere(map, command.node), command.isStandby);
     case 'rebalance':
       return map.moves === undefined ? null : withMoves(map, []);
   }
@@ -75,6 +80,28 @@ function replaced(map: ClusterMap, gone: NodeRecord, by: NodeRecord): ClusterMap
   requireHolder(map, by);
   const free = before.reduce((next, node) => withRecord(next, inOwnPlace(node)), map);
   return withRecord(removed(free, gone) ?? free, { ...by, place });
+}
+
+function changedStandby(map: ClusterMap, record: NodeRecord, isStandby: boolean): ClusterMap | null {
+  if ((record.isStandby === true) === isStandby) return null;
+  if (isStandby) {
+    requireStandbyFit(map, record);
+    requireOthers(map, record.id);
+  }
+  return withRecord(map, withStandby(record, isStandby));
+}
+
+/** @throws {OperationError} `featureOff`, `badStandby` */
+export function requireStandbyFit(map: ClusterMap, node: Pick<NodeRecord, 'id' | 'role' | 'duties'>): void {
+  requireFeature(map, feature.regions);
+  if (isWitness(node)) throw badStandby(node.id, 'a witness');
+  if (!keepsMail(node)) throw badStandby(node.id, 'an edge node');
+}
+
+/** The flag is stored only while it is set. */
+export function withStandby(record: NodeRecord, isStandby: boolean): NodeRecord {
+  const { isStandby: _, ...others } = record;
+  return isStandby ? { ...others, isStandby } : others;
 }
 
 function inOwnPlace(record: NodeRecord): NodeRecord {
@@ -115,10 +142,12 @@ function moved(map: ClusterMap, { shard, from, to }: MovedCopy): ClusterMap | nu
   return withMoves(map, moves);
 }
 
+/** True for nodes that hold voting replicas of mail. */
 export const holdsShards = (node: NodeRecord): boolean =>
-  node.state === 'member' && node.started !== null && !isWitness(node);
+  node.state === 'member' && node.started !== null && !isWitness(node) && node.isStandby !== true;
 
 function requireHolder(map: ClusterMap, node: NodeRecord): void {
+  if (node.isStandby === true) throw standbyHasNoVote(node.id);
   if (!holdsShards(node)) throw notStarted(node.id);
   if (!holdsShards(recordOf(asPlaced(map), node.id))) throw keepsNoMail(node.id);
 }

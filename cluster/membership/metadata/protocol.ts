@@ -28,9 +28,12 @@ export interface NodeRecord {
   readonly state: NodeState;
   /** Left out, as in all records of before there were witnesses: `full`. */
   readonly role?: NodeRole;
+  /** True if the node holds only non-voting replicas. */
+  readonly isStandby?: boolean;
   /** Where its mesh listens, `host:port`. */
   readonly address: string;
-  /** Labels: copies of a shard are spread over zones, then hosts. */
+  /** Labels: replicas of a shard are spread over regions, then zones, then hosts. Read the region with `regionOf`. */
+  readonly region?: string;
   readonly zone: string;
   readonly host: string;
   /** SHA-256 of its public key (SPKI), base64url: the name is bound to it for ever. */
@@ -84,6 +87,15 @@ export const isDiskFull = (node: NodeRecord): boolean => node.isRoomLow === true
 
 export const isWitness = ({ role }: Pick<NodeRecord, 'role'>): boolean => role === 'witness';
 
+/** `majority`: a majority of the voters has an entry before it is acknowledged. `regions`: so do full replicas in two regions. */
+export type Durability = 'majority' | 'regions';
+
+export interface RegionPolicy {
+  /** '' for none. */
+  readonly leaderRegion: string;
+  readonly durability: Durability;
+}
+
 /** What every node knows. Nothing of it is secret. */
 export interface ClusterMap {
   readonly clusterId: string;
@@ -107,6 +119,12 @@ export interface ClusterMap {
   readonly nodes: readonly NodeRecord[];
   /** In the order in which they were asked for. Left out: none. */
   readonly moves?: readonly MovedCopy[];
+  /** The region whose nodes should lead (`copies.leaderRegion`). Absent: leaders are spread over all nodes. */
+  readonly leaderRegion?: string;
+  /** Derived on each change. Read it with `placesByRegion`. */
+  readonly isPlacedByRegion?: boolean;
+  /** `copies.durability`. Absent: `majority`. */
+  readonly durability?: Durability;
 }
 
 /**
@@ -128,11 +146,15 @@ export type MemberCommand =
   | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean; readonly isFull?: boolean }
   /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */
   | { readonly kind: 'move'; readonly shard: ShardId; readonly from: NodeId; readonly to: NodeId }
+  /** Makes a member a standby, or a voter again. @throws `featureOff`, `nodeUnknown`, `nodeRemoved`, `badStandby`, `lastMember` */
+  | { readonly kind: 'standby'; readonly node: NodeId; readonly isStandby: boolean }
   /** All copies go back to where the ring wants them. */
   | { readonly kind: 'rebalance' };
 
 export type ClusterCommand =
   | MemberCommand
+  /** Changes the given settings. @throws `featureOff`, `noSuchRegion`, `tooFewRegions`, `unlabelledNodes` */
+  | { readonly kind: 'regionPolicy'; readonly change: Partial<RegionPolicy> }
   /** The first node makes the cluster. Repeated by the same node it changes nothing. */
   | {
       readonly kind: 'found';
@@ -173,6 +195,7 @@ export type ClusterCommand =
       readonly kind: 'started';
       readonly node: NodeId;
       readonly address: string;
+      readonly region?: string;
       readonly zone: string;
       readonly host: string;
       readonly incarnation: number;
@@ -223,6 +246,7 @@ export interface ClusterAnswers extends Readonly<Record<MemberCommand['kind'], C
     readonly sealedFor: readonly string[];
   };
   readonly promote: ClusterMap;
+  readonly regionPolicy: ClusterMap;
   readonly renew: ClusterMap;
   readonly sealCa: null;
   readonly changeCa: ClusterMap;

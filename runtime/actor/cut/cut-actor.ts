@@ -30,6 +30,8 @@ export function cutActor(options: CutActorOptions): ActorKind<CutProtocol> {
     rowVersion: runtimeRowVersion,
     // A node with a full disk is worth backing up, and the state is one small row.
     runsOnFullDisk: () => true,
+    // So is a cluster that has lost a region.
+    needsOnlyMajority: () => true,
     command(turn, command) {
       const cut = options.cutOf(turn.key);
       if (command.kind === 'claim') return claim(cut, command, turn.nowMs);

@@ -1,5 +1,6 @@
 /** Cluster maps in a few words. */
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
+import { feature } from '../../../cluster/membership/metadata/features.ts';
 import type {
   ClusterMap,
   MovedCopy,
@@ -13,6 +14,7 @@ export interface NodeWords {
   readonly state?: NodeState;
   readonly role?: NodeRole;
   readonly isStarted?: boolean;
+  readonly region?: string;
   readonly zone?: string;
   readonly host?: string;
   readonly isAbsent?: boolean;
@@ -26,6 +28,7 @@ export interface MapWords {
   readonly replicas?: number;
   readonly version?: number;
   readonly generation?: number;
+  readonly leaderRegion?: string;
   /** `0 n1 n2`: the copy of shard 0 that n1 should have is to be at n2. */
   readonly moves?: readonly string[];
 }
@@ -36,6 +39,7 @@ export function mapOf({
   replicas = 3,
   version = 1,
   generation = 1,
+  leaderRegion,
   moves,
 }: MapWords): ClusterMap {
   const records = nodes.map((node) => recordOf(typeof node === 'string' ? { id: node } : node));
@@ -47,8 +51,20 @@ export function mapOf({
     version,
     caCertificate: '',
     nodes: records.sort((a, b) => (a.id < b.id ? -1 : 1)),
+    ...(records.some(({ region }) => region !== undefined) ? { features: [feature.regions] } : {}),
+    ...(leaderRegion === undefined ? {} : { leaderRegion }),
     ...(moves === undefined ? {} : { moves: moves.map(moveOf) }),
   };
+}
+
+/** `a1 a2 b1 w! c1?`: the letter is the region. `!` marks a witness, `?` an absent node, and `u` a node without a region. */
+export function inRegions(words: string): NodeWords[] {
+  return words.split(' ').map((word) => ({
+    id: word.replace(/[!?]/g, ''),
+    ...(word.startsWith('u') ? {} : { region: word[0]! }),
+    ...(word.includes('!') ? { role: 'witness' } : {}),
+    isAbsent: word.includes('?'),
+  }));
 }
 
 function moveOf(words: string): MovedCopy {
@@ -62,6 +78,7 @@ function recordOf(words: NodeWords): NodeRecord {
   return {
     id: nodeId(id),
     ...(role === undefined ? {} : { role }),
+    ...(words.region === undefined ? {} : { region: words.region }),
     state,
     zone,
     host,

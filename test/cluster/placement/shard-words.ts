@@ -71,6 +71,8 @@ export function shardOfWords(is: string, want: string, when = ''): Said {
         ...(goalWitness === undefined ? {} : { witness: goalWitness }),
       }),
       candidates: (_, nodes) => [...nodes].sort(),
+      regionOf: () => '',
+      isInLeaderRegion: () => false,
       isKnown: (node) => !isSaid('unknown', node),
       isGone: (node) => isSaid('gone', node),
       shortage: (node) => (isSaid('diskFull', node) ? 2 : Number(isSaid('diskLow', node))),

@@ -98,6 +98,8 @@ class RoutedCluster {
       shardOf: (kind, key) => shardOf(kind, key, shardCount),
       serves: (shard) => host.serves(shard),
       holds: () => true,
+      roundTripMs: () => null,
+      ages: { ageMs: () => null, recentAgeMs: () => null, holders: () => [], wanted: () => undefined },
       linkedPeers: () => this.calls.peersOf(name),
     });
     this.routers.set(name, router);

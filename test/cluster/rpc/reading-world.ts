@@ -43,6 +43,7 @@ export class ReadingNode {
       calls,
       isAlive,
       members,
+      roundTripMs: (node) => world.roundTripsMs.get(node) ?? null,
       sizeHere: (hash) => this.bodies.get(hash)?.byteLength,
       readHere: (hash, range) => Promise.resolve().then(() => this.#read(hash, range)),
     });
@@ -83,6 +84,7 @@ export class ReadingWorld {
   readonly nodes: readonly ReadingNode[];
   readonly dead = new Set<NodeId>();
   readonly leaders = new Map<ShardId, NodeId>();
+  readonly roundTripsMs = new Map<string, number>();
   slackMs = 0;
 
   constructor(names: readonly string[]) {

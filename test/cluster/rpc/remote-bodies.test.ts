@@ -121,3 +121,17 @@ void test("a peer's object store error reaches the reader, unless another node h
   world.nodes[2]!.bodies.set(hash, bytes);
   assert.equal(bodyHash(await read()), hash);
 });
+
+void test('a body is read from the nearest node that is alive', async () => {
+  const world = new ReadingWorld(['n1', 'n2', 'n3', 'n4']);
+  const bytes = bytesOf(1_000);
+  for (const node of world.nodes.slice(1)) node.bodies.set(bodyHash(bytes), bytes);
+  world.roundTripsMs.set('n2', 80).set('n3', 20).set('n4', 1);
+  const readCounts = async (): Promise<number[]> => {
+    await world.until(world.nodes[0]!.remote.read(bodyHash(bytes), undefined));
+    return world.nodes.map(({ reads }) => reads);
+  };
+  assert.deepEqual(await readCounts(), [0, 0, 0, 1]);
+  world.suspect('n4');
+  assert.deepEqual(await readCounts(), [0, 0, 1, 1]);
+});

@@ -5,6 +5,7 @@
  * command a moment after it took it, unless it was deposed before; a command that is known is not run again.
  */
 import { PeerCalls } from '../../../cluster/rpc/peer-calls.ts';
+import { ReplicaAges, type ReplicaPosition } from '../../../cluster/rpc/replica-ages.ts';
 import { ShardRouter } from '../../../cluster/rpc/shard-router.ts';
 import type { BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { deadlinePassed, notLeader } from '../../../runtime/actor/codes.ts';
@@ -42,6 +43,9 @@ export class RoutingNode {
   readonly id: NodeId;
   readonly calls: PeerCalls;
   readonly router: ShardRouter;
+  readonly ages: ReplicaAges;
+  readonly positions = new Map<number, ReplicaPosition>();
+  readonly roundTripsMs = new Map<string, number>();
   readonly refusedFrames: string[] = [];
   /** Shard -> whom this node takes for its leader. */
   readonly hints = new Map<number, NodeId | null>();
@@ -62,7 +66,17 @@ export class RoutingNode {
       limits: { ...limits, callsInFlightMax: callsMax },
       reports: { refusedFrame: (_from, error) => void this.refusedFrames.push((error as OperationError).code) },
     });
+    this.ages = new ReplicaAges({
+      self: this.id,
+      clock,
+      calls: this.calls,
+      shards: 2,
+      positionOf: (shard) => this.positions.get(shard) ?? { lastIndex: null, appliedIndex: null, voters: null },
+      peers: () => mesh.peersOf(name),
+    });
     this.router = new ShardRouter({
+      ages: this.ages,
+      roundTripMs: (node) => this.roundTripsMs.get(node) ?? null,
       self: this.id,
       clock,
       random: { bytes: (count) => Uint8Array.from({ length: count }, () => (seed = (seed * 31 + 7) % 251)) },

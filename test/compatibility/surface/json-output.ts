@@ -293,7 +293,14 @@ export async function recordBackups(cli: JsonRecorder, scratch: string): Promise
 
 /** Adds a second node that never starts, so that there is a problem to report and a node to remove. */
 export async function recordCluster(cli: JsonRecorder, meshPort: number, second: readonly string[]): Promise<void> {
-  for (const line of ['ca status', 'ca rotate', 'cluster members', 'cluster shards --all', 'cluster leaders']) {
+  for (const line of [
+    'ca status',
+    'ca rotate',
+    'cluster members',
+    'cluster shards --all',
+    'cluster leaders',
+    'standby status',
+  ]) {
     await cli.run(line);
   }
   await cli.run('cluster status');
@@ -301,6 +308,7 @@ export async function recordCluster(cli: JsonRecorder, meshPort: number, second:
   await cli.spawn('upgrade check', ['--data', cli.dataDir]);
   const { token } = await cli.run<{ token: string }>('token create');
   await cli.spawn(`join 127.0.0.1:${meshPort} --token ${token}`, second);
-  for (const line of ['rebalance', 'drain', 'undrain', 'remove n2', 'promote']) await cli.run(`${line} --dry-run`);
+  for (const line of ['rebalance', 'drain', 'undrain', 'remove n2', 'standby disable n1', 'promote'])
+    await cli.run(`${line} --dry-run`);
   await cli.run('cluster status');
 }

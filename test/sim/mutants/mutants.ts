@@ -7,6 +7,7 @@ import { backupMutants } from './backup-mutants.ts';
 import { membershipMutants } from './membership-mutants.ts';
 import { outboundMutants } from './outbound-mutants.ts';
 import { promotionMutants } from './promotion-mutants.ts';
+import { regionMutants } from './region-mutants.ts';
 import { sieveMutants } from './sieve-mutants.ts';
 import { tieringMutants } from './tiering-mutants.ts';
 
@@ -392,6 +393,7 @@ export const mutants: readonly Mutant[] = [
   ...promotionMutants,
   ...outboundMutants,
   ...backupMutants,
+  ...regionMutants,
   ...sieveMutants,
   ...tieringMutants,
 ];

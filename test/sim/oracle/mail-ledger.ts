@@ -35,6 +35,8 @@ export interface SentMail {
 type Made = 'number' | 'mailIds' | 'outcome' | 'isUnsure' | 'acceptedMs' | 'senders';
 
 export class MailLedger {
+  /** Called when a message is first accepted. */
+  onAccepted: (mail: SentMail) => void = () => undefined;
   readonly #byHash = new Map<string, SentMail>();
   #accepted = 0;
 
@@ -73,6 +75,7 @@ export class MailLedger {
     mail.outcome = 'accepted';
     mail.acceptedMs = nowMs;
     this.#accepted++;
+    this.onAccepted(mail);
   }
 
   opened(mail: SentMail): void {

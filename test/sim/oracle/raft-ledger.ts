@@ -44,6 +44,7 @@ export class RaftLedger {
   readonly #fail: (text: string) => void;
   readonly #promised = new Map<string, Promised>();
   readonly #seen = new Map<string, Seen>();
+  readonly #furthest = new Map<string, number>();
   readonly #nodes = new Set<NodeId>();
   /** By shard: who was no member by what its leaders had committed; and where the log says that he is one again. */
   readonly #removed = new Map<number, Map<NodeId, number>>();
@@ -52,6 +53,11 @@ export class RaftLedger {
 
   constructor(fail: (text: string) => void) {
     this.#fail = fail;
+  }
+
+  /** Returns the highest index that the node's log of the shard has ever had. */
+  furthest(node: NodeId, shard: number): number {
+    return this.#furthest.get(`${node} ${shard}`) ?? 0;
   }
 
   /** The group begins anew by an operator's word: none of these counts in it until a leader says so. */
@@ -111,6 +117,7 @@ export class RaftLedger {
   looked(node: NodeId, now: GroupStatus, isCutOff: () => boolean): void {
     const { shard } = now;
     const name = `${node} ${shard}`;
+    if (now.last > (this.#furthest.get(name) ?? 0)) this.#furthest.set(name, now.last);
     const seen = this.#seen.get(name);
     if (seen === undefined) {
       this.#seen.set(name, { status: now, changedAt: 0, firstOwn: 0 });

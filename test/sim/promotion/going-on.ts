@@ -73,7 +73,8 @@ export async function checkMailboxes(
       if (copies.length > 1) fail('is there twice');
       if (copies.length > 0 && mail.outcome === 'refused') fail('was refused and is there');
       if (!isMeant || mail.outcome !== 'accepted') continue;
-      const why = newMails.includes(mail) ? 'came after the promotion' : kept.whyOwed(mail, mailboxId);
+      const whyOlder = plan.regions === null ? kept.whyOwed(mail, mailboxId) : 'with durability regions';
+      const why = newMails.includes(mail) ? 'came after the promotion' : whyOlder;
       if (why !== null && copies.length === 0) fail(`was accepted, ${why}, and is not there`);
       if (why !== null) world.count('copies owed');
       else world.count(copies.length === 0 ? 'copies lost with nodes' : 'copies kept, not owed');

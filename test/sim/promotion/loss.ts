@@ -2,6 +2,7 @@
 import { shardId } from '../../../runtime/base/ids.ts';
 import { isWitness } from '../forming.ts';
 import { whatIsMisplaced } from '../oracle/placement-check.ts';
+import { machinesIn, regionOf } from '../regions/region-faults.ts';
 import type { Machine } from '../world/machine.ts';
 import type { Dice } from '../world/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
@@ -10,7 +11,7 @@ import type { SimWorld } from '../world/sim-world.ts';
 export async function loseMajority(world: SimWorld): Promise<readonly Machine[]> {
   const { machines, network, timeline } = world;
   const dice = world.dice.split('loss');
-  const lost = drawLost(world, dice);
+  const lost = world.plan.regions === null ? drawLost(world, dice) : drawRegion(world, dice);
   const left = machines.filter((machine) => !lost.includes(machine));
   for (const from of lost) for (const to of left) if (dice.chance(0.4)) network.cut(from, to);
   await timeline.sleep(dice.spread(50, 3_000));
@@ -21,6 +22,15 @@ export async function loseMajority(world: SimWorld): Promise<readonly Machine[]>
     world.stop(machine, 0, dice.chance(0.5));
   }
   return left;
+}
+
+/** A region that stores mail, and that no other region outvotes in the first shard. */
+function drawRegion(world: SimWorld, dice: Dice): readonly Machine[] {
+  const { voters } = world.configurationOf(shardId(0))!;
+  const full = world.machines.filter((machine) => voters.includes(machine.id) && !isWitness(world, machine));
+  const regions = [...Map.groupBy(full, (machine) => regionOf(world, machine))];
+  const [region] = dice.pick(regions.filter(([, machines]) => 2 * machines.length >= full.length));
+  return machinesIn(world, region);
 }
 
 function drawLost(world: SimWorld, dice: Dice): readonly Machine[] {

@@ -1,5 +1,5 @@
 /**
- * One seed of the mix `promotion`:
+ * One seed of the mix `promotion`, or of `regionLoss`, in which the lost nodes are one region:
  *
  *     form, set up  ->  mail  ->  a majority is lost  ->  promote, cut off and repeated  ->  at rest  ->  new mail  ->  last check
  */
@@ -10,6 +10,8 @@ import { formCluster, isIn, isWitness } from '../forming.ts';
 import { whatIsMisplaced } from '../oracle/placement-check.ts';
 import { checkReplicas, whatIsUnsettled } from '../oracle/replica-check.ts';
 import { runPhase } from '../phase.ts';
+import { setPolicy } from '../regions/policy.ts';
+import { setUpRegions } from '../regions/region-run.ts';
 import type { Machine } from '../world/machine.ts';
 import type { Dice } from '../world/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
@@ -57,6 +59,7 @@ export class PromotionRun {
     await setUp(world);
     await formCluster(world, world.newCore('form'));
     await this.#until(() => (world.machines.every(isIn) ? null : 'a node is on its way in'));
+    if (world.plan.regions !== null) await setUpRegions(world);
     // In the other seeds copies may still be moving when the nodes are lost.
     if (this.#dice.chance(0.7)) await this.#until(() => whatIsMisplaced(world));
     world.isSetUp = true;
@@ -79,6 +82,7 @@ export class PromotionRun {
     world.count(`promotions of ${this.#heirs.length}`);
     await world.timeline.sleep(this.#dice.spread(300, 5_000));
     for (const machine of this.#heirs) this.#kept.lookAt(machine);
+    if (world.plan.regions !== null && !this.#kept.isAllWhole) world.oracle.fail('a shard was lost with its region');
     // Leaps keep new mail from old UIDs, and cannot help with these (`cluster/admin/quorum-recovery/README.md`).
     for (const mailboxId of world.oracle.boxes.keys()) {
       if (!this.#kept.isForked(mailboxId)) continue;
@@ -102,6 +106,8 @@ export class PromotionRun {
 
   async #goOn(): Promise<void> {
     const world = this.#world;
+    // The surviving region accepts no mail until the operator lowers the level.
+    if (world.plan.regions !== null) await setPolicy(world, { durability: 'majority' });
     world.isClosing = true;
     await this.#clients;
     await this.#rest();

@@ -95,6 +95,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     needsFullNode: cluster.needsFullNode,
     mayReuseSlots: () => place.cluster.isMapless || cluster.mayReuseSlots(),
     mayTier: cluster.mayTier,
+    durability: cluster.durability,
     reports: engineReports(events),
   });
   const core = { directory: { header: { shardCount } }, store, engine } as unknown as Core;

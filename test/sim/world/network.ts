@@ -42,6 +42,8 @@ export class Network {
   /** Told of two that are about to link, and of a node that is not let in by another. */
   linking: (a: Machine, b: Machine) => void = () => undefined;
   refused: (machine: Machine, by: NodeId, refusal: LinkRefusal) => void = () => undefined;
+  /** The one-way delay that the distance between two nodes adds. It is no fault, so `healAll` keeps it. */
+  distanceMs: (from: NodeId, to: NodeId) => number = () => 0;
   readonly #timeline: Timeline;
   readonly #dice: Dice;
   readonly #machines: readonly Machine[];
@@ -162,7 +164,7 @@ export class Network {
     const degradedMs = quality === undefined ? 0 : travelMs(quality, this.#dice);
     const delayMs = this.#delayMs * this.#dice.between(0.5, 2) + this.extraDelayMs * this.#dice.between(0.5, 1);
     const noSoonerMs = Math.max(connection.arrivals.get(way) ?? 0, connection.toldMs.get(to) ?? 0);
-    const atMs = Math.max(this.#timeline.nowMs + delayMs + degradedMs, noSoonerMs);
+    const atMs = Math.max(this.#timeline.nowMs + delayMs + degradedMs + this.distanceMs(from, to), noSoonerMs);
     connection.arrivals.set(way, atMs);
     this.#timeline.at(atMs, nature, arrive);
   }

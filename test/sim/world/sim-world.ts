@@ -90,6 +90,11 @@ export class SimWorld {
     this.oracle.raft.hasWitness = plan.forming === 'mapless' || plan.witness !== null;
     this.aheadMsMax = Math.max(...this.machines.map(({ hardware }) => hardware.skewMs));
     this.network = new Network(this.timeline, this.dice.split('network'), this.machines);
+    if (plan.regions !== null) {
+      const { labels, roundTripMs } = plan.regions;
+      const regions = new Map(this.machines.map(({ id }, i) => [id, labels[i]]));
+      this.network.distanceMs = (from, to) => (regions.get(from) === regions.get(to) ? 0 : roundTripMs / 2);
+    }
     this.network.linking = (a, b) => this.#linking(a, b);
     this.network.refused = (machine, by, { code, text }) => {
       this.note(`${machine.id} is turned away by ${by}: ${code}`);

@@ -7,6 +7,7 @@
 import { z } from '@hono/zod-openapi';
 import type { Context } from 'hono';
 import type { AskOptions } from '../../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../../runtime/base/clock.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import { messageBytes } from '../../../admin/mailbox/mailbox-admin.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../../mailbox/protocol.ts';
@@ -16,25 +17,32 @@ import { noSuchFolder, noSuchMessage } from './codes.ts';
 const askMsMax = 10_000;
 
 export const readQuery = z.object({
+  consistency: z
+    .enum(['strong', 'local'])
+    .optional()
+    .openapi({
+      description:
+        '`strong` (the default) reads the latest committed state. `local` reads from the nearest replica without waiting for ' +
+        'other nodes, so the result may be stale. It includes everything committed before the time in the Ringpost-As-Of ' +
+        'header, which is Ringpost-Age-Ms milliseconds ago',
+    }),
   read: z
     .enum(['newest', 'local'])
     .default('newest')
-    .openapi({
-      description:
-        '`local` reads from a nearby replica without checking that it is current, so the result may be stale. The ' +
-        'Ringpost-As-Of header gives the time of its latest change; everything committed up to then is included',
-    }),
+    .openapi({ description: '`local` is the same as `consistency=local`. Ignored if `consistency` is given' }),
 });
 
 /** How one request reads the mailbox, and how old what it read may be. */
 export class MailboxReader {
   readonly #caller: Caller;
+  readonly #clock: Clock;
   readonly #isLocal: boolean;
   #asOfMs: number | null = null;
 
-  constructor(caller: Caller, { read }: z.output<typeof readQuery>) {
+  constructor({ clock }: Pick<ApiContext, 'clock'>, caller: Caller, { consistency, read }: z.output<typeof readQuery>) {
     this.#caller = caller;
-    this.#isLocal = read === 'local';
+    this.#isLocal = (consistency ?? read) === 'local';
+    this.#clock = clock;
   }
 
   get mailbox(): ReturnType<typeof mailboxes.ref> {
@@ -49,9 +57,11 @@ export class MailboxReader {
     return { principal, timeoutMs: askMsMax, ...(this.#isLocal ? { local } : {}) };
   }
 
-  /** Of the answer, once all is read. */
+  /** The headers of the response. Valid after the last query. */
   get headers(): Record<string, string> {
-    return this.#asOfMs === null ? {} : { 'ringpost-as-of': formatTime(this.#asOfMs) };
+    if (this.#asOfMs === null) return {};
+    const ageMs = Math.max(0, Math.ceil(this.#clock.nowMs() - this.#asOfMs));
+    return { 'ringpost-as-of': formatTime(this.#asOfMs), 'ringpost-age-ms': String(ageMs) };
   }
 }
 

@@ -45,7 +45,7 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       responses: { 200: { description: 'The folders, INBOX first', ...json(folders) }, ...problems(400, ...always) },
     }),
     async (c) => {
-      const reader = new MailboxReader(c.get('caller'), c.req.valid('query'));
+      const reader = new MailboxReader(context, c.get('caller'), c.req.valid('query'));
       const found = await foldersFor(context, reader);
       return c.json({ folders: found }, 200, reader.headers);
     },
@@ -62,7 +62,7 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
     async (c) => {
       const { folderId } = c.req.valid('param');
       const page = c.req.valid('query');
-      const reader = new MailboxReader(c.get('caller'), page);
+      const reader = new MailboxReader(context, c.get('caller'), page);
       const found = await messagesFor(context, reader, folderId, page);
       return c.json(found, 200, reader.headers);
     },
@@ -81,7 +81,7 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       responses: { 200: { description: 'The message', ...json(messageSchema) }, ...problems(400, 404, ...always) },
     }),
     async (c) => {
-      const reader = new MailboxReader(c.get('caller'), c.req.valid('query'));
+      const reader = new MailboxReader(context, c.get('caller'), c.req.valid('query'));
       const message = await messageFor(context, reader, c.req.valid('param'));
       return c.json(shown(message), 200, reader.headers);
     },
@@ -101,7 +101,8 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
         ...problems(400, 404, ...always),
       },
     }),
-    (c) => rawResponse(context, c, new MailboxReader(c.get('caller'), c.req.valid('query')), c.req.valid('param')),
+    (c) =>
+      rawResponse(context, c, new MailboxReader(context, c.get('caller'), c.req.valid('query')), c.req.valid('param')),
   );
 }
 
@@ -117,7 +118,7 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
     }),
     async (c) => {
       const query = c.req.valid('query');
-      const reader = new MailboxReader(c.get('caller'), query);
+      const reader = new MailboxReader(context, c.get('caller'), query);
       const found = await search(context, reader, query);
       return c.json(found, 200, reader.headers);
     },

@@ -4,6 +4,7 @@
  * Flags, UIDs and mod-sequences come from memory. Other items read the message's row, and only content items read its body.
  * `../message-answers.ts` formats the responses.
  */
+import { errorData } from '../../../../runtime/base/errors.ts';
 import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
 import { chosenMessages, numbersOf } from '../chosen-messages.ts';
 import { command, type Dialogue, requireSelection, type Selection } from '../dialogue.ts';
@@ -93,7 +94,7 @@ function folderFactWriter({ folder, flags }: Selection, items: readonly FetchIte
   return (number) => writers.map((write) => write(number)).join(' ');
 }
 
-/** What was read is seen. The client is told with the other news. */
+/** Sets \Seen on the fetched messages. The client is notified with the other updates. */
 async function markSeen(dialogue: Dialogue, { folder, isReadOnly, rights }: Selection, chosen: readonly NumberRange[]) {
   if (isReadOnly || !rights.includes('s')) return;
   const uids: Uid[] = [];
@@ -106,7 +107,13 @@ async function markSeen(dialogue: Dialogue, { folder, isReadOnly, rights }: Sele
   const change = { kind: 'setFlags', folderId: folder.folderId, mode: 'add', flags: ['\\Seen'] } as const;
   for (let at = 0; at < uids.length; at += limits.uidsAskedMax) {
     const some = uids.slice(at, at + limits.uidsAskedMax);
-    await core.ask(ref, { ...change, uids: some, unchangedSince: null }, dialogue.options);
+    try {
+      await core.ask(ref, { ...change, uids: some, unchangedSince: null }, dialogue.options);
+    } catch (error) {
+      // Mail stays readable while a region is lost. The client is not told of a flag that was not set.
+      if (errorData(error).code === 'secondRegionMissing') break;
+      throw error;
+    }
   }
   await folder.sync();
 }

@@ -78,6 +78,16 @@ void test('a local read answers the same here, and says of when its newest chang
   assert.equal((await get('/v1/folders?read=old')).status, 400);
 });
 
+void test('consistency=local reports the age of the answer, and takes precedence over read', async () => {
+  const { status, headers } = await get('/v1/folders?consistency=local');
+  assert.equal(status, 200);
+  assert.match(headers.get('ringpost-age-ms') ?? '', /^\d+$/);
+  const answeredMs = Date.parse(headers.get('ringpost-as-of') ?? '') + Number(headers.get('ringpost-age-ms'));
+  assert.ok(answeredMs <= Date.now());
+  assert.equal((await get('/v1/folders?consistency=strong&read=local')).headers.get('ringpost-age-ms'), null);
+  assert.equal((await get('/v1/folders?consistency=eventual')).status, 400);
+});
+
 void test('a mail of several slices arrives whole', async () => {
   const text = Array.from({ length: 60_000 }, (_, i) => `line ${i} of a long mail`).join('\n');
   await send('large', text);

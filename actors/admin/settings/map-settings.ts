@@ -1,0 +1,51 @@
+/** Reads and changes the settings that the cluster map stores (`cluster/membership/metadata/regions.ts`). */
+import { errorData } from '../../../runtime/base/errors.ts';
+import { clusterPort, type RegionSettings } from '../../../runtime/node/cluster-port.ts';
+import { clusterSettings, parseSetting, type SettingsAnswers } from '../../settings/protocol.ts';
+import { type MapSettingKey, mapSettingFields, replicationSettings } from '../../settings/replication.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { ask, ifUnknown, query } from '../directory.ts';
+
+/** The change is already in effect, so the operator does not wait long for its history entry. */
+const historyMsMax = 3_000;
+
+/** Returns the value, or null if it is the default. */
+function valueIn(settings: RegionSettings, key: MapSettingKey): string | null {
+  const value = settings[mapSettingFields[key]];
+  return value === replicationSettings[key]!.byDefault ? null : value;
+}
+
+function stateOf(settings: RegionSettings, key: MapSettingKey): SettingsAnswers['all'][string] {
+  return { value: settings[mapSettingFields[key]], isDefault: valueIn(settings, key) === null };
+}
+
+/** @param given null for the default */
+export async function setMapSetting(
+  context: AdminContext,
+  key: MapSettingKey,
+  given: string | null,
+): Promise<SettingsAnswers['set']> {
+  const value = given === null ? replicationSettings[key]!.byDefault : parseSetting(key, given).value;
+  const changed = await clusterPort.setRegionSettings.call(context.core, { [mapSettingFields[key]]: value });
+  const [before, after] = [valueIn(changed.before, key), valueIn(changed.after, key)];
+  // The settings actor only keeps the history. Its shard may be refusing writes, which must not fail the change.
+  await ask(context, clusterSettings, { kind: 'set', key, value: after }, historyMsMax).catch((error: unknown) => {
+    if (!errorData(error).transient) throw error;
+  });
+  return { key, before, after, changed: before !== after };
+}
+
+export async function getMapSetting(context: AdminContext, key: MapSettingKey): Promise<SettingsAnswers['one']> {
+  return { key, ...stateOf(await clusterPort.regionSettings.call(context.core), key) };
+}
+
+/** Returns all settings, with the values of the cluster map where it stores them. */
+export async function allSettings(context: AdminContext): Promise<SettingsAnswers['all']> {
+  const [stored, mapped] = await Promise.all([
+    query(context, clusterSettings, { kind: 'all' }),
+    clusterPort.regionSettings.call(context.core).catch(ifUnknown),
+  ]);
+  if (mapped === undefined) return stored;
+  const keys = Object.keys(mapSettingFields) as MapSettingKey[];
+  return { ...stored, ...Object.fromEntries(keys.map((key) => [key, stateOf(mapped, key)])) };
+}

@@ -1,0 +1,15 @@
+/** The status problem of a node whose shards refuse changes because of `copies.durability = regions`. */
+import type { ShardId } from '../../runtime/base/ids.ts';
+import { formatPlural } from '../../runtime/cli/units.ts';
+import type { NodeProblem } from '../../runtime/node/cluster-port.ts';
+
+export function durabilityProblems(closed: readonly ShardId[]): NodeProblem[] {
+  if (closed.length === 0) return [];
+  return [
+    {
+      code: 'secondRegionMissing',
+      what: `new mail and other changes are refused in ${formatPlural(closed.length, 'shard')}: copies.durability is regions, and no second region can store them`,
+      cure: 'restore the link to the other region, or run "ringpost set copies.durability majority" to accept mail with one region',
+    },
+  ];
+}

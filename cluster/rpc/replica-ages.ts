@@ -1,0 +1,187 @@
+/**
+ * Proves how current this node's replicas are, so that a query can be answered without waiting for another region.
+ *
+ * The node asks its peers where their logs end, for all shards in one call. An entry that was committed before the question
+ * was sent is in the logs of a majority of the voters. So a replica that has applied as much as any majority reported holds
+ * everything that was committed before the question.
+ *
+ * Guarantees: an age is an upper bound, measured on this node's monotonic clock. It needs no leader and no lease, and it keeps
+ * growing while a majority is out of reach or the replica lags.
+ * Leaves to others: answering the query (`shard-router.ts`).
+ */
+import type { Clock } from '../../runtime/base/clock.ts';
+import { OperationError } from '../../runtime/base/errors.ts';
+import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
+import { FrameFields } from './frame-fields.ts';
+import type { PeerCalls } from './peer-calls.ts';
+import { kind } from './wire.ts';
+
+/** The facts about one local replica that its age depends on. */
+export interface ReplicaPosition {
+  /** The end of the log. Null if the log may lack entries that this node once acknowledged. */
+  readonly lastIndex: number | null;
+  /** Null if the replica has no readable state. */
+  readonly appliedIndex: number | null;
+  /** Null while the latest change of the members is not applied. */
+  readonly voters: readonly NodeId[] | null;
+}
+
+export interface ReplicaAgesOptions {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly calls: PeerCalls;
+  /** The number of Raft groups, including the metadata shard. */
+  readonly shards: number;
+  readonly positionOf: (shard: ShardId) => ReplicaPosition;
+  /** The peers that are linked and alive. */
+  readonly peers: () => readonly NodeId[];
+}
+
+/** `never`: some node may not know the call. `onDemand`: only after `wanted`. `always`: the cluster spans regions. */
+export type Polling = 'never' | 'onDemand' | 'always';
+
+/** The age up to which a replica may answer a `recent` query. The caches of the edges have the same limit. */
+export const recentMsMax = 1_000;
+const pollEveryMs = 200;
+const pollOnDemandForMs = 60_000;
+/** A busy replica is always behind the latest report, so the earlier ones are needed too. */
+const reportsKept = recentMsMax / pollEveryMs + 1;
+/** Stands for a null `lastIndex` in a report. */
+const noLog = -1;
+
+interface Report {
+  readonly askedMs: number;
+  /** Both are indexed by shard. */
+  readonly lastIndexes: readonly number[];
+  readonly isReadable: Uint8Array;
+}
+
+export class ReplicaAges {
+  readonly #o: ReplicaAgesOptions;
+  /** Newest first. */
+  readonly #reports = new Map<NodeId, readonly Report[]>();
+  /** When another node last announced a change in the shard. */
+  readonly #changedMs = new Map<ShardId, number>();
+  #allChangedMs = Number.NEGATIVE_INFINITY;
+  #polling: Polling = 'never';
+  #wantedUntilMs = Number.NEGATIVE_INFINITY;
+  #cancelPoll: (() => void) | null = null;
+  #isStopped = false;
+
+  constructor(options: ReplicaAgesOptions) {
+    this.#o = options;
+    options.calls.serve(kind.logPositions, ({ reply }) => {
+      const { lastIndexes, isReadable } = this.#ownReport();
+      reply({ outcome: { ok: true, answer: [lastIndexes, isReadable] }, hint: null, doubt: 'none' });
+    });
+  }
+
+  setPolling(polling: Polling): void {
+    if (this.#isStopped) return;
+    this.#polling = polling;
+    if (this.#cancelPoll === null) this.#poll();
+  }
+
+  /** Keeps the ages up to date for a while, because a client reads them. */
+  wanted(): void {
+    this.#wantedUntilMs = this.#o.clock.monotonicMs() + pollOnDemandForMs;
+    if (this.#cancelPoll === null) this.#poll();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#polling = 'never';
+    this.#cancelPoll?.();
+  }
+
+  /**
+   * Keeps the replica from answering `recent` queries until it has the change, so that a client reads its own write.
+   * @param shard null: any shard may have changed
+   */
+  changed(shard: ShardId | null): void {
+    const nowMs = this.#o.clock.monotonicMs();
+    if (shard === null) this.#allChangedMs = nowMs;
+    else this.#changedMs.set(shard, nowMs);
+  }
+
+  /** Returns a time within which the replica was complete, or null if none is known. */
+  ageMs(shard: ShardId): number | null {
+    const nowMs = this.#o.clock.monotonicMs();
+    const completeMs = this.#completeMs(shard, nowMs);
+    return completeMs === null ? null : nowMs - completeMs;
+  }
+
+  /** Returns the replica's age if it may answer a `recent` query, or null. Within one region, a confirmation is cheap enough. */
+  recentAgeMs(shard: ShardId): number | null {
+    if (this.#polling !== 'always') return null;
+    const nowMs = this.#o.clock.monotonicMs();
+    const completeMs = this.#completeMs(shard, nowMs);
+    if (completeMs === null || nowMs - completeMs > recentMsMax) return null;
+    const changedMs = Math.max(this.#allChangedMs, this.#changedMs.get(shard) ?? Number.NEGATIVE_INFINITY);
+    return completeMs > changedMs ? nowMs - completeMs : null;
+  }
+
+  /** Returns the peers whose latest report shows a readable replica of the shard. */
+  holders(shard: ShardId): NodeId[] {
+    return [...this.#reports]
+      .filter(([node, [latest]]) => node !== this.#o.self && latest?.isReadable[shard] === 1)
+      .map(([node]) => node);
+  }
+
+  /** Returns the latest moment at which the replica is proven to have had every committed entry. */
+  #completeMs(shard: ShardId, nowMs: number): number | null {
+    const { lastIndex, appliedIndex, voters } = this.#o.positionOf(shard);
+    // Applied members suffice: the next entry is committed by a majority of them, or of members that differ by one node.
+    if (appliedIndex === null || voters === null) return null;
+    const isCovered = (index: number): boolean => index !== noLog && index <= appliedIndex;
+    const times = voters.flatMap((voter) => {
+      if (voter === this.#o.self && isCovered(lastIndex ?? noLog)) return [nowMs];
+      return this.#reports.get(voter)?.find(({ lastIndexes }) => isCovered(lastIndexes[shard] ?? noLog))?.askedMs ?? [];
+    });
+    return times.sort((a, b) => b - a)[Math.floor(voters.length / 2)] ?? null;
+  }
+
+  #poll(): void {
+    const { self, clock, calls, peers, shards } = this.#o;
+    const askedMs = clock.monotonicMs();
+    this.#cancelPoll = null;
+    const isDue = this.#polling === 'always' || (this.#polling === 'onDemand' && askedMs < this.#wantedUntilMs);
+    if (!isDue) return;
+    this.#cancelPoll = clock.after(pollEveryMs, () => this.#poll());
+    this.#keep(self, { askedMs, ...this.#ownReport() });
+    for (const peer of peers()) {
+      calls.call(peer, kind.logPositions, [], { timeoutMs: recentMsMax, isPatient: false }, (ending) => {
+        if (ending.kind !== 'answered' || !ending.value.outcome.ok) return;
+        const report = decodeReport(ending.value.outcome.answer, shards);
+        if (report !== null) this.#keep(peer, { askedMs, ...report });
+      });
+    }
+  }
+
+  #keep(node: NodeId, report: Report): void {
+    this.#reports.set(node, [report, ...(this.#reports.get(node) ?? [])].slice(0, reportsKept));
+  }
+
+  #ownReport(): Omit<Report, 'askedMs'> {
+    const { shards, positionOf } = this.#o;
+    const positions = Array.from({ length: shards }, (_, shard) => positionOf(shardId(shard)));
+    return {
+      lastIndexes: positions.map(({ lastIndex }) => lastIndex ?? noLog),
+      isReadable: Uint8Array.from(positions, ({ appliedIndex }) => Number(appliedIndex !== null)),
+    };
+  }
+}
+
+/** Returns null for a malformed report, which proves nothing. */
+function decodeReport(answer: unknown, shards: number): Omit<Report, 'askedMs'> | null {
+  try {
+    const fields = new FrameFields(answer);
+    const lastIndexes = fields.list('lastIndexes', shards);
+    const isReadable = fields.bytes('isReadable', shards);
+    const isIndex = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= noLog;
+    return lastIndexes.every(isIndex) ? { lastIndexes, isReadable } : null;
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    return null;
+  }
+}
