@@ -29,6 +29,8 @@ const body = 'confidential-body';
 const misplaced = 'P@ssw0rd.misplaced';
 const message = (id: string): string => `From: ${ann}\r\nMessage-ID: <${id}@x>\r\nSubject: ${body}\r\n\r\n${body}\r\n`;
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
+const replyTo = (line: string): string =>
+  line.includes('<gone@') ? '550 5.1.1 gone' : line.includes('<later@') ? '451 4.7.1 later' : '250 ok';
 
 async function sendBySmtp(node: ClusterNode, id: string, to: readonly string[]): Promise<void> {
   const client = new SmtpClient({ port: node.smtpPort });
@@ -57,7 +59,8 @@ void test('logs of three nodes', async (t) => {
   const cluster = await startCluster({ nodes: 3, directory, proxies: false, sets, setsOf });
   atEnd(t, () => cluster.close());
   const [n1, n2, n3] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode];
-  const relay = await startRemote({ RCPT: ['250 ok', '550 5.1.1 gone', '451 4.7.1 later'] });
+  // Each recipient has its own return path and so its own transaction, in any order.
+  const relay = await startRemote({ RCPT: (_, line) => replyTo(line) });
   atEnd(t, () => relay.stop());
   for (const line of ['domain add example.org', `set relay 127.0.0.1:${relay.port}`])
     expectDone(await n1.cli(line.split(' ')), line);

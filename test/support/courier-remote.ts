@@ -27,8 +27,8 @@ export type RemoteVerb =
   | 'RSET'
   | 'QUIT';
 
-/** A reply without its last CRLF; `DROP`: the connection ends; `HANG`: nothing is said; or whatever the test wants. */
-export type Behaviour = string | ((socket: Socket, line: string) => void);
+/** A reply without its last CRLF, `DROP` to end the connection, `HANG` to send nothing, or a function that may return one of them. */
+export type Behaviour = string | ((socket: Socket, line: string) => unknown);
 export type RemoteScript = Partial<Record<RemoteVerb, Behaviour | readonly Behaviour[]>>;
 
 /** Goes on without a word. */
@@ -114,11 +114,12 @@ export class Remote {
     this.#used.set(verb, count + 1);
     const scripted = this.#script[verb];
     const all = (typeof scripted === 'object' ? scripted : [scripted]) as readonly (Behaviour | undefined)[];
-    const chosen = all[Math.min(count, all.length - 1)] ?? usual;
-    if (typeof chosen === 'function') chosen(socket, line);
-    else if (chosen === 'DROP') socket.destroy();
+    const behaviour = all[Math.min(count, all.length - 1)] ?? usual;
+    const chosen = typeof behaviour === 'function' ? behaviour(socket, line) : behaviour;
+    if (typeof chosen !== 'string') return false;
+    if (chosen === 'DROP') socket.destroy();
     else if (chosen !== 'HANG' && chosen !== nothing) socket.write(`${chosen}\r\n`);
-    return typeof chosen === 'string' && /^[23]/.test(chosen);
+    return /^[23]/.test(chosen);
   }
 
   get extensions(): readonly string[] {
