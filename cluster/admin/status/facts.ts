@@ -7,6 +7,7 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { keepsMail } from '../../membership/metadata/duties.ts';
 import { isDiskFull, isWitness } from '../../membership/metadata/protocol.ts';
+import { regionOf } from '../../membership/metadata/regions.ts';
 import type { ClusterReport, GroupReport, PeerReport } from './report.ts';
 
 /**
@@ -50,6 +51,8 @@ export interface MemberFact {
   readonly alive: boolean;
   readonly sinceMs: number | null;
   readonly address: string | null;
+  /** Empty if the node has no label, or until all nodes support regions. */
+  readonly region: string;
   readonly zone: string;
   readonly host: string;
   readonly version: string | null;
@@ -254,6 +257,7 @@ function membersOf(report: ClusterReport, shards: readonly ShardFact[], living: 
       sinceMs: isSelf ? self.startedMs : (peer?.sinceMs ?? null),
       // A peer that dialled us is linked from a port where nobody listens.
       address: isSelf ? self.meshAddress : record?.address || peer?.address || null,
+      region: map === null || record === undefined ? '' : regionOf(map, record),
       zone: record?.zone ?? '',
       host: record?.host ?? '',
       version: (isSelf ? self.version : peer?.version) ?? record?.started?.version ?? null,

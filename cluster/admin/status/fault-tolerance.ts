@@ -14,20 +14,35 @@ import {
 
 /**
  * The number of further node failures after which every shard still has a quorum and an up-to-date replica. Voters that are down or
- * catching up do not count. It is 0 if the voters of some shard are unknown.
+ * catching up do not count. With `copies.durability = regions`, a shard also needs replicas in two regions. It is 0 if the voters of
+ * some shard are unknown.
  */
-export function faultToleranceOf({ shards, metadata, members }: ClusterFacts): number {
+export function faultToleranceOf(facts: ClusterFacts): number {
+  const { shards, metadata, members } = facts;
   const alive = new Set(members.filter((member) => member.alive).map(({ id }) => id));
   const spareOf = ({ voters, witness, copies }: ShardFact): number => {
     if (voters === null || copies === null) return 0;
     const votes = copies + (witness !== null && alive.has(witness) ? 1 : 0);
     return Math.min(copies - 1, votes - Math.floor(voters.length / 2) - 1);
   };
-  return Math.max(0, Math.min(spareOf(metadata), ...shards.map(spareOf)));
+  return Math.max(0, Math.min(spareOf(metadata), ...shards.map(spareOf), spareForDurability(facts)));
+}
+
+/** The number of failures after which every shard still has replicas in two regions, if the durability level needs that. */
+function spareForDurability({ report, members, shards }: ClusterFacts): number {
+  if (report.map?.durability !== 'regions') return Infinity;
+  const counted = members.filter((member) => member.alive && holdsMail(member) && member.region !== '');
+  const spareOf = ({ voters, catchingUp }: ShardFact): number => {
+    const copies = counted.filter(({ id }) => voters?.includes(id) === true && !catchingUp.includes(id));
+    const sizes = [...Map.groupBy(copies, ({ region }) => region).values()].map(({ length }) => length);
+    return copies.length - Math.max(0, ...sizes) - 1;
+  };
+  return Math.min(...shards.map(spareOf));
 }
 
 /** Describes what a cluster of this size survives. These lines are information, not problems. */
-export function toleranceLines({ report, members, goal, shards }: ClusterFacts): string[] {
+export function toleranceLines(facts: ClusterFacts): string[] {
+  const { report, members, goal, shards } = facts;
   const nodes = members.filter(holdsMail);
   if (nodes.length <= 1) {
     const { meshProblem } = report.self;
@@ -40,8 +55,17 @@ export function toleranceLines({ report, members, goal, shards }: ClusterFacts):
         : `Other nodes cannot join: ${meshProblem}`,
     ];
   }
+  const forDurability = spareForDurability(facts);
+  if (forDurability === 0) {
+    return ['Mail must be stored in two regions, so the failure of a node can defer new mail for some shards.'];
+  }
+  // Shards that refuse changes are already listed as a problem.
+  if (forDurability < 0) return [];
+  if (members.some((member) => isVoter(member) && member.isWitness)) {
+    if (nodes.length === 2) return [`Two nodes and a witness: ${witnessClause(members, shards)}.`];
+    if (goal === 2) return [`Two regions and a witness: ${witnessClause(members, shards)}.`];
+  }
   if (nodes.length === 2) {
-    if (members.some((member) => isVoter(member) && member.isWitness)) return [witnessLine(members, shards)];
     return [
       'Two nodes: no automatic failover. Both store all mail. If one fails, the other defers mail (451) until it returns.',
       'To tolerate a failure, run "ringpost token create" here and "ringpost join" on a third machine (--witness for a small one).',
@@ -52,7 +76,7 @@ export function toleranceLines({ report, members, goal, shards }: ClusterFacts):
     return ['Until all shards are fully replicated, a node failure may stop some of them.'];
   }
   const fewest = shards.reduce((least, { copies }) => Math.min(least, copies ?? wanted), wanted);
-  const spare = fewest - Math.floor(wanted / 2) - 1;
+  const spare = Math.min(fewest - Math.floor(wanted / 2) - 1, forDurability);
   // Stopped shards are already listed as a problem.
   if (spare < 0) return [];
   if (spare === 0) {
@@ -66,16 +90,16 @@ export function toleranceLines({ report, members, goal, shards }: ClusterFacts):
   return [`The cluster tolerates the failure of ${spare === 1 ? 'one node' : `${spare} nodes`}.`];
 }
 
-function witnessLine(members: readonly MemberFact[], shards: readonly ShardFact[]): string {
+function witnessClause(members: readonly MemberFact[], shards: readonly ShardFact[]): string {
   const lagging = members.find((member) => isVoter(member) && (!member.alive || member.catchingUp > 0));
   if (lagging !== undefined) {
     const until = lagging.alive ? 'has caught up' : 'returns';
-    return `Two nodes and a witness: until ${lagging.id} ${until}, another failure will stop shards.`;
+    return `until ${lagging.id} ${until}, another failure will stop shards`;
   }
   const voted = shards.filter(({ witness }) => witness !== null).length;
   return voted === shards.length
-    ? 'Two nodes and a witness: the cluster tolerates the failure of any one of them.'
-    : `Two nodes and a witness: a failure is tolerated once the witness votes in all shards (${voted} of ${shards.length} so far).`;
+    ? 'the cluster tolerates the failure of any one node'
+    : `a failure is tolerated once the witness votes in all shards (${voted} of ${shards.length} so far)`;
 }
 
 /** Progress of replication, such as `shards with 3 replicas: 180 of 256`. Null if all replicas are in place or the goal is unknown. */

@@ -23,6 +23,7 @@ export type ProblemCode =
   | 'singleReplica'
   | 'metadataLeaderless'
   | 'zoneAtRisk'
+  | 'regionAtRisk'
   | 'standbyIncomplete'
   | 'standbyLagging'
   | 'clockSkew'

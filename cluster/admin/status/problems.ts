@@ -10,6 +10,7 @@ import { standbyProblems } from '../standby/standby-status.ts';
 import { type ClusterFacts, holdsMail, isInCluster, isVoter, type MemberFact, type ShardFact } from './facts.ts';
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
 import { clauseOf, nodeProblem, type Problem, type ProblemCode } from './problem.ts';
+import { regionProblems } from './region-losses.ts';
 import { surveyedProblems } from './surveyed-problems.ts';
 
 /** Smaller clock offsets are not reported. */
@@ -26,6 +27,7 @@ export function problemsOf(facts: ClusterFacts): Problem[] {
     ...shardProblems(facts),
     ...surveyedProblems(facts),
     ...facts.members.flatMap((member) => buildingProblems(member, facts)),
+    ...regionProblems(facts),
     ...zoneProblems(facts),
     ...standbyProblems(facts.report),
     ...clockProblems(facts),
@@ -236,7 +238,10 @@ const hasTwoVoters = ({ members }: ClusterFacts): boolean => members.filter(isVo
 /** Zones whose loss would stop shards. Checked only if the nodes are in at least two zones. */
 function zoneProblems({ members, shards }: ClusterFacts): Problem[] {
   const voting = members.filter((member) => isInCluster(member) && !member.isStandby);
-  const zones = new Map(voting.map(({ id, zone }) => [id, zone]));
+  // Two regions may use the same name for a zone.
+  const zones = new Map(
+    voting.map(({ id, region, zone }) => [id, region === '' || zone === '' ? zone : `${region}/${zone}`]),
+  );
   const names = [...new Set(zones.values())].filter((zone) => zone !== '').sort();
   if (names.length < 2) return [];
   return names.flatMap((zone): Problem[] => {

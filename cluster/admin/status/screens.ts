@@ -13,6 +13,7 @@ import { faultToleranceOf, replicationProgress, toleranceLines } from './fault-t
 import { formatMoment, formatSpan, rangesOf } from './format.ts';
 import type { Problem } from './problem.ts';
 import { problemsOf } from './problems.ts';
+import { regionLines, regionsStatusOf } from './region-losses.ts';
 import { olderNodeLines, warningsOf } from './surveyed-problems.ts';
 
 /** Rows of shards that are not as they should be; all of them with --all. */
@@ -58,6 +59,7 @@ export function statusJson(report: ClusterReport) {
     takeovers: report.takeovers.map(({ atMs, ...rest }) => ({ ...rest, at: formatTime(atMs) })),
     backup: report.backup?.summary ?? null,
     standby: facts.members.some(({ isStandby }) => isStandby) ? standbyStatusOf(report) : null,
+    regions: regionsStatusOf(facts),
     problems,
     warnings: warningsOf(facts),
     says: [...toleranceLines(facts), ...olderNodeLines(facts)],
@@ -102,6 +104,7 @@ export function statusScreen(report: ClusterReport): string {
     `  shards    ${shardsLine(facts)}`,
     ...(growth === null ? [] : [`  progress  ${growth}`]),
     `  metadata  ${metadata.leader === null ? 'no leader' : `led by ${metadata.leader}`} · voters ${listOf(metadata.voters)}`,
+    ...regionLines(facts),
     ...standbyLines(report),
     ...(report.backup ? [`  backup    ${report.backup.line}`] : []),
     ...(report.acme ? [`  acme      ${report.acme.line}`] : []),
@@ -190,11 +193,13 @@ function shardCells(
 
 export function membersScreen(facts: ClusterFacts): string {
   const { nowMs } = facts.report;
+  const hasRegions = facts.members.some(({ region }) => region !== '');
   const rows = facts.members.map((member): string[] => [
     member.id,
     member.state,
     statusCell(member, nowMs),
     member.address ?? '-',
+    ...(hasRegions ? [member.region || '-'] : []),
     member.zone || '-',
     member.host || '-',
     member.version ?? '-',
@@ -206,7 +211,17 @@ export function membersScreen(facts: ClusterFacts): string {
     roundTripOf(member),
   ]);
   const right = new Set(['STARTS', 'LEADS', 'REPLICAS', 'LOAD', 'CLOCK', 'RTT']);
-  const titles = ['NODE', 'STATE', 'STATUS', 'ADDRESS', 'ZONE', 'HOST', 'VERSION', ...right];
+  const titles = [
+    'NODE',
+    'STATE',
+    'STATUS',
+    'ADDRESS',
+    ...(hasRegions ? ['REGION'] : []),
+    'ZONE',
+    'HOST',
+    'VERSION',
+    ...right,
+  ];
   const aligns = titles.map((title) => (right.has(title) ? ('right' as const) : ('left' as const)));
   const refusals = facts.members.flatMap(({ id, lastRefusal }) =>
     lastRefusal === null

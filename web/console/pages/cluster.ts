@@ -43,6 +43,7 @@ export function ClusterPage(): VNode<any> {
             .map((node) => nodeCard(node, status, mayDrain && !isStale ? load.reload : null)),
         ),
         h(ShardMap, { status }),
+        regionLosses(status),
         failovers(status),
       ),
     ),
@@ -93,6 +94,11 @@ function problems({ problems: all, warnings, says, faultTolerance, nodes }: Clus
   ];
 }
 
+function regionLosses({ regions }: ClusterStatus): ComponentChildren {
+  const items = regions?.losses.map(({ region, text }) => h('li', { key: region }, capitalized(text))) ?? [];
+  return items.length > 0 && h(Card, { title: 'Regions' }, h('ul', { class: 'items' }, items));
+}
+
 function stateOf(node: Member, isUnfit: boolean): readonly [string, Tone] {
   if (node.state === 'admitted') return ['Not started', 'neutral'];
   if (!node.alive) return ['Down', 'bad'];
@@ -132,6 +138,7 @@ function nodeCard(node: Member, status: ClusterStatus, onDrain: (() => void) | n
         ['Load', node.load === null ? null : `${node.load}%`],
         [node.alive ? 'Came up' : 'Went down', node.since && h(Time, { at: node.since })],
         ['Address', node.address],
+        ['Region', node.region || null],
         ['Zone', node.zone || null],
         ['Version', node.version],
       ],

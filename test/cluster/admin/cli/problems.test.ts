@@ -308,7 +308,7 @@ void test('two nodes and a witness: what they survive, and what is on one disk w
     sample({ nodes: 'n1 n2 w1', witness: 'w1', leader: (shard) => (shard % 2 === 0 ? 'n1' : 'n2') }),
   );
   assert.deepEqual(toleranceLines(both), [
-    'Two nodes and a witness: the cluster tolerates the failure of any one of them.',
+    'Two nodes and a witness: the cluster tolerates the failure of any one node.',
   ]);
   assert.deepEqual([both.goal, both.sum.copies, problemsOf(both)], [2, { 2: 6 }, []]);
   assert.equal(replicationProgress(both), null);
