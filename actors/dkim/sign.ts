@@ -6,6 +6,7 @@
  * keys.
  */
 import { createPrivateKey } from 'node:crypto';
+import { type RecentRead, readRecent, recentMsMax } from '../../runtime/actor/read-recent.ts';
 import { type OperationError, tryLater } from '../../runtime/base/errors.ts';
 import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
@@ -14,7 +15,8 @@ import { parseDomain } from '../mail/address.ts';
 import { type SignatureKey, signatures } from './signature.ts';
 
 interface KnownKeys {
-  readonly fetchedMs: number;
+  /** Moved back by the greatest possible age if a replica gave the keys. */
+  fetchedMs: number;
   readonly keys: Promise<readonly SignatureKey[]>;
 }
 
@@ -68,7 +70,11 @@ function keysOf(core: CoreApi, domain: string, nowMs: number): Promise<readonly 
   const there = known.get(domain);
   // A clock that was put back must not make them last.
   if (there !== undefined && Math.abs(nowMs - there.fetchedMs) < knownMsMax) return there.keys;
-  const fresh = { fetchedMs: nowMs, keys: fetchKeys(core, domain) };
+  const keys = fetchKeys(core, domain).then(({ value, isConfirmed }) => {
+    if (!isConfirmed) fresh.fetchedMs -= recentMsMax;
+    return value;
+  });
+  const fresh: KnownKeys = { fetchedMs: nowMs, keys };
   known.set(domain, fresh);
   // A failure is told to those who wait for it, and not remembered.
   fresh.keys.catch(() => {
@@ -77,10 +83,13 @@ function keysOf(core: CoreApi, domain: string, nowMs: number): Promise<readonly 
   return fresh.keys;
 }
 
-async function fetchKeys(core: CoreApi, domain: string): Promise<readonly SignatureKey[]> {
-  const { keys } = await core.query(localDomains.ref(domain), { kind: 'signingKeys' }, { principal });
+async function fetchKeys(core: CoreApi, domain: string): Promise<RecentRead<readonly SignatureKey[]>> {
+  const { value, isConfirmed } = await readRecent(
+    (how) => core.query(localDomains.ref(domain), { kind: 'signingKeys' }, { principal, ...how }),
+    ({ keys }) => keys.length > 0,
+  );
   try {
-    return keys.map(parsedKey);
+    return { value: value.keys.map(parsedKey), isConfirmed };
   } catch (error) {
     throw signingFailed(domain, error);
   }

@@ -9,6 +9,7 @@
  * growing while a majority is out of reach or the replica lags.
  * Leaves to others: answering the query (`shard-router.ts`).
  */
+import { recentMsMax } from '../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
@@ -40,8 +41,6 @@ export interface ReplicaAgesOptions {
 /** `never`: some node may not know the call. `onDemand`: only after `wanted`. `always`: the cluster spans regions. */
 export type Polling = 'never' | 'onDemand' | 'always';
 
-/** The age up to which a replica may answer a `recent` query. The caches of the edges have the same limit. */
-export const recentMsMax = 1_000;
 const pollEveryMs = 200;
 const pollOnDemandForMs = 60_000;
 /** A busy replica is always behind the latest report, so the earlier ones are needed too. */

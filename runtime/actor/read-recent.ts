@@ -1,11 +1,14 @@
 /** Reads from a nearby replica where its answer is harmless, and confirms every other answer with the leader. */
 import type { AskOptions } from './actor.ts';
 
+/** The age up to which a replica may answer a `recent` query. The caches of the SMTP listener have the same limit. */
+export const recentMsMax = 1_000;
+
 export type ReadOptions = Pick<AskOptions, 'recent'>;
 
 export interface RecentRead<T> {
   readonly value: T;
-  /** False if the value may be up to a second old. It must then not be cached, because the ages would add up. */
+  /** False if the value may be up to a second old. A cache must count that time towards its own limit. */
   readonly isConfirmed: boolean;
 }
 

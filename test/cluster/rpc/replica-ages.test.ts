@@ -1,8 +1,9 @@
 /** Which queries a replica may answer without confirmation, and which age it reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Polling, recentMsMax } from '../../../cluster/rpc/replica-ages.ts';
+import type { Polling } from '../../../cluster/rpc/replica-ages.ts';
 import { kind } from '../../../cluster/rpc/wire.ts';
+import { recentMsMax } from '../../../runtime/actor/read-recent.ts';
 import type { QueryRequest } from '../../../runtime/actor/request.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { framesOf, RoutingWorld } from './routing-world.ts';
