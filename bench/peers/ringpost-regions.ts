@@ -39,7 +39,7 @@ export async function withRegions<T>(
     nodes: regions.size,
     directory,
     proxies: true,
-    sets,
+    sets: ['submission.allowClearAuth=true', ...sets],
     setsOf: Object.fromEntries([...regions].map(([id, region]) => [id, [`node.region=${region}`]])),
     ...(layout.witness !== undefined && { witness: layout.witness }),
   });
