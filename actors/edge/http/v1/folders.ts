@@ -8,6 +8,7 @@ import { z } from '@hono/zod-openapi';
 import type { Context } from 'hono';
 import type { AskOptions } from '../../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import { messageBytes } from '../../../admin/mailbox/mailbox-admin.ts';
 import { type Folder, mailboxes, type Message, messagesBehind } from '../../../mailbox/protocol.ts';
@@ -32,11 +33,23 @@ export const readQuery = z.object({
     .openapi({ description: '`local` is the same as `consistency=local`. Ignored if `consistency` is given' }),
 });
 
+/** The OpenAPI description of `MailboxReader.headers`. */
+export const ageHeaders = {
+  'Ringpost-As-Of': {
+    description: 'With `consistency=local`: the response includes every change committed before this time',
+    schema: { type: 'string', format: 'date-time' },
+  },
+  'Ringpost-Age-Ms': {
+    description: 'With `consistency=local`: how long ago that time was, in milliseconds',
+    schema: { type: 'integer', minimum: 0 },
+  },
+} as const;
+
 /** How one request reads the mailbox, and how old what it read may be. */
 export class MailboxReader {
   readonly #caller: Caller;
   readonly #clock: Clock;
-  readonly #isLocal: boolean;
+  #isLocal: boolean;
   #asOfMs: number | null = null;
 
   constructor({ clock }: Pick<ApiContext, 'clock'>, caller: Caller, { consistency, read }: z.output<typeof readQuery>) {
@@ -55,6 +68,18 @@ export class MailboxReader {
       this.#asOfMs = Math.min(asOfMs, this.#asOfMs ?? asOfMs);
     };
     return { principal, timeoutMs: askMsMax, ...(this.#isLocal ? { local } : {}) };
+  }
+
+  /** Runs the queries of a request. A replica may lack a new folder or message, so the leader confirms a refusal. */
+  async read<T>(run: () => Promise<T>): Promise<T> {
+    try {
+      return await run();
+    } catch (error) {
+      if (!this.#isLocal || !(error instanceof OperationError) || error.data.transient) throw error;
+    }
+    this.#isLocal = false;
+    this.#asOfMs = this.#clock.nowMs();
+    return run();
   }
 
   /** The headers of the response. Valid after the last query. */
@@ -176,7 +201,7 @@ export async function rawResponse(
   reader: MailboxReader,
   path: z.output<typeof messagePath>,
 ): Promise<Response> {
-  const message = await messageFor(context, reader, path);
+  const message = await reader.read(() => messageFor(context, reader, path));
   const pieces = messageBytes(context, message, false);
   const first = await pieces.next();
   const all = async function* (): AsyncGenerator<Uint8Array, void, undefined> {

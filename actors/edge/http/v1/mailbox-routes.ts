@@ -3,6 +3,7 @@ import { createRoute, type OpenAPIHono, z } from '@hono/zod-openapi';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { changes } from './changes.ts';
 import {
+  ageHeaders,
   foldersFor,
   folderPath,
   folderSchema,
@@ -42,11 +43,14 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       operationId: 'listFolders',
       summary: 'List the folders of the mailbox',
       request: { query: readQuery },
-      responses: { 200: { description: 'The folders, INBOX first', ...json(folders) }, ...problems(400, ...always) },
+      responses: {
+        200: { description: 'The folders, INBOX first', headers: ageHeaders, ...json(folders) },
+        ...problems(400, ...always),
+      },
     }),
     async (c) => {
       const reader = new MailboxReader(context, c.get('caller'), c.req.valid('query'));
-      const found = await foldersFor(context, reader);
+      const found = await reader.read(() => foldersFor(context, reader));
       return c.json({ folders: found }, 200, reader.headers);
     },
   );
@@ -57,13 +61,16 @@ function addFolders(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       operationId: 'listMessages',
       summary: 'List the messages in a folder, oldest first',
       request: { params: folderPath, query: pageQuery },
-      responses: { 200: { description: 'A page of messages', ...json(pageSchema) }, ...problems(400, 404, ...always) },
+      responses: {
+        200: { description: 'A page of messages', headers: ageHeaders, ...json(pageSchema) },
+        ...problems(400, 404, ...always),
+      },
     }),
     async (c) => {
       const { folderId } = c.req.valid('param');
       const page = c.req.valid('query');
       const reader = new MailboxReader(context, c.get('caller'), page);
-      const found = await messagesFor(context, reader, folderId, page);
+      const found = await reader.read(() => messagesFor(context, reader, folderId, page));
       return c.json(found, 200, reader.headers);
     },
   );
@@ -78,11 +85,14 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       operationId: 'getFolderMessage',
       summary: 'Get the metadata of a message',
       request: { params: messagePath, query: readQuery },
-      responses: { 200: { description: 'The message', ...json(messageSchema) }, ...problems(400, 404, ...always) },
+      responses: {
+        200: { description: 'The message', headers: ageHeaders, ...json(messageSchema) },
+        ...problems(400, 404, ...always),
+      },
     }),
     async (c) => {
       const reader = new MailboxReader(context, c.get('caller'), c.req.valid('query'));
-      const message = await messageFor(context, reader, c.req.valid('param'));
+      const message = await reader.read(() => messageFor(context, reader, c.req.valid('param')));
       return c.json(shown(message), 200, reader.headers);
     },
   );
@@ -96,6 +106,7 @@ function addMessages(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       responses: {
         200: {
           description: 'The raw message, starting with its Return-Path and Received fields',
+          headers: ageHeaders,
           content: { 'message/rfc822': { schema: { type: 'string', format: 'binary' } } },
         },
         ...problems(400, 404, ...always),
@@ -114,12 +125,15 @@ function addSearch(app: OpenAPIHono<ApiEnv>, context: ApiContext): void {
       operationId: 'searchMessages',
       summary: 'Search messages by subject, sender, text, Message-ID, flags and time; all given criteria must match',
       request: { query: searchQuery },
-      responses: { 200: { description: 'A page of matches', ...json(foundSchema) }, ...problems(400, 404, ...always) },
+      responses: {
+        200: { description: 'A page of matches', headers: ageHeaders, ...json(foundSchema) },
+        ...problems(400, 404, ...always),
+      },
     }),
     async (c) => {
       const query = c.req.valid('query');
       const reader = new MailboxReader(context, c.get('caller'), query);
-      const found = await search(context, reader, query);
+      const found = await reader.read(() => search(context, reader, query));
       return c.json(found, 200, reader.headers);
     },
   );

@@ -88,6 +88,17 @@ void test('consistency=local reports the age of the answer, and takes precedence
   assert.equal((await get('/v1/folders?consistency=eventual')).status, 400);
 });
 
+void test('the OpenAPI document describes the age headers of each route that takes consistency', async () => {
+  const { json } = await get('/openapi.json');
+  const reads = Object.values<any>(json.paths)
+    .map((path) => path.get)
+    .filter((route) => route?.parameters?.some(({ name }: { name: string }) => name === 'consistency'));
+  assert.equal(reads.length, 5);
+  for (const { responses } of reads) {
+    assert.deepEqual(Object.keys(responses[200].headers ?? {}), ['Ringpost-As-Of', 'Ringpost-Age-Ms']);
+  }
+});
+
 void test('a mail of several slices arrives whole', async () => {
   const text = Array.from({ length: 60_000 }, (_, i) => `line ${i} of a long mail`).join('\n');
   await send('large', text);
