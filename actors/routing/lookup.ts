@@ -58,6 +58,7 @@ export class NeedsConfirmation extends Error {}
 export class AddressLookup {
   readonly #core: CoreApi;
   readonly #options: AskOptions;
+  readonly #confirmedOptions: AskOptions;
   readonly #memory: AddressCache | null;
   #mayBeStale = false;
 
@@ -68,6 +69,7 @@ export class AddressLookup {
       this.#mayBeStale = true;
     };
     this.#options = acceptsRecent ? { ...options, recent } : options;
+    this.#confirmedOptions = options;
     this.#memory = memory;
   }
 
@@ -78,7 +80,20 @@ export class AddressLookup {
 
   /** @throws {NeedsConfirmation} if the result may be stale and is not a plain target or a foreign domain */
   async find(address: Address): Promise<Found> {
+    return this.#checked(await this.#find(address));
+  }
+
+  /**
+   * Like `find`, but confirms in one round trip that a catch-all applies. That is not enough for a member of an alias, because
+   * the alias itself may be stale.
+   */
+  async findRecipient(address: Address): Promise<Found> {
     const found = await this.#find(address);
+    if (!this.#mayBeStale || found.kind !== 'target' || found.isFallback !== true) return this.#checked(found);
+    return new AddressLookup(this.#core, this.#confirmedOptions, this.#memory).#findWithDetail(address);
+  }
+
+  #checked(found: Found): Found {
     if (!this.#mayBeStale || found.kind === 'notLocal') return found;
     // A missing address may be new. Skipping it in an alias, or using the catch-all instead, would lose its mail.
     if (found.kind !== 'target' || found.isFallback === true || found.relayAs !== undefined) {
@@ -109,9 +124,10 @@ export class AddressLookup {
   /** Looks up `ann+lists@`, `ann@` and the domain in one round trip. An exact match takes precedence. */
   async #findWithDetail(address: Address): Promise<Found> {
     const guess = splitDetail(address.local, usualSeparator).base;
+    const asGiven = this.#resolveLocalPart(address.local, address);
     const [exact, guessed, { exists, policy }] = await Promise.all([
-      this.#resolveLocalPart(address.local, address),
-      this.#resolveLocalPart(guess, address),
+      asGiven,
+      guess === address.local ? asGiven : this.#resolveLocalPart(guess, address),
       this.#policyOf(address.domain),
     ]);
     if (exact.known) return this.#targetOf(exact);

@@ -49,7 +49,8 @@ export type RouteRefusal = 'unknownUser' | 'full' | 'aliasLoops' | 'aliasTooWide
 export type InboundRefusal = 'unverified' | 'relayLoop';
 
 export type Route =
-  | ({ readonly kind: 'taken' } & Destinations)
+  /** `mayBeStale` is set if a replica answered without confirmation. */
+  | ({ readonly kind: 'taken'; readonly mayBeStale?: true } & Destinations)
   /** The domain is not hosted by this cluster. */
   | { readonly kind: 'elsewhere' }
   | { readonly kind: 'refused'; readonly why: RouteRefusal };
@@ -179,7 +180,10 @@ export class RecipientRouter {
   }
 
   async #route(lookup: AddressLookup, address: Address, evenFull: boolean): Promise<Route> {
-    return this.#routeFound(lookup, address, await lookup.find(address), evenFull);
+    return withStaleness(
+      lookup,
+      await this.#routeFound(lookup, address, await lookup.findRecipient(address), evenFull),
+    );
   }
 
   #routeFound(lookup: AddressLookup, address: Address, found: Found, evenFull: boolean): Route | Promise<Route> {
@@ -204,27 +208,28 @@ export class RecipientRouter {
   }
 
   /**
-   * Routes a recipient for a client that may not relay. Returns `noDomains` if the cluster hosts no domain, so that the edge
+   * Routes a recipient for a client without an account. Returns `noDomains` if the cluster hosts no domain, so that the edge
    * fails temporarily: the cluster is either not set up yet, or was started on the wrong data directory.
+   * @param mayRelay set if `elsewhere` does not lead to a refusal, so that it needs no confirmation
    * @throws {OperationError} if the core cannot answer
    */
-  async routeInbound(address: Address, client: InboundClient | null = null): Promise<InboundRoute> {
-    const route = this.knownRoute(address) ?? (await this.#routeVerified(address, client));
+  async routeInbound(address: Address, client: InboundClient | null = null, mayRelay = false): Promise<InboundRoute> {
+    const route = this.knownRoute(address) ?? (await this.#routeVerified(address, client, mayRelay));
     if (route.kind !== 'elsewhere' || this.#hasDomains) return route;
     this.#hasDomains = (await this.localDomains()).length > 0;
     return this.#hasDomains ? route : { kind: 'noDomains' };
   }
 
   /** Accepts a recipient for a relay host only if it is known to exist there, because the sender may be forged. */
-  #routeVerified(address: Address, client: InboundClient | null): Promise<InboundRoute> {
+  #routeVerified(address: Address, client: InboundClient | null, mayRelay = false): Promise<InboundRoute> {
     return this.#preferRecent(
-      (lookup) => this.#routeVerifiedBy(lookup, address, client),
-      ({ kind }) => kind === 'taken',
+      async (lookup) => withStaleness(lookup, await this.#routeVerifiedBy(lookup, address, client)),
+      ({ kind }) => kind === 'taken' || (kind === 'elsewhere' && mayRelay),
     );
   }
 
   async #routeVerifiedBy(lookup: AddressLookup, address: Address, client: InboundClient | null): Promise<InboundRoute> {
-    const found = await lookup.find(address);
+    const found = await lookup.findRecipient(address);
     if (found.kind !== 'relay') return this.#routeFound(lookup, address, found, false);
     const verdict = await this.#verify(found.recipient, client);
     if (verdict === 'exists') return toRelayHost(address);
@@ -343,6 +348,10 @@ export class RecipientRouter {
 /** @param text the address as it was given */
 export function remoteAddress(text: string, address: Address): RemoteAddress {
   return { address: conformantAddress(text, address), normalised: address.normalised, domain: address.domain };
+}
+
+function withStaleness<R extends InboundRoute>({ mayBeStale }: AddressLookup, route: R): R {
+  return mayBeStale && route.kind === 'taken' ? { ...route, mayBeStale } : route;
 }
 
 function relayedAddress({ normalised, domain }: Address): RemoteAddress {

@@ -63,7 +63,9 @@ function received(
       collector.release();
       const known = error instanceof OperationError;
       if (!known) dialogue.edge.log.error({ err: error, trace: dialogue.trace }, 'could not commit a message');
-      reply(errorReply(error));
+      // The address may have moved before its mailbox was removed. The retry is routed again.
+      const isStale = known && error.code === 'noSuchMailbox' && transaction.mayBeStale === true;
+      reply(isStale ? replies.recipientChanged : errorReply(error));
     },
   );
 }

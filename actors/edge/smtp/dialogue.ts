@@ -95,6 +95,8 @@ export interface Transaction {
   /** RCPT commands that reached the core; those that it has not answered yet. */
   recipientsAsked: number;
   recipientsWaiting: number;
+  /** Set once a recipient was routed by a replica, without confirmation. */
+  mayBeStale?: true;
   /** Mailboxes and addresses elsewhere, all recipients together. */
   destinations: number;
 }

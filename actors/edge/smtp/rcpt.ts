@@ -82,7 +82,7 @@ export const rcptVerb: Verb = {
     }
     if (known === null || isChecked || dialogue.inspection !== null) {
       const client = { heloName: dialogue.heloName, reversePath: transaction.reversePath };
-      const route = isInbound ? router.routeInbound(address, client) : router.route(address);
+      const route = isInbound ? router.routeInbound(address, client, mayRelay(dialogue.client)) : router.route(address);
       return settle(dialogue, transaction, asked, address, route);
     }
     dialogue.reply(take(dialogue, transaction, asked, address, known));
@@ -190,6 +190,7 @@ function take(
   const countMax = edge.limits.mailboxesMax - (client.kind === 'authenticated' ? 1 : 0);
   if (transaction.destinations + count > countMax) return replies.tooManyRecipients;
   transaction.destinations += count;
+  if (!isElsewhere && route.mayBeStale === true) transaction.mayBeStale = true;
   const bypassedMailboxIds = isElsewhere ? [] : (route.bypassedMailboxIds ?? []);
   const filteredMailboxIds = isElsewhere ? [] : (route.filteredMailboxIds ?? []);
   transaction.recipients.push({ ...asked, mailboxIds, remote, bypassedMailboxIds, filteredMailboxIds });

@@ -90,6 +90,7 @@ export const replies = {
   needRcpt: reply(503, '5.5.1', 'Send RCPT first'),
   tlsActive: reply(503, '5.5.1', 'TLS is already active'),
   noValidRecipients: reply(554, '5.5.1', 'No valid recipients'),
+  recipientChanged: reply(451, '4.2.0', 'The recipient has just changed, try again later'),
   unknownUser: reply(550, '5.1.1', 'User unknown'),
   relayingDenied: reply(550, '5.7.1', 'Relaying denied: not a domain of this server'),
   noLiterals: reply(550, '5.1.2', 'Address literals are not accepted: use a domain name'),

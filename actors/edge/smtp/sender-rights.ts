@@ -69,7 +69,9 @@ export async function freshAccount(edge: Edge, account: Account, mustConfirm = f
 /** Uses the current send-as permissions instead of those of the login, so that a change applies to open sessions. */
 async function forbiddenAddress(edge: Edge, account: Account, addresses: readonly string[]): Promise<string | null> {
   const { mailboxId } = account.facts;
-  const foreign = await foreignAddress(edge.router, mailboxId, addresses);
+  // An account with permissions probably uses one. Proving first that it does not own the address would need the leader.
+  const expected = account.facts.sendAs?.length ? (await freshAccount(edge, account))?.facts.sendAs : [];
+  const foreign = await foreignAddress(edge.router, mailboxId, addresses, expected);
   if (foreign === null) return null;
   const granted = (await freshAccount(edge, account, true))?.facts.sendAs ?? [];
   return granted.length === 0 ? foreign : await foreignAddress(edge.router, mailboxId, addresses, granted);

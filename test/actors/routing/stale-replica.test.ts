@@ -65,6 +65,23 @@ void test('the mail of a new address does not go to the catch-all', async () => 
   assert.equal(await inbound('other@example.org'), 'm-ann');
 });
 
+void test('for a catch-all, the leaders confirm only that the address is missing', async () => {
+  const { leader, replica, inbound } = world();
+  for (const core of [leader, replica]) core.domain('example.org', { catchAll: 'ann@example.org' });
+  assert.equal(await inbound('other@example.org'), 'm-ann');
+  assert.deepEqual(leader.calls, ['address:other@example.org', 'local-domain:example.org']);
+  leader.domain('example.org');
+  assert.equal(await inbound('other@example.org'), 'unknownUser');
+});
+
+void test('the mail of a renamed alias member does not go to the catch-all', async () => {
+  const { leader, replica, inbound } = world();
+  for (const core of [leader, replica]) core.domain('example.org', { catchAll: 'ann@example.org' });
+  replica.alias('team@example.org', 'old@example.org');
+  leader.alias('team@example.org', 'new@example.org').address('new@example.org', 'm-new');
+  assert.equal(await inbound('team@example.org'), 'm-new');
+});
+
 void test('an alias does not skip a member that was renamed', async () => {
   const { leader, replica, inbound } = world();
   replica.address('team@example.org', { type: 'alias', targets: ['ann@example.org', 'old@example.org'] });
