@@ -9,7 +9,7 @@ import { isReply } from '../../drill/harness/smtp-answers.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { pause } from '../../drill/harness/wait.ts';
-import { benchAddress, benchPassword } from '../load/recipients.ts';
+import { benchAddress, benchDomain, benchPassword } from '../load/recipients.ts';
 import { ringpostVersion } from '../measure/machine.ts';
 import { median } from '../measure/medians.ts';
 import { clientAddress, enterOwnNamespaces, startNameServer } from '../peers/checking-services.ts';
@@ -22,21 +22,30 @@ import { makeDataDir, removeDataDir } from './servers.ts';
 
 interface Case {
   readonly name: string;
-  /** Sent by an account, on the submission port. */
-  readonly isSubmitted?: true;
+  /** The sender, if the first account submits the message. */
+  readonly submittedAs?: string;
+  /** The round trips that the case needs before its commit. */
+  readonly confirmations?: number;
   readonly to: (account: number) => readonly string[];
 }
 
 interface Measured {
   readonly name: string;
+  readonly tripsMax: number;
   readonly timesMs: readonly number[];
 }
+
+const grantedAddress = benchAddress(1);
+const remoteAddress = (account: number): string[] => [`u${account}@remote.example`];
 
 const cases: readonly Case[] = [
   { name: 'one mailbox', to: (account) => [benchAddress(account)] },
   { name: 'address with +detail', to: (account) => [benchAddress(account).replace('@', '+lists@')] },
   { name: 'three mailboxes', to: (account) => [0, 1, 2].map((i) => benchAddress(account + i)) },
-  { name: 'submission to another domain', isSubmitted: true, to: (account) => [`u${account}@remote.example`] },
+  { name: 'catch-all', confirmations: 1, to: (account) => [`nobody${account}@${benchDomain}`] },
+  { name: 'submission to another domain', submittedAs: benchAddress(0), to: remoteAddress },
+  { name: 'submission to a mailbox', submittedAs: benchAddress(0), to: (account) => [benchAddress(account)] },
+  { name: 'submission with send-as', submittedAs: grantedAddress, to: remoteAddress },
 ];
 
 const gapMs = 1_100;
@@ -56,10 +65,13 @@ export const roundTrips: Scenario = {
       progress(`forming ${layout.name}`);
       const { roundTripMs, sets, mails } = settings;
       return await withRegions({ layout, directory, roundTripMs, sets, accounts: mails + 3 }, async (nodes) => {
+        await nodes[0]!.ask(['domain', 'set', benchDomain, '--catch-all', benchAddress(2)]);
+        await nodes[0]!.ask(['account', 'send-as', benchAddress(0), '--grant', grantedAddress]);
         const measured: Measured[] = [];
         for (const each of cases) {
           progress(each.name);
-          measured.push({ name: each.name, timesMs: await measure(settings, nodes, each) });
+          const tripsMax = targets.roundTripsMax + (each.confirmations ?? 0);
+          measured.push({ name: each.name, tripsMax, timesMs: await measure(settings, nodes, each) });
         }
         return report(settings, layout.name, measured);
       });
@@ -84,15 +96,14 @@ async function measure(settings: Settings, nodes: readonly ClusterNode[], sent: 
 
 /** @throws {Error} if the message is not accepted for every recipient */
 async function timeMessage(node: ClusterNode, sent: Case, account: number, sizeBytes: number): Promise<number> {
-  const target = sent.isSubmitted
-    ? { port: node.submissionPort }
-    : { port: node.smtpPort, localAddress: clientAddress };
+  const isSubmitted = sent.submittedAs !== undefined;
+  const target = isSubmitted ? { port: node.submissionPort } : { port: node.smtpPort, localAddress: clientAddress };
   const client = new SmtpClient(target);
   try {
     await client.hello();
-    const from = sent.isSubmitted ? benchAddress(0) : inboundSender;
-    if (sent.isSubmitted) {
-      const answer = await client.ask(`AUTH PLAIN ${btoa(`\0${from}\0${benchPassword}`)}`);
+    const from = sent.submittedAs ?? inboundSender;
+    if (isSubmitted) {
+      const answer = await client.ask(`AUTH PLAIN ${btoa(`\0${benchAddress(0)}\0${benchPassword}`)}`);
       if (!isReply(answer, 235)) throw new Error(`AUTH failed: ${JSON.stringify(answer)}`);
     }
     const to = sent.to(account);
@@ -116,9 +127,10 @@ function report({ roundTripMs }: Settings, layout: string, measured: readonly Me
     tables: [
       {
         title: `from MAIL to 250, with ${roundTripMs} ms between regions`,
-        heads: ['message', 'p50 ms', 'max ms', 'round trips'],
+        heads: ['message', 'min ms', 'p50 ms', 'max ms', 'round trips'],
         rows: measured.map((each) => [
           each.name,
+          Math.min(...each.timesMs),
           median(each.timesMs),
           Math.max(...each.timesMs),
           tripsOf(each).toFixed(2),
@@ -126,8 +138,8 @@ function report({ roundTripMs }: Settings, layout: string, measured: readonly Me
       },
     ],
     verdicts: measured.map((each) => ({
-      holds: tripsOf(each) <= targets.roundTripsMax,
-      text: `${each.name}: ${tripsOf(each).toFixed(2)} round trips (target: at most ${targets.roundTripsMax})`,
+      holds: tripsOf(each) <= each.tripsMax,
+      text: `${each.name}: ${tripsOf(each).toFixed(2)} round trips (target: at most ${each.tripsMax})`,
     })),
     data: measured,
   };
