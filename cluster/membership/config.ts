@@ -4,6 +4,7 @@ import { flag, milliseconds, text, trimmed } from '../../runtime/config/fields.t
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
 import type { RuntimeConfig } from '../../runtime/node/config.ts';
+import type { discoveryConfig } from '../discovery/config.ts';
 import type { MeshConfig } from '../mesh/config.ts';
 import { type LivenessSettings, livenessSettings } from './liveness/settings.ts';
 
@@ -84,6 +85,7 @@ export function livenessSettingsOf({ failureDetection }: Pick<ClusterConfig, 'fa
 
 export type ClusterConfig = RuntimeConfig &
   MeshConfig &
+  ConfigOf<typeof discoveryConfig> &
   ConfigOf<typeof memberConfig> & {
     /** A node tells the cluster whether it accepts inbound mail. */
     readonly smtp: { readonly listen: readonly Listener[] };

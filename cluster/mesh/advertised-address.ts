@@ -23,8 +23,8 @@ export function isDefaultMeshListen({ sources }: Pick<LoadedConfig, 'sources'>):
   return source === undefined || source === 'default';
 }
 
-/** IPv4 goes before IPv6, of which the first address is often one that changes. */
-function firstAddress(): string {
+/** Returns the address of the first network interface. IPv4 is preferred, because the first IPv6 address is often temporary. */
+export function firstAddress(): string {
   const all = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   const outward = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80:'));
   const found = outward.find(({ family }) => family === 'IPv4') ?? outward[0];

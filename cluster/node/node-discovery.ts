@@ -1,6 +1,6 @@
 /** Connects the registrar to a running node. This file is loaded only if `discovery.url` is set. */
-import { problemOf } from '../../runtime/base/errors.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { problemOf } from '../../runtime/base/errors.ts';
 import { parseRegistryUrl } from '../../runtime/config/registry-url.ts';
 import type { Environment } from '../../runtime/config/schema.ts';
 import type { NodeProblem } from '../../runtime/node/cluster-port.ts';
@@ -22,7 +22,7 @@ export interface NodeDiscoveryOptions {
   readonly clock: Clock;
   readonly environment: Environment;
   readonly log: Logger;
-  readonly node: { readonly health: HealthReport; readonly isDraining: boolean };
+  readonly node: () => { readonly health: HealthReport; readonly isDraining: boolean };
 }
 
 export interface NodeDiscovery {
@@ -36,13 +36,14 @@ export function startDiscovery(options: NodeDiscoveryOptions): NodeDiscovery {
   const { config, clock, environment, log, node } = options;
   const keys = config.discovery;
   const urls = keys.url.map((url) => parseRegistryUrl(url)!);
+  const endpoints = endpointsOf(options);
   const registrar = new Registrar({
     connection: new RegistryConnection(urls, { keys, clock, environment }),
     clock,
     log,
     ttlMs: keys.ttlMs,
-    registration: () => registrationOf(options),
-    isDraining: () => node.isDraining,
+    registration: () => registrationOf(options, endpoints),
+    isDraining: () => node().isDraining,
   });
   registrar.start();
   const { kind } = urls[0]!;
@@ -59,17 +60,20 @@ export function startDiscovery(options: NodeDiscoveryOptions): NodeDiscovery {
   };
 }
 
-function registrationOf({ config, listeners, version, node }: NodeDiscoveryOptions): Registration {
-  const { id, region, zone } = config.node;
-  const labels = Object.entries({ hostname: config.hostname, version, region, zone });
+function endpointsOf({ config, listeners }: NodeDiscoveryOptions): NodeEndpoints {
   const interfaceHost = firstAddress();
-  const endpoints = {
+  return {
     meshAddress: meshAddress(config, () => interfaceHost),
     listeners,
     configuredHost: config.discovery.address,
     interfaceHost,
   };
-  const unmet = node.health.conditions.find(({ isMet }) => !isMet);
+}
+
+function registrationOf({ config, version, node }: NodeDiscoveryOptions, endpoints: NodeEndpoints): Registration {
+  const { id, region, zone } = config.node;
+  const labels = Object.entries({ hostname: config.hostname, version, region, zone });
+  const unmet = node().health.conditions.find(({ isMet }) => !isMet);
   return {
     node: id,
     labels: Object.fromEntries(labels.filter(([, value]) => value !== '')),

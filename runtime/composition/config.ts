@@ -9,6 +9,7 @@ import { imapConfig } from '../../actors/edge/imap/config.ts';
 import { manageSieveConfig } from '../../actors/edge/managesieve/config.ts';
 import { pop3Config } from '../../actors/edge/pop3/config.ts';
 import { smtpConfig, submissionConfig } from '../../actors/edge/smtp/config.ts';
+import { discoveryConfig } from '../../cluster/discovery/config.ts';
 import { memberConfig } from '../../cluster/membership/config.ts';
 import { meshConfig } from '../../cluster/mesh/config.ts';
 import { type ConfigSchema, schemaOfParts } from '../config/load.ts';
@@ -30,6 +31,7 @@ const parts = [
   courierConfig,
   httpConfig,
   meshConfig,
+  discoveryConfig,
   limitsConfig,
   tlsConfig,
   logConfig,

@@ -17,6 +17,7 @@ import { returnPathMetrics } from '../../actors/return-path/metrics.ts';
 import { suppressionMetrics } from '../../actors/suppression/metrics.ts';
 import { senderMetrics } from '../../actors/senders/metrics.ts';
 import { webhookMetrics } from '../../actors/webhooks/metrics.ts';
+import { discoveryMetrics } from '../../cluster/discovery/metrics.ts';
 import { clusterMetrics } from '../../cluster/node/metrics.ts';
 import { runtimeMetrics } from '../node/metrics.ts';
 import { logMetrics } from '../observe/logs/metrics.ts';
@@ -46,6 +47,7 @@ export const metrics = mergeMetrics([
   acmeMetrics,
   shippingMetrics,
   clusterMetrics,
+  discoveryMetrics,
   runtimeMetrics,
   scrubMetrics,
   logMetrics,

@@ -59,6 +59,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     log,
     map: () => opened!.cluster.membership.map,
     currentMap: () => opened!.currentMap,
+    node: () => node,
   });
   const node: Node = new Node({
     ...plainOptionsOf(given),
@@ -80,6 +81,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       ...scrub!.problems(),
       ...durabilityProblems(opened!.cluster.host.regionGate.closedShards),
     ],
+    warnings: () => [...httpWarnings(config), ...services.warnings()],
     topics(core) {
       services.attach(core);
       const { engine } = core;
@@ -152,7 +154,6 @@ function plainOptionsOf({ loaded: { config }, storeKey, version, log, edges, isW
     edges,
     listeners: clientListeners(config),
     traffic: readTraffic,
-    warnings: httpWarnings(config),
     ...(isWitness ? { heap: witnessHeap } : {}),
     fatal: (error) => exitOnFatalError(log, error),
   } satisfies Partial<NodeOptions>;

@@ -1,19 +1,22 @@
-/** Connects the services that run in the background: scheduled backups, ACME, object storage and webhooks. */
+/** Connects the services that run in the background: scheduled backups, ACME, object storage, webhooks and discovery. */
 import { resolve } from 'node:path';
 import { acmeOptionsOf } from '../../actors/admin/certificate/node-options.ts';
 import { BackupService } from '../../actors/backup/service.ts';
 import { AcmeService } from '../../actors/certificates/service.ts';
+import { clientListeners } from '../../actors/edge/config.ts';
 import { ObjectService } from '../../actors/object-storage/service.ts';
 import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import { WebhookService } from '../../actors/webhooks/service.ts';
 import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
 import { acmeViewOf, backupViewOf } from '../../cluster/node/backup-view.ts';
+import { DiscoveryService } from '../../cluster/node/discovery-service.ts';
 import { systemClock } from '../base/clock.ts';
 import { systemRandom } from '../base/random.ts';
 import { dnsServersOf } from '../config/host-ports.ts';
 import { backupPort } from '../node/backup-port.ts';
 import type { NodeProblem } from '../node/cluster-port.ts';
 import type { Core } from '../node/core.ts';
+import type { Node } from '../node/node.ts';
 import type { Logger } from '../observe/logger.ts';
 import type { Readings } from '../observe/metric-table.ts';
 import type { CoreApi } from '../threads/core-api.ts';
@@ -27,6 +30,7 @@ interface ServiceParts {
   readonly map: () => ClusterMap | null;
   /** Like `map`, but null until the map has learned of a quorum recovery. */
   readonly currentMap: () => ClusterMap | null;
+  readonly node: () => Node;
 }
 
 interface Services {
@@ -36,6 +40,7 @@ interface Services {
   attach(core: Core): void;
   start(core: CoreApi): void;
   problems(): readonly NodeProblem[];
+  warnings(): readonly NodeProblem[];
   settingsChanged(settings: SettingsAnswers['all']): void;
   readings(): Promise<Readings>;
   /** Never rejects. */
@@ -44,7 +49,7 @@ interface Services {
   close(): void;
 }
 
-export function composeServices({ config, version, isWitness, log, map, currentMap }: ServiceParts): Services {
+export function composeServices({ config, version, isWitness, log, map, currentMap, node }: ServiceParts): Services {
   const shared = { isWitness, log, clock: systemClock };
   const backups = new BackupService({
     ...shared,
@@ -58,6 +63,8 @@ export function composeServices({ config, version, isWitness, log, map, currentM
     ...shared,
     config: { node: config.node.id, dnsServers: dnsServersOf(config), logLevel: config.log.level },
   });
+  const listeners = clientListeners(config);
+  const discovery = new DiscoveryService({ ...shared, config, version, listeners, node, environment: process.env });
   const all = [backups, acme, objects];
   return {
     inspections: [
@@ -67,7 +74,11 @@ export function composeServices({ config, version, isWitness, log, map, currentM
       ...webhooks.inspections,
     ],
     webhooks,
-    attach: (core) => objects.attach(core),
+    attach(core) {
+      objects.attach(core);
+      discovery.start();
+    },
+    warnings: () => discovery.warnings(),
     problems: () => objects.problems(),
     close: () => objects.close(),
     start: (core) => all.forEach((service) => service.start(core)),
@@ -77,7 +88,8 @@ export function composeServices({ config, version, isWitness, log, map, currentM
       ...(await acme.readings()),
       ...(await objects.readings()),
       ...(await webhooks.readings()),
+      ...discovery.readings(),
     }),
-    stop: () => Promise.all([...all, webhooks].map((service) => service.stop())),
+    stop: () => Promise.all([...all, webhooks, discovery].map((service) => service.stop())),
   };
 }

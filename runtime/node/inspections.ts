@@ -32,7 +32,7 @@ export interface NodeFacts {
   /** Returns further fields of the status. */
   readonly traffic: (edges: Edges) => Promise<object>;
   /** Not sent to other nodes, because those of an older release would count them as problems. */
-  readonly warnings: readonly NodeProblem[];
+  readonly warnings: () => readonly NodeProblem[];
   /** Returns the problems of the subsystems. */
   readonly problems?: (() => readonly NodeProblem[]) | undefined;
   /** Gauges beside those of the node itself. */
@@ -105,7 +105,7 @@ async function status(facts: NodeFacts, startedAtMs: number) {
     pending: core.engine.stats.backlogCommands + core.engine.stats.noticesUnderWay,
     deadLetters,
     problems: problems(facts),
-    warnings: [...facts.warnings, ...storeWarnings(stored)],
+    warnings: [...facts.warnings(), ...storeWarnings(stored)],
   };
 }
 

@@ -18,7 +18,7 @@ import { certificateUseOf } from '../lifecycle/certificate-problems.ts';
 import { ServedCertificates } from '../lifecycle/served-certificates.ts';
 import { Stages } from '../lifecycle/stages.ts';
 import { type LoopDelay, watchLoopDelay } from '../observe/event-loop.ts';
-import { Health } from '../observe/health.ts';
+import { Health, type HealthReport } from '../observe/health.ts';
 import type { Logger } from '../observe/logger.ts';
 import { NodeCounts, type Readings } from '../observe/metric-table.ts';
 import { inMemoryWarning } from '../store/file-system.ts';
@@ -64,7 +64,7 @@ export interface NodeOptions {
   readonly kpisOf?: KpisOf;
   /** Summarises the client traffic for `ringpost status`. */
   readonly traffic: NodeFacts['traffic'];
-  /** Warnings about the configuration, for `ringpost status`. */
+  /** Returns the warnings of the subsystems, for `ringpost status`. */
   readonly warnings?: NodeFacts['warnings'];
   /** Problems beside those that the node finds itself, for `ringpost status`. */
   readonly problems?: NodeFacts['problems'];
@@ -187,6 +187,15 @@ export class Node {
     return this.#certificate.current;
   }
 
+  get health(): HealthReport {
+    return this.#health.report();
+  }
+
+  /** True while the node refuses new sessions because it is drained, leaving or stopping. */
+  get isDraining(): boolean {
+    return this.#closedFor !== null;
+  }
+
   /** Takes nothing new, lets what was taken come to its end, closes all. */
   async stop(): Promise<void> {
     await this.#stages.stop();
@@ -274,7 +283,7 @@ export class Node {
       loopDelay: this.#loopDelay!,
       edges: this.#o.edges,
       traffic: this.#o.traffic,
-      warnings: this.#o.warnings ?? [],
+      warnings: this.#o.warnings ?? (() => []),
       problems: this.#o.problems,
       certificate: () => (this.#hasListeners ? this.#certificate : undefined),
       readings: () => this.#readings?.read() ?? Promise.resolve({}),

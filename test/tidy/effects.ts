@@ -241,6 +241,8 @@ export const allowances: readonly Allowance[] = [
     effects: ['network'],
     because: 'it listens for other nodes, and for those that join',
   },
+  { place: 'cluster/discovery/credentials.ts', effects: ['files'], because: 'it reads secrets and certificates' },
+  { place: 'cluster/discovery/json-client.ts', effects: ['network'], because: 'it connects to Consul and etcd' },
   { place: 'cluster/mesh/probe.ts', effects: ['network'], because: 'it checks whether a port is open' },
   { place: 'cluster/mesh/tls.ts', effects: ['network'], because: 'it configures TLS for the mesh' },
   {
