@@ -29,9 +29,10 @@ export const meshConfig = configPart({
         does:
           'Additional places to look for other nodes, besides the addresses that this node remembers. It is needed ' +
           'only when all other nodes can change address while this one is down, as containers do. A host name ' +
-          'stands for all of its addresses, _ringpost._tcp.example.net for its SRV records, and ' +
-          'file:/etc/ringpost/seeds for the entries in that file. Seeds are looked up every few seconds while no ' +
-          'other node is reachable. They never form a cluster.',
+          'stands for all of its addresses, _ringpost._tcp.example.net for its SRV records, ' +
+          'file:/etc/ringpost/seeds for the entries in that file, and a URL as in discovery.url for the nodes in ' +
+          'that service registry. Seeds are looked up every few seconds while no other node is reachable. They ' +
+          'never form a cluster.',
       }),
       dial: nodeAddresses({
         does:

@@ -61,7 +61,10 @@ import { untilServedAlone } from './served-alone.ts';
 import { type ListenerSections, sharedListenersOf } from '../identity/shared-listeners.ts';
 
 export interface NodeClusterOptions {
-  readonly config: Pick<ClusterConfig, 'mesh' | 'node' | 'failureDetection' | 'dns' | 'smtp' | 'hostname'> &
+  readonly config: Pick<
+    ClusterConfig,
+    'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'smtp' | 'hostname'
+  > &
     ListenerSections;
   /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
   readonly isDefaultListen: boolean;
@@ -358,10 +361,11 @@ export class NodeCluster {
 
   #newSeeds(): Seeds {
     const { config, log } = this.#o;
+    const { clock } = this.#parts;
     return new Seeds({
       entries: config.mesh.seeds,
-      clock: this.#parts.clock,
-      lookUp: seedLookup(dnsServersOf(config)),
+      clock,
+      lookUp: seedLookup(dnsServersOf(config), { keys: config.discovery, clock, environment: process.env }),
       isAlone: () => this.#transport.links().length > 0 && this.#transport.stats().links === 0,
       changed: () => this.#findPeers(),
       failed: (seed, err) => log.warn({ seed, err }, `could not resolve the seed ${seed} to a node address`),

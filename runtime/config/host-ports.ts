@@ -6,6 +6,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import type { z } from 'zod';
 import { field, type FieldFacts, InvalidValueError } from './fields.ts';
+import { formatRegistryUrl, parseRegistryUrl, type RegistryUrl, registryUrlForm } from './registry-url.ts';
 
 export interface HostPort {
   /** A host name, or an IP address without brackets. */
@@ -54,16 +55,18 @@ export function hostPort(o: Facts): z.ZodType<string> {
 }
 
 /**
- * Where other nodes may be found: `host:port`, `_service._proto.name` (DNS SRV, which has the ports), or `file:/path` with such
- * words in it. As text in its usual form; `parseSeed` takes it apart.
+ * Places to look for other nodes: `host:port`, `_service._proto.name` (DNS SRV), the URL of a service registry, or `file:/path`
+ * with such entries. The values are normalized texts, which `parseSeed` parses.
  */
 export function seedPlaces(o: Facts): z.ZodType<readonly string[]> {
   return field({
     ...o,
     default: '',
+    // An invalid URL may contain a password.
+    isSecret: true,
     form:
-      'HOST:PORT, an SRV name such as _ringpost._tcp.example.net, or file:/PATH, several separated by commas or as ' +
-      'a list, or empty',
+      'HOST:PORT, an SRV name such as _ringpost._tcp.example.net, file:/PATH, or a registry URL such as ' +
+      'consul://127.0.0.1:8500, several separated by commas or as a list, or empty',
     read: (value) => entriesOf(value)?.map(usualSeed),
   });
 }
@@ -71,13 +74,16 @@ export function seedPlaces(o: Facts): z.ZodType<readonly string[]> {
 export type Seed =
   | ({ readonly kind: 'host' } & HostPort)
   | { readonly kind: 'srv'; readonly name: string }
+  | { readonly kind: 'registry'; readonly url: RegistryUrl }
   | { readonly kind: 'file'; readonly path: string };
 
-/** Null when it is none. */
+/** Returns null for an invalid seed. */
 export function parseSeed(text: string): Seed | null {
   if (text.startsWith('file:')) return text.length > 'file:'.length ? { kind: 'file', path: text.slice(5) } : null;
   if (/^_[a-z0-9-]{1,62}\._(?:tcp|udp)\./i.test(text))
     return namePattern.test(text) ? { kind: 'srv', name: text } : null;
+  const url = parseRegistryUrl(text);
+  if (url !== null) return { kind: 'registry', url };
   const place = parseHostPort(text);
   return place === null ? null : { kind: 'host', ...place };
 }
@@ -85,7 +91,10 @@ export function parseSeed(text: string): Seed | null {
 /** @throws InvalidValueError */
 function usualSeed(text: string): string {
   const seed = parseSeed(text.trim());
+  if (seed === null && text.includes('://'))
+    throw new InvalidValueError(`a registry URL must be ${registryUrlForm}, without credentials or a query`);
   if (seed === null) throw new InvalidValueError(`${JSON.stringify(text)} is not HOST:PORT, an SRV name or file:/PATH`);
+  if (seed.kind === 'registry') return formatRegistryUrl(seed.url);
   return seed.kind === 'host' ? formatHostPort(seed) : text.trim();
 }
 

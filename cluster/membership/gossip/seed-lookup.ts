@@ -1,5 +1,5 @@
 /**
- * Resolves a seed: all addresses of a host name, the targets of SRV records, or the entries of a file.
+ * Resolves a seed: all addresses of a host name, the targets of SRV records, the nodes in a service registry, or the entries of a file.
  *
  * Guarantees: results are bounded and untrusted. A node found this way must still present a certificate of the cluster.
  */
@@ -7,14 +7,21 @@ import { lookup, Resolver } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { formatHostPort, parseSeed } from '../../../runtime/config/host-ports.ts';
+import type { ConnectionOptions } from '../../discovery/connection.ts';
 import { seedNotFound } from './codes.ts';
 
 /** More would keep a node dialling for minutes. */
 const placesMax = 64;
 const answerMsMax = 2_000;
 
-/** @param servers `address` or `address:port`; none: as the system has them */
-export function seedLookup(servers: readonly string[]): (entry: string) => Promise<readonly string[]> {
+/**
+ * @param servers DNS servers as `address` or `address:port`. Without any, those of the system are used.
+ * @param registries provides the credentials for seeds that name a service registry
+ */
+export function seedLookup(
+  servers: readonly string[],
+  registries: ConnectionOptions,
+): (entry: string) => Promise<readonly string[]> {
   const dns = new Resolver({ timeout: answerMsMax, tries: 2 });
   if (servers.length > 0) dns.setServers([...servers]);
 
@@ -30,9 +37,14 @@ export function seedLookup(servers: readonly string[]): (entry: string) => Promi
 
   const placesIn = async (entry: string, isInFile: boolean): Promise<readonly string[]> => {
     const seed = parseSeed(entry);
+    // An invalid URL may contain a password.
     if (seed === null || (isInFile && seed.kind === 'file'))
-      throw seedNotFound(entry, 'it is not a valid node address');
+      throw seedNotFound(entry.replace(/:\/\/.*/, '://...'), 'it is not a valid node address');
     if (seed.kind === 'host') return placesOf(seed.host, seed.port);
+    if (seed.kind === 'registry') {
+      const { listMeshAt } = await import('../../discovery/connection.ts');
+      return listMeshAt(seed.url, registries);
+    }
     if (seed.kind === 'srv') {
       const records = (await dns.resolveSrv(seed.name)).toSorted((a, b) => a.priority - b.priority).slice(0, placesMax);
       return found(await Promise.allSettled(records.map(({ name, port }) => placesOf(name, port))));

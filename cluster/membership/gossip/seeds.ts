@@ -2,7 +2,7 @@
  * Looks up `mesh.seeds` while no other node is reachable, so that nodes find each other after all addresses have changed.
  *
  * Guarantees: an address is kept until a later lookup replaces it. One failing seed does not hide the others.
- * Leaves to others: DNS and files (`seed-lookup.ts`), dialling and authentication (`cluster/mesh/`).
+ * Leaves to others: DNS, files and registries (`seed-lookup.ts`), dialling and authentication (`cluster/mesh/`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 
@@ -49,20 +49,19 @@ export class Seeds {
   }
 
   async #look(): Promise<void> {
-    const { entries, clock, isAlone, changed } = this.#o;
-    if (isAlone()) {
-      const before = this.addresses.join();
-      await Promise.all(entries.map((entry) => this.#lookUp(entry)));
-      if (!this.#isStopped && this.addresses.join() !== before) changed();
-    }
+    const { entries, clock, isAlone } = this.#o;
+    if (isAlone()) await Promise.all(entries.map((entry) => this.#lookUp(entry)));
     if (!this.#isStopped) this.#cancel = clock.after(lookEveryMs, () => void this.#look());
   }
 
   async #lookUp(entry: string): Promise<void> {
     try {
       const found = await this.#o.lookUp(entry);
+      const before = this.addresses.join();
       if (found.length > 0) this.#found.set(entry, found);
       this.#failing.delete(entry);
+      // Reported at once, so that a seed that hangs does not delay the others.
+      if (!this.#isStopped && this.addresses.join() !== before) this.#o.changed();
     } catch (error) {
       if (!this.#failing.has(entry)) this.#o.failed(entry, error);
       this.#failing.add(entry);

@@ -7,7 +7,10 @@ import { Seeds } from '../../../../cluster/membership/gossip/seeds.ts';
 import { directoryOf } from '../../../runtime/store/temporary-directory.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { type FakeDns, startFakeDns } from '../../../support/fake-dns.ts';
+import { configWith } from '../../discovery/config-with.ts';
 import { loopTurns, until } from '../../../support/smtp-until.ts';
+
+const registries = { keys: configWith().discovery, clock: new FakeClock(), environment: {} };
 
 async function dnsOf(t: TestContext, zone: Record<string, readonly string[]>): Promise<FakeDns> {
   const dns = await startFakeDns(new Map(Object.entries(zone)));
@@ -22,7 +25,7 @@ void test('a host name stands for all of its addresses, SRV records for their ta
     'A n3.example.net': ['192.0.2.3'],
     'SRV _ringpost._tcp.example.net': ['20 0 2580 nodes.example.net', '10 0 2581 n3.example.net', '5 0 1 gone.invalid'],
   });
-  const lookUp = seedLookup([dns.address]);
+  const lookUp = seedLookup([dns.address], registries);
   const nodes = ['192.0.2.1:2580', '192.0.2.2:2580', '[2001:db8::1]:2580'];
   assert.deepEqual(await lookUp('nodes.example.net:2580'), nodes);
   assert.deepEqual(await lookUp('192.0.2.9:1'), ['192.0.2.9:1']);
@@ -33,7 +36,7 @@ void test('a host name stands for all of its addresses, SRV records for their ta
 });
 
 void test('what leads nowhere is an error that names the seed, or the word in the file', async (t) => {
-  const lookUp = seedLookup([(await dnsOf(t, {})).address]);
+  const lookUp = seedLookup([(await dnsOf(t, {})).address], registries);
   const file = join(directoryOf(t), 'seeds');
   writeFileSync(file, `file:${file}`);
   for (const [entry, message] of [
