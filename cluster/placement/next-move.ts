@@ -259,12 +259,15 @@ function leaderOf({ group, goal, desired, nodes }: Case): NodeId | null {
 
 /** The last step, when the replicas are in place: transfers leadership to the node that should have it. */
 function lead(it: Case): Move {
-  const { group, nodes, at, missing, ready } = it;
-  // A leader that changes while a copy is on its way would begin it anew.
-  if (missing.some((node) => !ready.includes(node) && nodes.isAlive(node)) || lacking(it).length > 0) return wait;
+  const { group, goal, nodes, at, missing, ready } = it;
+  // A new leader would restart a snapshot that is in progress.
+  if (missing.some((node) => !ready.includes(node) && nodes.isAlive(node))) return wait;
+  // Filling a standby over a slow link can take hours, so leadership does not wait for its turn.
+  const unstarted = lacking(it);
+  if (unstarted.some((node) => goal.standbys?.includes(node) !== true)) return wait;
   const assigned = leaderOf(it);
-  // Nobody tells when another has caught up, so that a copy can go.
-  const idle = it.removable.every((node) => isSpare(it, node)) ? rest : wait;
+  // No event reports that a snapshot may start, or that a replica has become spare.
+  const idle = unstarted.length === 0 && it.removable.every((node) => isSpare(it, node)) ? rest : wait;
   if (assigned === null || assigned === nodes.self || !nodes.isAlive(assigned)) return idle;
   if (!group.configuration.voters.includes(assigned)) return idle;
   if (it.desired.shortage(assigned) > it.desired.shortage(nodes.self)) return idle;

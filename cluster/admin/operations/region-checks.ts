@@ -25,7 +25,8 @@ export function judgeRegions(order: MemberOrder, map: ClusterMap, next: ClusterM
   const warnings: string[] = [];
   if (map.durability === 'regions' && regions.length > 1 && regionsAfter.length < 2) {
     // A node that is removed is usually lost already, and the operator must be able to remove it.
-    if (order.kind === 'leave') throw lastOfRegion(regions.find((region) => !regionsAfter.includes(region))!);
+    const isVoluntary = order.kind === 'leave' || order.kind === 'standby';
+    if (isVoluntary) throw lastOfRegion(regions.find((region) => !regionsAfter.includes(region))!);
     warnings.push(
       'Only one region will store mail, so new mail will be refused until you add a node in a second region or run ' +
         '"ringpost set copies.durability majority".',
