@@ -129,6 +129,17 @@ export const rules = {
     },
     isKnown: areLeadersSurveyed,
   },
+  StandbyLag: {
+    severity: 'warning',
+    isPerNode: true,
+    find(facts, isFiring) {
+      const lagging = withCode(facts, 'standbyLagging').filter(({ nodes, lagMs = 0 }) => {
+        return lagMs >= facts.setting('alerts.standbyLag') * (isFiring(nodes[0] ?? null) ? 0.5 : 1);
+      });
+      return findingsOf([...lagging, ...withCode(facts, 'standbyIncomplete')], true);
+    },
+    isKnown: isSurveyed,
+  },
   DiskLow: {
     severity: 'critical',
     isPerNode: true,

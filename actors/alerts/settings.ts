@@ -128,6 +128,11 @@ export const alertSettings = {
     hourMs,
     'WebhookBacklog fires when an event has waited this long for the receiver of a webhook. With none, only dropped events fire it.',
   ),
+  'alerts.standbyLag': setting(
+    duration('a duration from 15 seconds to 1 day, such as 1m', 15_000, dayMs),
+    minuteMs,
+    'StandbyLag fires when the recovery point of a standby node is this old.',
+  ),
   'alerts.bouncePercent': setting(
     percent,
     10,

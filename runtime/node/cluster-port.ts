@@ -24,6 +24,8 @@ export interface NodeProblem {
 export interface ClusterProblem extends NodeProblem {
   readonly nodes: readonly string[];
   readonly shards: readonly number[];
+  /** For `standbyLagging`: the age of the recovery point. */
+  readonly lagMs?: number;
 }
 
 /** The state of the cluster in numbers, shared by `cluster status --json` and `status --json`. */

@@ -94,6 +94,20 @@ void test('the alerts about a node do not resolve because it dies', async () => 
   assert.deepEqual(fired.sort(), ['firing NoSpareReplica', 'firing NodeDown n3']);
 });
 
+void test('StandbyLag fires at its threshold, and resolves below half of it', async () => {
+  const world = await World.of(3);
+  const withLag = (lagMs: number): Promise<string[]> => {
+    world.problems = [{ ...problem('standbyLagging', 'n3'), lagMs }];
+    return after(world, 6, {});
+  };
+  assert.deepEqual(await withLag(50_000), []);
+  assert.deepEqual(await withLag(60_000), ['firing StandbyLag n3']);
+  assert.deepEqual(await withLag(40_000), []);
+  assert.deepEqual(await withLag(20_000), ['resolved StandbyLag n3']);
+  world.problems = [problem('standbyIncomplete', 'n3')];
+  assert.deepEqual(await after(world, 6, {}), ['firing StandbyLag n3']);
+});
+
 void test('receivers are checked when they are set', () => {
   const [email, webhook] = [alertSettings['alerts.email'].is, alertSettings['alerts.webhook'].is];
   assert.equal(email.canonical('ann@Example.org, bob@example.net'), 'ann@example.org bob@example.net');
