@@ -17,6 +17,15 @@ export const clusterMetrics = {
     ringpost_shards_without_second_region: {
       help: 'Shards led by this node that refuse changes because copies.durability is regions and no second region can store them.',
     },
+    ringpost_standby_lag_seconds: {
+      help: 'Age of the recovery point of this standby node. Absent on other nodes, and while one of its shards has no recovery point.',
+    },
+    ringpost_standby_lag_entries: {
+      help: 'Log entries that the leaders last reported as committed and that this standby node has not applied.',
+    },
+    ringpost_standby_shards_without_recovery_point: {
+      help: 'Shards assigned to this standby node that it is still copying, or has not yet compared with their leaders.',
+    },
     ringpost_mesh_in_bytes: { help: 'Bytes received from other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_out_bytes: { help: 'Bytes sent to other nodes since the start, by mesh stream.', label: 'lane' },
     ringpost_mesh_links: { help: 'Other nodes that this node is connected to.' },

@@ -5,6 +5,7 @@ import type { clusterMetrics } from './metrics.ts';
 import type { Cluster } from '../cluster.ts';
 import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import type { SpareReplicaMonitor } from '../admin/status/spare-replica-monitor.ts';
+import type { StandbyReport } from '../standby/lag-monitor.ts';
 
 type ClusterView = Pick<Cluster, 'host' | 'liveness' | 'leaderOf'>;
 
@@ -35,6 +36,17 @@ export function readingsOf(
     ringpost_shards_led: host.claims().length,
     ringpost_shards_without_spare: spares.shardsWithout,
     ringpost_shards_without_second_region: host.regionGate.closedShards.length,
+  };
+}
+
+/** @param report null unless this node is a standby */
+export function standbyReadings(report: StandbyReport | null): ReadingsOf<typeof clusterMetrics> {
+  if (report === null) return {};
+  const { nowMs, recoveryPointMs, lagEntries, shardsWithoutPoint } = report;
+  return {
+    ringpost_standby_lag_seconds: recoveryPointMs === null ? null : Math.max(0, nowMs - recoveryPointMs) / 1_000,
+    ringpost_standby_lag_entries: lagEntries,
+    ringpost_standby_shards_without_recovery_point: shardsWithoutPoint,
   };
 }
 

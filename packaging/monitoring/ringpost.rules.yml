@@ -91,6 +91,20 @@ groups:
           summary: "{{ $value }} shards have no spare replica."
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#nosparereplica
 
+      # A standby reports no lag while it has no recovery point. One that is down is covered by NodeDown.
+      - alert: RingpostStandbyLag
+        expr: |
+          group by (job, cluster, node) (
+            ringpost_standby_lag_seconds >= 60 or ringpost_standby_shards_without_recovery_point > 0
+          )
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Standby {{ $labels.node }} is a minute or more behind, or lacks shards.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#standbylag
+
       - alert: RingpostQueueGrowing
         expr: cluster:ringpost_queue_mails:sum - cluster:ringpost_queue_mails:sum offset 15m >= 500
         for: 5m

@@ -231,6 +231,35 @@ tests:
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#nosparereplica
       - { eval_time: 22m, alertname: RingpostNoSpareReplica, exp_alerts: [] }
 
+  - name: a standby that lags and then copies its shards again stays one alert
+    interval: 1m
+    input_series:
+      - series: ringpost_standby_lag_seconds{job="ringpost", instance="mx4", node="s1"}
+        values: 3 63+60x6 stale _x4 3x5
+      - series: ringpost_standby_shards_without_recovery_point{job="ringpost", instance="mx4", node="s1"}
+        values: 0x7 40x4 0x5
+      - series: ringpost_standby_lag_seconds{job="ringpost", instance="mx5", node="s2"}
+        values: 3x18
+      - series: ringpost_standby_shards_without_recovery_point{job="ringpost", instance="mx5", node="s2"}
+        values: 0x18
+    alert_rule_test:
+      - { eval_time: 5m, alertname: RingpostStandbyLag, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RingpostStandbyLag
+        exp_alerts:
+          - exp_labels: { job: ringpost, node: s1, severity: warning }
+            exp_annotations:
+              summary: Standby s1 is a minute or more behind, or lacks shards.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#standbylag
+      - eval_time: 11m
+        alertname: RingpostStandbyLag
+        exp_alerts:
+          - exp_labels: { job: ringpost, node: s1, severity: warning }
+            exp_annotations:
+              summary: Standby s1 is a minute or more behind, or lacks shards.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#standbylag
+      - { eval_time: 16m, alertname: RingpostStandbyLag, exp_alerts: [] }
+
   - name: other jobs are ignored, and a missing job is reported
     interval: 1m
     input_series:
