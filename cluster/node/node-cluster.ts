@@ -47,7 +47,7 @@ import { PromotionCoordinator } from '../admin/quorum-recovery/promotion-coordin
 import { LagMonitor } from '../standby/lag-monitor.ts';
 import { pointsFile } from '../standby/points-file.ts';
 import { backupFactsOf } from './backup-facts.ts';
-import { readingsOf } from './readings.ts';
+import { readingsOf, standbyReadings } from './readings.ts';
 import { regionSettingHandlers } from './region-settings.ts';
 import { StatusReporter } from '../admin/status/status-reporter.ts';
 import { loggedEvents } from './event-logging.ts';
@@ -268,7 +268,8 @@ export class NodeCluster {
   }
 
   readings(): Readings {
-    return readingsOf(this.#transport, this.cluster, this.#spares, this.#parts.shardCount);
+    const readings = readingsOf(this.#transport, this.cluster, this.#spares, this.#parts.shardCount);
+    return { ...readings, ...standbyReadings(this.#lag.report()) };
   }
 
   async #listen(): Promise<void> {
