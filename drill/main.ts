@@ -37,6 +37,9 @@ import {
 } from './outbound/failover/report.ts';
 import { isOutboundPassed, runOutboundDrill } from './outbound/outbound-drill.ts';
 import { outboundRows } from './outbound/outbound-report.ts';
+import { isInOwnNamespace, rerunInOwnNamespace } from './regions/namespaces.ts';
+import { parseRegionOptions, regionsUsage } from './regions/options.ts';
+import { regionsDrill } from './regions/regions-drill.ts';
 import { type DrillOutcome, formatJson, formatTable, inboundRows, type ReportRow } from './report.ts';
 import { progress, runAndReport, runAsProgram, type Told, withOwnOptions } from './runner.ts';
 import { parseShapingOptions, shapingUsage } from './shaping/options.ts';
@@ -44,13 +47,17 @@ import { shapingDrill } from './shaping/shaping-drill.ts';
 
 async function main(words: readonly string[]): Promise<number> {
   if (words.includes('--help')) {
-    process.stdout.write(`${usage}\n\n${failoverUsage}\n\n${shapingUsage}\n\n${backupUsage}\n`);
+    process.stdout.write(`${[usage, failoverUsage, shapingUsage, backupUsage, regionsUsage].join('\n\n')}\n`);
     return 0;
   }
   if (words.includes('--outbound-failover'))
     return withOwnOptions(words, parseFailoverOptions, failoverUsage, failoverDrill);
   if (words.includes('--backup')) return withOwnOptions(words, parseBackupOptions, backupUsage, backupDrill);
   if (words.includes('--shaping')) return withOwnOptions(words, parseShapingOptions, shapingUsage, shapingDrill);
+  if (words.includes('--regions')) {
+    if (!isInOwnNamespace()) return rerunInOwnNamespace();
+    return withOwnOptions(words, parseRegionOptions, regionsUsage, regionsDrill);
+  }
   let options: DrillOptions;
   try {
     options = parseOptions(words, randomInt(1_000_000));

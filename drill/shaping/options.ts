@@ -36,7 +36,7 @@ export function parseShapingOptions(words: readonly string[], drawnSeed: number)
   };
 }
 
-function integer(name: string, given: string, min: number, max: number): number {
+export function integer(name: string, given: string, min: number, max: number): number {
   if (/^\d{1,9}$/.test(given) && Number(given) >= min && Number(given) <= max) return Number(given);
   throw new TypeError(`--${name} must be an integer from ${min} to ${max}, not "${given}".`);
 }
