@@ -170,17 +170,27 @@ function mayLeave(voter: NodeId, group: GroupView, desired: Goals, nodes: NodesV
   return mayRemove(voter, desired, nodes) || (voter === group.configuration.witness && desired.isKnown(voter));
 }
 
-/** A dead voter and a witness have no copy to lose. Of the others, who votes may still lack the mail: it was away, or is new. */
-function isSpare({ group, goal, desired, nodes, at, ready }: Case, voter: NodeId): boolean {
+/** Whether the shard can do without this voter's replica. Other voters may still lack mail, because they were down or are new. */
+function isSpare(it: Case, voter: NodeId): boolean {
+  const { group, goal, desired, nodes, at, ready } = it;
   const { voters, witness } = group.configuration;
   if (!nodes.isAlive(voter) || voter === witness) return true;
   const others = [...voters, ...ready].filter((node) => ![voter, witness, goal.witness].includes(node));
   const whole = others.filter((node) => node === nodes.self || keepsUp(group, node, at.lagEntriesMax));
   const wanted = goal.voters.filter((node) => node !== goal.witness);
-  const regionsOf = (replicas: readonly NodeId[]): number => new Set(replicas.map((id) => desired.regionOf(id))).size;
-  // The voter may hold the only complete replica outside one region.
-  const isSpread = regionsOf(whole) >= Math.min(wholeCopiesMin, regionsOf(wanted));
-  return isSpread && whole.length >= Math.min(wholeCopiesMin, wanted.length);
+  if (whole.length < Math.min(wholeCopiesMin, wanted.length)) return false;
+  if (new Set(wanted.map((node) => desired.regionOf(node))).size < 2) return true;
+  // No lag is tolerated here: an entry may have been acknowledged because this voter was its second region.
+  return indexInTwoRegions(it, whole) >= Math.max(0, indexInTwoRegions(it, [...whole, voter]));
+}
+
+/** Returns the last committed entry that these replicas store in two regions, or -1 if they are all in one. */
+function indexInTwoRegions({ group, desired, nodes }: Case, replicas: readonly NodeId[]): number {
+  const matchOf = (node: NodeId): number =>
+    node === nodes.self ? group.committed : (group.followers.find((other) => other.node === node)?.match ?? 0);
+  const regions = Map.groupBy(replicas, (node) => desired.regionOf(node));
+  const ends = [...regions.values()].map((own) => Math.max(...own.map(matchOf)));
+  return Math.min(group.committed, ends.sort((a, b) => b - a)[1] ?? -1);
 }
 
 function promote(it: Case): Move | null {
@@ -249,11 +259,12 @@ function handOver({ group, goal, desired, nodes, at }: Case, isUrgent: boolean):
   return candidates.length > 0 ? wait : rest;
 }
 
-/** Returns the node that should lead now. While the assigned leader is down, another voter in the leader region stands in. */
+/** Returns the node that should lead now. While the assigned leader is down or unfit, another voter in the leader region stands in. */
 function leaderOf({ group, goal, desired, nodes }: Case): NodeId | null {
   const { assigned, voters } = goal;
-  if (assigned === null || nodes.isAlive(assigned) || desired.isInLeaderRegion(nodes.self)) return assigned;
-  const near = voters.filter((node) => desired.isInLeaderRegion(node) && nodes.isAlive(node));
+  const isAble = (node: NodeId): boolean => nodes.isAlive(node) && nodes.isFit(node);
+  if (assigned === null || isAble(assigned) || desired.isInLeaderRegion(nodes.self)) return assigned;
+  const near = voters.filter((node) => desired.isInLeaderRegion(node) && isAble(node));
   return desired.candidates(group.shard, near)[0] ?? assigned;
 }
 
