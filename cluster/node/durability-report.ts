@@ -9,7 +9,7 @@ export function durabilityProblems(closed: readonly ShardId[]): NodeProblem[] {
     {
       code: 'secondRegionMissing',
       what: `new mail and other changes are refused in ${formatPlural(closed.length, 'shard')}: copies.durability is regions, and no second region can store them`,
-      cure: 'restore the link to the other region, or run "ringpost set copies.durability majority" to accept mail with one region',
+      cure: 'start or replace the nodes that are down, or restore the link between the regions; to accept mail with one region, run "ringpost set copies.durability majority"',
     },
   ];
 }

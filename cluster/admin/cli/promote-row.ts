@@ -7,6 +7,8 @@ import { wholeNumber } from '../../../runtime/cli/input.ts';
 import { isConfirmed } from '../../../runtime/cli/io.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
+import type { ClusterMap } from '../../membership/metadata/protocol.ts';
+import { storingRegions } from '../../membership/metadata/regions.ts';
 import { ordinalOf } from '../../mesh/generation.ts';
 import { isLacking, type Kept, keptKinds } from '../quorum-recovery/holdings.ts';
 import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../quorum-recovery/plan.ts';
@@ -87,13 +89,20 @@ async function justPromotedMs({ node }: Cli, { refusal, others, shards }: Promot
 async function finish(cli: Cli, promotion: PromotionUnderWay, recoveryPointMs?: number | null): Promise<void> {
   const who = `${namesOf(promotion)} ${promotion.fellows.length === 0 ? 'now runs alone' : 'now run'}`;
   const point = recoveryPointMs === undefined ? {} : { recoveryPointMs };
-  await cli.print({ ...(await untilServed(cli, promotion)), ...point }, ({ generation, shards }) => {
+  const { map, ...served } = await untilServed(cli, promotion);
+  await cli.print({ ...served, ...point }, ({ generation, shards }) => {
     return [
       `${who} as generation ${ordinalOf(generation)} of the cluster. ${formatCount(shards)} shards are served.`,
       ...recoveryPointLines(recoveryPointMs),
       'To add nodes, run "ringpost token create" here and "ringpost join" on each machine, with an empty data directory and a new name.',
     ].join('\n');
   });
+  if (map?.durability === 'regions' && storingRegions(map).length < 2) {
+    cli.note(
+      'New mail is still refused, because copies.durability is regions and only one region stores mail. ' +
+        'Run "ringpost set copies.durability majority", or add a node in a second region.',
+    );
+  }
 }
 
 function recoveryPointLines(recoveryPointMs: number | null | undefined): string[] {
@@ -116,6 +125,7 @@ async function requireConsent({ io }: Cli, { node }: PromotionPlan, isGiven: boo
 interface Served {
   readonly generation: number;
   readonly shards: number;
+  readonly map: ClusterMap | null;
 }
 
 /** The node restarts during the promotion, so it is briefly unreachable. */
@@ -132,7 +142,7 @@ async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promi
       progress.report(served, served / shardCount);
       if (served < shardCount) continue;
       progress.end();
-      return { generation, shards: served };
+      return { generation, shards: served, map: report.map };
     } catch (error) {
       // Not there yet, or not any more.
       if (!(error instanceof OperationError)) throw error;

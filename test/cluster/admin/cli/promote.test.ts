@@ -105,6 +105,16 @@ void test('promote --yes: it waits until the node serves all shards in the next 
   assert.match(out, /n1 now runs alone as generation 2 of the cluster\. 6 shards are served\./);
 });
 
+void test('promote says that durability regions still refuses mail in the one region that is left', async (t) => {
+  const data = emptyDirectory(t);
+  const report = sample({ nodes: 'n1', rest: { generation: 2 } });
+  let map = report.map!;
+  await serveInspections(t, data, (topic) => (topic === 'promote' ? plan : { ...report, map }));
+  assert.doesNotMatch((await say(['promote', '--yes', '--data', data])).err, /copies\.durability/);
+  map = { ...map, durability: 'regions' };
+  assert.match((await say(['promote', '--yes', '--data', data])).err, /set copies\.durability majority/);
+});
+
 void test('promote, repeated after its end: it is done, unless that is long ago or the cluster has changed since', async (t) => {
   const data = emptyDirectory(t);
   const refusal = { code: 'promotionRefused', text: '2 of 2 nodes are alive' };
