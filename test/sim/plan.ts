@@ -310,8 +310,8 @@ const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | n
 const excludedFaults: Partial<Record<Profile, readonly FaultKind[]>> = {
   // Taking the disk's copy drains a node, which then reclaims no space until it restarts.
   tiering: ['oldDisk'],
-  // These could leave a shard without a second region permanently, and it would then rightly refuse all mail.
-  regions: ['oldDisk', 'leave', 'removal', 'membership', 'move'],
+  // These could leave a shard without a second region for the whole run, and it would then rightly refuse all mail.
+  regions: ['oldDisk', 'membership'],
 };
 
 type Frame = Pick<Plan, 'profile' | 'forming' | 'activeMs' | 'isUpgraded'> & { readonly nodes: number };

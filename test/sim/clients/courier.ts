@@ -29,6 +29,7 @@ import { handIn } from './smtp-client.ts';
 
 const provider: Provider = { name: 'provider.example', mx: [], concurrency: 3, perMinute: 1_200, isDefault: false };
 const providerSite = providerKey(provider.name);
+const restRoundTrips = 20;
 
 export class Courier {
   readonly #world: SimWorld;
@@ -73,7 +74,7 @@ export class Courier {
     const membership = { provider: domain === providerSite ? null : provider, by: 'settings' } as const;
     while (!isOver() && !this.#life.isOver) {
       try {
-        await this.#pause(this.#dice.spread(200, 1_500));
+        await this.#pause(this.#dice.spread(200, 1_500) + this.#restMs);
         const permits = new Permits(domain, this.#isShaped ? membership : null, {
           settings: () => ({}),
           askSite: (site, _policy, ask) => this.#askSite(site, domain, ask),
@@ -85,6 +86,12 @@ export class Courier {
         if (!(error instanceof OperationError || error instanceof Died)) throw error;
       }
     }
+  }
+
+  /** A run ends when all nodes are idle at once. Between regions each poll takes so long that frequent ones would prevent that. */
+  get #restMs(): number {
+    const { isClosing, plan } = this.#world;
+    return isClosing ? restRoundTrips * (plan.regions?.roundTripMs ?? 0) : 0;
   }
 
   async #work(domain: string, permits: Permits): Promise<void> {

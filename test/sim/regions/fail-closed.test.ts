@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { mailboxes } from '../../../actors/mailbox/protocol.ts';
 import { submit } from '../../../actors/routing/submit.ts';
 import { clusterSettings } from '../../../actors/settings/protocol.ts';
+import { shardOf } from '../../../runtime/actor/shard.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { shardId } from '../../../runtime/base/ids.ts';
 import { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';
 import { addressOf, asOperator, hereDomain, mailboxIdOf, setUp } from '../clients/setup.ts';
@@ -14,19 +16,22 @@ import { drawPlan } from '../plan.ts';
 import { SimWorld } from '../world/sim-world.ts';
 import { labelsOf, witnessIndex } from './layout.ts';
 import { setPolicy } from './policy.ts';
-import { machinesIn } from './region-faults.ts';
+import { machinesIn, regionOf } from './region-faults.ts';
 import { setUpRegions } from './region-run.ts';
 
 /** Runs `scenario` on two regions and a witness, with leaders in `east`. */
-async function withCluster(scenario: (world: SimWorld, edge: Edge) => Promise<void>): Promise<void> {
-  const drawn = drawPlan(1, { nodes: 3, profile: 'regions' });
+async function withCluster(
+  scenario: (world: SimWorld, edge: Edge) => Promise<void>,
+  { nodes, repairAfterMs } = { nodes: 3, repairAfterMs: 0 },
+): Promise<void> {
+  const drawn = drawPlan(1, { nodes, profile: 'regions' });
   const regions = {
-    labels: labelsOf('witness', 3),
+    labels: labelsOf('witness', nodes),
     roundTripMs: 80,
     leaderRegion: 'east',
     durability: 'regions',
   } as const;
-  const usual = { shardCount: 2, repairAfterMs: 0, limits: {}, batchesKept: 256, attemptMs: 1_000, faults: [] };
+  const usual = { shardCount: 2, repairAfterMs, limits: {}, batchesKept: 256, attemptMs: 1_000, faults: [] };
   const world = new SimWorld({ ...drawn, ...usual, regions, witness: witnessIndex }, null);
   // The mail ledger does not know the messages of these tests.
   world.oracle.answered = () => undefined;
@@ -119,3 +124,42 @@ void test('the loss of the witness region refuses nothing', () =>
     await switchOff(world, 'north');
     assert.equal(await send(edge, 'after', 2), 'accepted');
   }));
+
+/** Returns each different layout among the shards, such as `east: east north west`: the leader's region, then the voters'. */
+function layouts(world: SimWorld): string[] {
+  const regionOfNode = (node: string): string => regionOf(world, world.machines.find(({ id }) => id === node)!);
+  const found = [0, 1].map(shardId).map((shard) => {
+    const leader = world.machines.find(({ node }) => node?.log.serves(shard) === true)!;
+    const { voters } = leader.node!.host.statusOf(shard).configuration;
+    return `${regionOf(world, leader)}: ${voters.map(regionOfNode).sort().join(' ')}`;
+  });
+  return [...new Set(found)];
+}
+
+void test('with two nodes in each region, a repair stays in its region, and leaders return after a long outage', () =>
+  withCluster(
+    async (world, edge) => {
+      const repairedMs = 15_000;
+      const mailboxShard = shardOf(mailboxes.kind, mailboxIdOf(0), 2);
+      const { voters } = world.configurationOf(mailboxShard)!;
+      world.stop(machinesIn(world, 'west').find(({ id }) => voters.includes(id))!, 0, true);
+      await world.timeline.sleep(3_000);
+      assert.equal(await send(edge, 'repaired'), 'secondRegionMissing');
+      await world.timeline.sleep(repairedMs);
+      assert.equal(await send(edge, 'repaired'), 'accepted');
+      assert.deepEqual(layouts(world), ['east: east north west']);
+
+      world.start(machinesIn(world, 'west').find(({ node }) => node === null)!);
+      await world.timeline.sleep(repairedMs);
+      await switchOff(world, 'east');
+      await world.timeline.sleep(repairedMs);
+      assert.deepEqual(layouts(world), ['west: east north west']);
+      assert.deepEqual(await subjects(edge), ['repaired']);
+
+      for (const machine of machinesIn(world, 'east')) world.start(machine);
+      await world.timeline.sleep(repairedMs);
+      assert.deepEqual(layouts(world), ['east: east north west']);
+      assert.equal(await send(edge, 'returned'), 'accepted');
+    },
+    { nodes: 5, repairAfterMs: 8_000 },
+  ));

@@ -92,8 +92,9 @@ export class SimWorld {
     this.network = new Network(this.timeline, this.dice.split('network'), this.machines);
     if (plan.regions !== null) {
       const { labels, roundTripMs } = plan.regions;
-      const regions = new Map(this.machines.map(({ id }, i) => [id, labels[i]]));
-      this.network.distanceMs = (from, to) => (regions.get(from) === regions.get(to) ? 0 : roundTripMs / 2);
+      // A machine that joins again has a new name.
+      const regionOf = (node: string): string | undefined => labels[this.machines.findIndex(({ id }) => id === node)];
+      this.network.distanceMs = (from, to) => (regionOf(from) === regionOf(to) ? 0 : roundTripMs / 2);
     }
     this.network.linking = (a, b) => this.#linking(a, b);
     this.network.refused = (machine, by, { code, text }) => {
