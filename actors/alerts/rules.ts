@@ -54,6 +54,10 @@ const quorumProblems = (facts: Facts): ClusterProblem[] =>
 
 export const hasQuorum = (facts: Facts): boolean => quorumProblems(facts).length === 0;
 
+const regionProblems = (facts: Facts): ClusterProblem[] => withCode(facts, 'secondRegionMissing');
+
+const acceptsMail = (facts: Facts): boolean => hasQuorum(facts) && regionProblems(facts).length === 0;
+
 const isSurveyed = (facts: Facts, node: string | null): boolean =>
   withCode(facts, 'mapUnknown').length === 0 &&
   !withCode(facts, 'nodeDown', 'nodeRejected', 'nodeUnanswered', 'nodeNotReady').some(({ nodes }) =>
@@ -110,6 +114,12 @@ export const rules = {
     find: (facts) => findingsOf(quorumProblems(facts)),
     isKnown: () => true,
   },
+  NoSecondRegion: {
+    severity: 'critical',
+    waits: 'alerts.noQuorumAfter',
+    find: (facts) => findingsOf(regionProblems(facts)),
+    isKnown: areLeadersSurveyed,
+  },
   NodeDown: {
     severity: 'critical',
     isPerNode: true,
@@ -161,8 +171,8 @@ export const rules = {
     severity: 'critical',
     isPerNode: true,
     find(facts) {
-      // NoQuorum already says that no mail is accepted.
-      const failed = hasQuorum(facts) ? [...facts.canaries].filter(([, { state }]) => state === 'failed') : [];
+      // NoQuorum or NoSecondRegion already says that mail is refused.
+      const failed = acceptsMail(facts) ? [...facts.canaries].filter(([, { state }]) => state === 'failed') : [];
       return failed.map(([node, { error }]) => ({
         node,
         summary: `${node}: a test message failed: ${error}`,
@@ -170,7 +180,7 @@ export const rules = {
       }));
     },
     isKnown: (facts, node) =>
-      hasQuorum(facts) &&
+      acceptsMail(facts) &&
       isSurveyed(facts, node) &&
       facts.canaries.get(node ?? '')?.state !== 'waiting' &&
       !facts.unmeasured.includes(node ?? ''),

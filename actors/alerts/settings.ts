@@ -106,7 +106,11 @@ export const alertSettings = {
     5 * minuteMs,
     'How long a condition must last before its alert fires, except for NoQuorum. Keep it above the time that a node needs to restart.',
   ),
-  'alerts.noQuorumAfter': setting(delay, minuteMs, 'How long shards must be without a quorum before NoQuorum fires.'),
+  'alerts.noQuorumAfter': setting(
+    delay,
+    minuteMs,
+    'How long shards must refuse mail before NoQuorum or NoSecondRegion fires.',
+  ),
   'alerts.resolveAfter': setting(delay, minuteMs, 'How long a condition must be absent before its alert resolves.'),
   'alerts.window': setting(
     timeWindow,

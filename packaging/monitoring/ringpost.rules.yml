@@ -78,6 +78,16 @@ groups:
           summary: No scraped node leads {{ $value }} of the shards.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#shardswithoutleader
 
+      - alert: RingpostNoSecondRegion
+        expr: sum by (job, cluster) (ringpost_shards_without_second_region) > 0
+        for: 1m
+        keep_firing_for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $value }} shards refuse mail because no second region can store it."
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#nosecondregion
+
       # Only leaders report this. The second case keeps the alert from resolving when the next failure removes them.
       - alert: RingpostNoSpareReplica
         expr: |

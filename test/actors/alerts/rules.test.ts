@@ -108,6 +108,19 @@ void test('StandbyLag fires at its threshold, and resolves below half of it', as
   assert.deepEqual(await after(world, 6, {}), ['firing StandbyLag n3']);
 });
 
+void test('NoSecondRegion fires after a minute in place of Canary, and does not resolve when quorum is lost too', async () => {
+  const world = await World.of(3);
+  world.problems = [problem('secondRegionMissing', 'n1'), problem('secondRegionMissing', 'n2')];
+  world.canaries.set('n2', { state: 'failed', error: 'deferred' });
+  assert.deepEqual(await after(world, 2, {}), ['firing NoSecondRegion']);
+  assert.deepEqual(await after(world, 6, {}), []);
+  world.problems = [problem('shardsStopped')];
+  assert.deepEqual(await after(world, 3, {}), ['firing NoQuorum']);
+  world.problems = [];
+  world.canaries.delete('n2');
+  assert.deepEqual((await after(world, 3, {})).sort(), ['resolved NoQuorum', 'resolved NoSecondRegion']);
+});
+
 void test('receivers are checked when they are set', () => {
   const [email, webhook] = [alertSettings['alerts.email'].is, alertSettings['alerts.webhook'].is];
   assert.equal(email.canonical('ann@Example.org, bob@example.net'), 'ann@example.org bob@example.net');

@@ -260,6 +260,24 @@ tests:
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#standbylag
       - { eval_time: 16m, alertname: RingpostStandbyLag, exp_alerts: [] }
 
+  - name: shards without a second region are summed over their leaders
+    interval: 1m
+    input_series:
+      - series: ringpost_shards_without_second_region{job="ringpost", instance="mx1", node="n1"}
+        values: 0 0 64x3 0x5
+      - series: ringpost_shards_without_second_region{job="ringpost", instance="mx2", node="n2"}
+        values: 0 0 60x3 0x5
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RingpostNoSecondRegion, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RingpostNoSecondRegion
+        exp_alerts:
+          - exp_labels: { job: ringpost, severity: critical }
+            exp_annotations:
+              summary: 124 shards refuse mail because no second region can store it.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#nosecondregion
+      - { eval_time: 9m, alertname: RingpostNoSecondRegion, exp_alerts: [] }
+
   - name: other jobs are ignored, and a missing job is reported
     interval: 1m
     input_series:
