@@ -89,5 +89,5 @@ export async function listMeshAt(url: RegistryUrl, options: ConnectionOptions): 
 /** OpenSSL errors have a short `reason`. The error for a host with several addresses has only a code. */
 function reasonOf(error: unknown): string {
   const { reason, message, code } = error as NodeJS.ErrnoException & { readonly reason?: string };
-  return safeText((reason ?? (message || code) ?? 'the connection failed').trim().slice(0, 200));
+  return safeText((reason ?? (message || code) ?? 'the connection failed').slice(0, 200).replace(/[\s.:]+$/, ''));
 }
