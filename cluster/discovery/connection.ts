@@ -13,8 +13,9 @@ import { openConsul } from './consul.ts';
 import { readCredentials } from './credentials.ts';
 import { openEtcd } from './etcd.ts';
 import type { OpenRegistry, Registry } from './registry.ts';
+import { openZooKeeper } from './zookeeper/zookeeper.ts';
 
-const clients: Partial<Record<RegistryKind, OpenRegistry>> = { consul: openConsul, etcd: openEtcd };
+const clients: Readonly<Record<RegistryKind, OpenRegistry>> = { consul: openConsul, etcd: openEtcd, zk: openZooKeeper };
 
 export interface ConnectionOptions {
   readonly keys: DiscoveryKeys;
@@ -49,9 +50,7 @@ export class RegistryConnection {
     try {
       if (this.#client === null) {
         const credentials = await Promise.race([aborted, readCredentials(url, keys, environment)]);
-        const open = clients[url.kind];
-        if (open === undefined) throw new Error('this kind of registry is not supported');
-        this.#client = open({ url, clock, ttlMs: keys.ttlMs, ...credentials });
+        this.#client = clients[url.kind]({ url, clock, ttlMs: keys.ttlMs, ...credentials });
       }
       return await Promise.race([aborted, act(this.#client)]);
     } catch (error) {

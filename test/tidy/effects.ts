@@ -243,6 +243,8 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'cluster/discovery/credentials.ts', effects: ['files'], because: 'it reads secrets and certificates' },
   { place: 'cluster/discovery/json-client.ts', effects: ['network'], because: 'it connects to Consul and etcd' },
+  { place: 'cluster/discovery/zookeeper/session.ts', effects: ['network'], because: 'it connects to ZooKeeper' },
+  { place: 'cluster/admin/cli/first-start.ts', effects: ['files'], because: 'it reads the file with the join token' },
   { place: 'cluster/mesh/probe.ts', effects: ['network'], because: 'it checks whether a port is open' },
   { place: 'cluster/mesh/tls.ts', effects: ['network'], because: 'it configures TLS for the mesh' },
   {
