@@ -196,7 +196,7 @@ export function membersScreen(facts: ClusterFacts): string {
   const hasRegions = facts.members.some(({ region }) => region !== '');
   const rows = facts.members.map((member): string[] => [
     member.id,
-    member.state,
+    member.isStandby && member.state === 'member' ? 'standby' : member.state,
     statusCell(member, nowMs),
     member.address ?? '-',
     ...(hasRegions ? [member.region || '-'] : []),

@@ -8,6 +8,7 @@ import { decodeHoldings, encodeHoldings } from '../../../cluster/admin/quorum-re
 import { standbyProblems, standbyStatusOf } from '../../../cluster/admin/standby/standby-status.ts';
 import { factsOf } from '../../../cluster/admin/status/facts.ts';
 import type { ClusterReport } from '../../../cluster/admin/status/report.ts';
+import { membersScreen } from '../../../cluster/admin/status/screens.ts';
 import { changedMembers } from '../../../cluster/membership/metadata/member-rules.ts';
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
 import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
@@ -88,6 +89,12 @@ void test('a voter does not become a standby while another voter is down', () =>
   const order = { kind: 'standby', node: n(2), isStandby: true } as const;
   assert.throws(() => judgeOrder(order, factsOf(sample({ nodes: 'n1 n2 n3', dead: 'n3' }))), { code: 'nodeDead' });
   assert.match(judgeOrder(order, factsOf(sample({ nodes: 'n1 n2 n3' }))).join(), /Only 2 voting nodes/);
+});
+
+void test('the list of members tells a standby from a voter without replicas', () => {
+  const report = sample({ nodes: 'n1 s1' });
+  const screen = membersScreen(factsOf({ ...report, map: withStandbys(report.map!) }));
+  assert.match(screen, /^n1 +member .*\ns1 +standby /m);
 });
 
 /** One replica per point. Null: the node has none. */
