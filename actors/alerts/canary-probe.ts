@@ -5,6 +5,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { randomText } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { proxyMatcher } from '../../runtime/config/listeners.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { transact } from '../courier/direct-mail.ts';
 import { extensionsOf } from '../courier/extensions.ts';
@@ -19,7 +20,7 @@ export interface CanaryListener {
   readonly host: string;
   readonly port: number;
   readonly tls: string;
-  /** Addresses that must send a PROXY header. */
+  /** Addresses and networks that must send a PROXY header. */
   readonly proxiesTrusted?: readonly string[];
 }
 
@@ -88,7 +89,7 @@ function open({ host, port, tls, proxiesTrusted = [] }: CanaryListener, signal: 
   const address = host === '::' || host === '0.0.0.0' ? '127.0.0.1' : host;
   const loopback = isIPv6(address) ? '::1' : '127.0.0.1';
   const socket = connect({ host: address, port, localAddress: loopback, signal });
-  if (proxiesTrusted.includes(loopback)) {
+  if (proxyMatcher(proxiesTrusted)(loopback)) {
     socket.write(`PROXY TCP${isIPv6(address) ? 6 : 4} ${loopback} ${address} 1 ${port}\r\n`);
   }
   // The connection does not leave the machine, and the Certificate alert checks the certificate.

@@ -7,6 +7,7 @@
 import { isIP } from 'node:net';
 import { errorData } from '../../runtime/base/errors.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { proxyMatcher } from '../../runtime/config/listeners.ts';
 import type { Way } from '../delivery-domain/policy.ts';
 import type { CourierLimits } from './limits.ts';
 import { isLocalAddress } from './local-address.ts';
@@ -30,7 +31,7 @@ export interface OwnListener {
 export interface Listening {
   readonly host: string;
   readonly port: number;
-  /** Addresses that send a PROXY line; empty for none. */
+  /** Addresses and networks that send a PROXY header; empty for none. */
   readonly proxiesTrusted: readonly string[];
 }
 
@@ -44,7 +45,7 @@ export function doorsOf(
     return (host === '::' || host === '0.0.0.0' ? all : [host]).map((ip) => {
       // Who calls an address of his own machine comes from that address, but from the first one of loopback.
       const from = ip.startsWith('127.') ? '127.0.0.1' : ip;
-      return { ip, port, wantsProxyLine: proxiesTrusted.includes(from) };
+      return { ip, port, wantsProxyLine: proxyMatcher(proxiesTrusted)(from) };
     });
   });
 }

@@ -1,6 +1,6 @@
 /** Configuration keys that all protocol servers share, and questions about their listeners. */
 import { badConfigValue } from '../../runtime/config/codes.ts';
-import { gibibyte, kibibyte, mebibyte, sizeBytes } from '../../runtime/config/fields.ts';
+import { gibibyte, kibibyte, mebibyte, milliseconds, sizeBytes } from '../../runtime/config/fields.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { isLoopback } from '../../runtime/config/loopback.ts';
 import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
@@ -44,6 +44,22 @@ export const limitsConfig = configPart({
   },
 });
 
+export const balancerConfig = configPart({
+  keys: () => ({
+    balancer: {
+      drainDelayMs: milliseconds({
+        default: 5_000,
+        min: 0,
+        max: 300_000,
+        does:
+          'Time for a load balancer to notice a drain or SIGTERM. During it, /readyz returns 503 but the clients of ' +
+          'trusted proxies are still admitted. Make it longer than the health check needs to fail. It applies only ' +
+          'if a listener has proxyProtocol.',
+      }),
+    },
+  }),
+});
+
 /** All configuration that the worker threads read. */
 export type MailConfig = RuntimeConfig &
   ConfigOf<
@@ -56,6 +72,7 @@ export type MailConfig = RuntimeConfig &
       typeof httpConfig,
       typeof courierConfig,
       typeof limitsConfig,
+      typeof balancerConfig,
     ]
   >;
 
@@ -76,6 +93,12 @@ const sections = [
 /** Returns the listeners for clients by configuration key. */
 export const clientListeners = (config: MailConfig): ReadonlyMap<string, readonly Listener[]> =>
   new Map(sections.map((section) => [`${section}.listen`, config[section].listen]));
+
+/** Returns 0 for a node that is not behind a load balancer. */
+export const drainDelayMsOf = (config: MailConfig): number =>
+  sections.some((section) => config[section].listen.some(({ proxyProtocol }) => proxyProtocol))
+    ? config.balancer.drainDelayMs
+    : 0;
 
 /** Turns all listeners for clients off, for a node that neither accepts nor serves mail. The admin socket remains. */
 export function withoutClientListeners<Config extends MailConfig>(config: Config): Config {

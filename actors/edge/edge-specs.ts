@@ -12,7 +12,7 @@ import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../courier/worker.ts';
-import { isOpenToMail, type MailConfig } from './config.ts';
+import { drainDelayMsOf, isOpenToMail, type MailConfig } from './config.ts';
 import type { HttpListener, HttpRole } from './http/http-edge.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
@@ -95,6 +95,7 @@ function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonl
     trustedNetworks: smtp.trustedNetworks,
     settings: { greetingDelayMs: smtp.greetingDelayMs },
     tls: certificate(),
+    drainDelayMs: drainDelayMsOf(config),
     logLevel: config.log.level,
   };
 }
@@ -114,6 +115,8 @@ function imapSpecs({ config, certificate, version }: EdgeFacts): EdgeSpec[] {
     logLevel: log.level,
     tls: certificate(),
     limits: { messageBytesMax, uploadBytesMax, connectionsMax, connectionsPerClientMax },
+    drainDelayMs: drainDelayMsOf(config),
+    drainMs: imap.drainMs,
   });
   return listeners.length === 0
     ? []
@@ -126,7 +129,13 @@ function sessionSpecs(name: 'pop3' | 'managesieve', configured: readonly Listene
   const listeners = configured.map(({ host, port, tls, proxyProtocol, trusted }) => {
     return { host, port, tls, proxiesTrusted: proxyProtocol ? trusted : [] };
   });
-  const config = (): SessionWorkerConfig => ({ listeners, hostname, tls: facts.certificate(), logLevel: log.level });
+  const config = (): SessionWorkerConfig => ({
+    listeners,
+    hostname,
+    tls: facts.certificate(),
+    drainDelayMs: drainDelayMsOf(facts.config),
+    logLevel: log.level,
+  });
   return listeners.length === 0 ? [] : [{ name, entry: workerEntries[name], config }];
 }
 
@@ -145,7 +154,13 @@ function httpWorkerConfig({
 }: EdgeFacts): HttpWorkerConfig {
   const { http, https, acme, hostname, limits } = config;
   const listenersOf = (role: HttpRole, listeners: readonly Listener[]): HttpListener[] =>
-    listeners.map(({ host, port, tls }) => ({ host, port, tls: tls === 'none' ? tls : 'implicit', role }));
+    listeners.map(({ host, port, tls, proxyProtocol, trusted }) => ({
+      host,
+      port,
+      tls: tls === 'none' ? tls : 'implicit',
+      role,
+      ...(proxyProtocol ? { proxiesTrusted: trusted } : {}),
+    }));
   return {
     listeners: [
       ...listenersOf('http', http.listen),

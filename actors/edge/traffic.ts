@@ -26,6 +26,10 @@ export async function readUnconfirmed(edges: Pick<Edges, 'stats'>): Promise<numb
   return (await edges.stats('courier'))[flatName(unconfirmed, '')] ?? 0;
 }
 
+export async function readSessions(edges: Pick<Edges, 'stats'>, worker: 'smtp' | 'imap'): Promise<number> {
+  return (await edges.stats(worker))[flatName(sessions, '')] ?? 0;
+}
+
 export async function readTraffic(edges: Pick<Edges, 'stats'>): Promise<Traffic> {
   const [smtp, all] = await Promise.all([edges.stats('smtp'), edges.stats('')]);
   const refusals = Object.entries(smtp).filter(([name]) => name.startsWith(`${refused} `));

@@ -3,7 +3,7 @@
  * Importing this file has no side effects.
  */
 import { courierConfig } from '../../actors/courier/config.ts';
-import { limitsConfig } from '../../actors/edge/config.ts';
+import { balancerConfig, limitsConfig } from '../../actors/edge/config.ts';
 import { httpConfig } from '../../actors/edge/http/config.ts';
 import { imapConfig } from '../../actors/edge/imap/config.ts';
 import { manageSieveConfig } from '../../actors/edge/managesieve/config.ts';
@@ -30,6 +30,7 @@ const parts = [
   dnsConfig,
   courierConfig,
   httpConfig,
+  balancerConfig,
   meshConfig,
   discoveryConfig,
   limitsConfig,

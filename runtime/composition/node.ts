@@ -1,5 +1,6 @@
 /** Connects the runtime, the cluster and the mail subsystems into one node. */
 import { acmeCertificates } from '../../actors/edge/acme-certificates.ts';
+import { ClientDrain, drainTimesOf } from '../../actors/edge/client-drain.ts';
 import { clientListeners } from '../../actors/edge/config.ts';
 import { httpWarnings } from '../../actors/edge/http/config.ts';
 import { readTraffic, readUnconfirmed } from '../../actors/edge/traffic.ts';
@@ -9,6 +10,7 @@ import type { SettingsAnswers } from '../../actors/settings/protocol.ts';
 import { replicationValuesOf } from '../../actors/settings/replication.ts';
 import { newClusterSettings } from '../../actors/settings/seeds.ts';
 import { hintedKinds, mailTopics, settingsTopic } from '../../actors/topics.ts';
+import { listenersApi } from '../../cluster/admin/balancer/cluster-listeners.ts';
 import { feature, isOn } from '../../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../../cluster/mesh/advertised-address.ts';
 import { durabilityProblems } from '../../cluster/node/durability-report.ts';
@@ -46,6 +48,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
   const { config } = loaded;
   assertLimits();
   const shutdown = new ShutdownRequest();
+  const clients = new ClientDrain(edges, systemClock, drainTimesOf(config));
   // `openLog` sets it before the node calls any other option.
   let opened: NodeCluster | undefined;
   let scrub: NodeScrub | undefined;
@@ -71,7 +74,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     },
     async openLog(parts) {
       scrub = new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! });
-      opened = await NodeCluster.open(clusterOptionsOf(given, node, shutdown), parts);
+      opened = await NodeCluster.open(clusterOptionsOf(given, node, shutdown, clients), parts);
       return opened.cluster;
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
@@ -111,10 +114,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
         ...services.inspections,
         ...scrub!.inspections,
         ...logs.start(core),
-        drainProgress.handledBy(async () => ({
-          unconfirmed: await readUnconfirmed(edges),
-          graceMs: config.shutdown.graceMs,
-        })),
+        ...edgeInspections(given, clients),
       ]),
     readings: mailReadings(log, async () => ({
       ...(await services.readings()),
@@ -129,7 +129,9 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     // Other nodes take over leadership first, so that the open sessions can finish.
     async beforeStop() {
       opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
-      await Promise.all([edges.finishWork(), services.stop(), scrub?.stop()]);
+      // A node that has left or must restart cannot serve the clients of a load balancer meanwhile.
+      const clientsLeft = shutdown.isRequested ? undefined : clients.beforeStop();
+      await Promise.all([clientsLeft, edges.finishWork(), services.stop(), scrub?.stop()]);
     },
     afterStop() {
       unfollowSettings();
@@ -138,6 +140,17 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       services.close();
     },
   };
+}
+
+function edgeInspections({ loaded: { config }, edges }: NodeParts, clients: ClientDrain) {
+  return [
+    listenersApi.own.handledBy(async () => Object.fromEntries(clientListeners(config))),
+    drainProgress.handledBy(async () => ({
+      unconfirmed: await readUnconfirmed(edges),
+      graceMs: config.shutdown.graceMs,
+      clients: await clients.progress(),
+    })),
+  ];
 }
 
 /** Returns the options of the node that need none of its running parts. */
@@ -163,6 +176,7 @@ function clusterOptionsOf(
   { loaded, log, version }: NodeParts,
   node: Node,
   shutdown: ShutdownRequest,
+  clients: ClientDrain,
 ): NodeClusterOptions {
   return {
     config: loaded.config,
@@ -172,7 +186,10 @@ function clusterOptionsOf(
     features,
     kinds: [...kinds.values()],
     hintedKinds,
-    closeFor: (reason) => node.closeFor(reason),
+    closeFor(reason) {
+      clients.setDrained(reason !== null);
+      node.closeFor(reason);
+    },
     restart: () => shutdown.restart(),
     movedOff: () => shutdown.stop(),
   };

@@ -3,11 +3,13 @@
  *
  *     listen = "127.0.0.1:2525"                   one address            listen = ":25, [::1]:2525"   two
  *     listen = "off"
- *     listen = [{ address = ":25", tls = "starttls", proxyProtocol = true, trusted = ["10.0.0.7"] }]
+ *     listen = [{ address = ":25", tls = "starttls", proxyProtocol = true, trusted = ["10.0.0.7", "10.1.0.0/24"] }]
  */
 import { isIP } from 'node:net';
 import type { z } from 'zod';
+import { networkMatcher } from '../base/ip-networks.ts';
 import { field, keywordOf, InvalidValueError } from './fields.ts';
+import { usualNetwork } from './trusted-networks.ts';
 
 export type ListenerTls = 'none' | 'starttls' | 'implicit';
 
@@ -18,8 +20,9 @@ export interface Listener {
   readonly port: number;
   /** `implicit`: from the first byte. */
   readonly tls: ListenerTls;
-  /** Sessions begin with a PROXY line that names the client; only from `trusted`. */
+  /** Connections from `trusted` start with a PROXY header that names the client. */
   readonly proxyProtocol: boolean;
+  /** Addresses and networks. */
   readonly trusted: readonly string[];
 }
 
@@ -120,16 +123,25 @@ function parseProxy(
   trusted: unknown,
 ): Pick<Listener, 'proxyProtocol' | 'trusted'> {
   if (typeof proxyProtocol !== 'boolean') throw new InvalidValueError('proxyProtocol is not true or false');
-  if (!Array.isArray(trusted) || !trusted.every((each) => typeof each === 'string' && isIP(each) !== 0)) {
-    throw new InvalidValueError('trusted is not a list of IP addresses');
-  }
+  if (!Array.isArray(trusted) || !trusted.every((each) => typeof each === 'string'))
+    throw new InvalidValueError('trusted is not a list of IP addresses or networks');
   // Otherwise any client could claim any address.
   if (proxyProtocol && trusted.length === 0)
     throw new InvalidValueError(`${address} has proxyProtocol but no trusted addresses`);
-  return { proxyProtocol, trusted: (trusted as string[]).map(usualSpelling) };
+  return {
+    proxyProtocol,
+    trusted: trusted.map((each) => (isIP(each) === 0 ? usualNetwork(each) : usualSpelling(each))),
+  };
 }
 
-/** Listeners compare it as text with the remote address: IPv4 bare, IPv6 in its shortest form (RFC 5952 §4). */
+/** Returns a test for whether a peer is one of the `trusted` proxies of a listener. */
+export function proxyMatcher(trusted: readonly string[]): (address: string) => boolean {
+  const isInNetwork = networkMatcher(trusted);
+  // A link-local address with the name of its interface is not a network.
+  return (address) => trusted.includes(address) || isInNetwork(address);
+}
+
+/** Writes IPv4 bare, and IPv6 in its shortest form (RFC 5952 §4). */
 function usualSpelling(address: string): string {
   const bare = address.replace(/^::ffff:/i, '');
   if (isIP(bare) === 4) return bare;

@@ -34,7 +34,7 @@ export function allowedNetworks({ does }: { readonly does: string }): z.ZodType<
 }
 
 /** @throws InvalidValueError */
-function usualNetwork(text: string): string {
+export function usualNetwork(text: string): string {
   const quoted = JSON.stringify(text);
   // Postfix writes IPv6 networks as [2001:db8::]/32.
   const network = parseNetwork(text.replace(/^\[([^\]]*)\]/, '$1'));

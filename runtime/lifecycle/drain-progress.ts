@@ -6,6 +6,14 @@ export interface DrainProgress {
   readonly unconfirmed: number;
   /** `shutdown.graceMs` */
   readonly graceMs: number;
+  /** Older nodes omit it. */
+  readonly clients?: ClientDrainProgress;
+}
+
+export interface ClientDrainProgress {
+  /** True once the clients have left, or their time is up. */
+  readonly isDone: boolean;
+  readonly imapSessions: number;
 }
 
 export const drainProgress = coreMethod<undefined, DrainProgress>('drainProgress');

@@ -1,6 +1,7 @@
 /** A request from inside the node to stop or restart, as opposed to a signal. */
 export class ShutdownRequest {
   readonly #requested = Promise.withResolvers<void>();
+  isRequested = false;
   isRestart = false;
 
   get requested(): Promise<void> {
@@ -8,11 +9,12 @@ export class ShutdownRequest {
   }
 
   stop(): void {
+    this.isRequested = true;
     this.#requested.resolve();
   }
 
   restart(): void {
     this.isRestart = true;
-    this.#requested.resolve();
+    this.stop();
   }
 }

@@ -1,4 +1,4 @@
-/** Each listener for mail behind a load balancer that says who the client is (PROXY protocol, version 1). */
+/** Each mail listener behind a load balancer that names the client with the PROXY protocol. */
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -9,6 +9,7 @@ import { test, type TestContext } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { nodeFor, tempDir } from '../support/process-place.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { localHeader, proxyHeader } from '../support/proxy-headers.ts';
 import { wording } from '../support/wording.ts';
 
 const balancer = '127.0.0.2';
@@ -35,7 +36,7 @@ type Listener = (typeof listeners)[number] & { readonly port: number };
 const lineOf = (client: string): string => `PROXY TCP4 ${client} 192.0.2.200 4000 25\r\n`;
 
 /** @param first comes before all else; in one packet with the start of a handshake, of which no byte may be lost */
-function dial(t: TestContext, { port, isTls }: Listener, localAddress: string, first: string) {
+function dial(t: TestContext, { port, isTls }: Listener, localAddress: string, first: string | Buffer) {
   const socket = connect({ host: '127.0.0.1', port, localAddress, noDelay: true });
   t.after(() => socket.destroy());
   if (!isTls) socket.write(first);
@@ -56,7 +57,7 @@ function dial(t: TestContext, { port, isTls }: Listener, localAddress: string, f
   return { read, ask };
 }
 
-function prefixed(socket: Duplex, first: string): Duplex {
+function prefixed(socket: Duplex, first: string | Buffer): Duplex {
   const unsent = [Buffer.from(first)];
   const outer = new Duplex({
     read: () => undefined,
@@ -68,14 +69,14 @@ function prefixed(socket: Duplex, first: string): Duplex {
 
 /** Who a session is taken for shows in whose places it uses up. */
 async function believesBalancer(t: TestContext, listener: Listener, client: string): Promise<void> {
-  const through = (line: string) => dial(t, listener, balancer, line);
+  const through = (line: string | Buffer) => dial(t, listener, balancer, line);
   for (let place = 0; place < listener.places; place++)
-    assert.match(await through(lineOf(client)).read(), listener.greeting);
+    assert.match(await through(place % 2 === 0 ? lineOf(client) : proxyHeader(client)).read(), listener.greeting);
   assert.match(await through(lineOf(client)).read(), wording.connectionLimit);
-  for (const line of ['PROXY TCP6 2001:db8::7 2001:db8::1 4000 25\r\n', 'PROXY UNKNOWN\r\n']) {
+  for (const line of ['PROXY TCP6 2001:db8::7 2001:db8::1 4000 25\r\n', 'PROXY UNKNOWN\r\n', localHeader]) {
     const other = through(line);
-    assert.match(await other.read(), listener.greeting, line);
-    assert.match(await other.ask(listener.command), listener.done, line);
+    assert.match(await other.read(), listener.greeting, String(line));
+    assert.match(await other.ask(listener.command), listener.done, String(line));
   }
 }
 
@@ -88,12 +89,10 @@ async function doubtsStranger(t: TestContext, listener: Listener): Promise<void>
 }
 
 async function endsAtGarbage(t: TestContext, listener: Listener): Promise<void> {
-  const versionTwo = '\r\n\r\n\0\r\nQUIT\n';
-  for (const garbage of ['hello\r\n', lineOf('nobody'), 'x'.repeat(5_000), versionTwo]) {
+  const versionThree = '\r\n\r\n\0\r\nQUIT\n\x31\x11\0\0';
+  for (const garbage of ['hello\r\n', lineOf('nobody'), 'x'.repeat(5_000), versionThree]) {
     const client = dial(t, listener, balancer, garbage);
-    const said = await client.read();
-    // SMTP says why first.
-    assert.equal(said.startsWith('* BAD') ? await client.read() : said, closed, garbage.slice(0, 20));
+    assert.equal(await client.read(), closed, garbage.slice(0, 20));
   }
 }
 

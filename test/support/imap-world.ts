@@ -19,6 +19,8 @@ import { sampleMail, sampleRecipient } from './mail-samples.ts';
 const principal = { kind: 'operator', id: 'test' } as const;
 const hash = hashPassword('secret');
 
+type TopicListeners = Map<string, Set<(value: unknown) => void>>;
+
 export class ImapWorld {
   readonly admin: AdminWorld;
   /** What is asked by it is news for the sessions. */
@@ -26,16 +28,26 @@ export class ImapWorld {
   readonly edge: RunningImapEdge;
   /** What was logged as a warning or an error. */
   readonly complaints: string[];
+  readonly #listeners: TopicListeners;
   #accounts = 0;
 
-  private constructor(admin: AdminWorld, core: CoreApi, edge: RunningImapEdge, complaints: string[]) {
+  private constructor(
+    admin: AdminWorld,
+    core: CoreApi,
+    edge: RunningImapEdge,
+    complaints: string[],
+    listeners: TopicListeners,
+  ) {
+    this.#listeners = listeners;
     this.admin = admin;
     this.core = core;
     this.edge = edge;
     this.complaints = complaints;
   }
 
-  static async start(options: Partial<Pick<ImapEdgeOptions, 'limits' | 'tls' | 'clock'>> = {}): Promise<ImapWorld> {
+  static async start(
+    options: Partial<Pick<ImapEdgeOptions, 'limits' | 'tls' | 'clock' | 'drainMs'>> = {},
+  ): Promise<ImapWorld> {
     const admin = await adminWorld();
     await admin.json(['domain', 'add', 'example.org']);
     const complaints: string[] = [];
@@ -43,12 +55,14 @@ export class ImapWorld {
       const { err } = fields as { err?: unknown };
       complaints.push(err instanceof Error ? `${text}: ${err.stack}` : text);
     };
-    const core = withNews(admin.context.core);
-    const { tls = null, clock = systemClock, limits = {} } = options;
+    const listeners: TopicListeners = new Map();
+    const core = withNews(admin.context.core, listeners);
+    const { tls = null, clock = systemClock, limits = {}, drainMs = 0 } = options;
     const edge = await startImapEdge({
       core,
       clock,
       limits,
+      drainMs,
       tls,
       random: systemRandom,
       hostname: 'mail.test',
@@ -60,7 +74,7 @@ export class ImapWorld {
       mirrors: new Mirrors({ core, clock }),
       log: { debug: () => undefined, info: () => undefined, warn: complain, error: complain },
     });
-    return new ImapWorld(admin, core, edge, complaints);
+    return new ImapWorld(admin, core, edge, complaints, listeners);
   }
 
   get port(): number {
@@ -100,6 +114,10 @@ export class ImapWorld {
     await this.core.ask(mailboxes.ref(mailboxId), command, { principal, bodies });
   }
 
+  setDrained(isDrained: boolean): void {
+    for (const tell of this.#listeners.get('closed') ?? []) tell(isDrained);
+  }
+
   async stop(): Promise<void> {
     await this.edge.stop(0);
     await this.admin.stop();
@@ -107,8 +125,7 @@ export class ImapWorld {
 }
 
 /** A node tells which mailboxes and accounts have changed; this core has no such topics. */
-function withNews(core: CoreApi): CoreApi {
-  const listeners = new Map<string, Set<(value: unknown) => void>>();
+function withNews(core: CoreApi, listeners: TopicListeners): CoreApi {
   return new Proxy(core, {
     get(target, name) {
       if (name === 'subscribe') {

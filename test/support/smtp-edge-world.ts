@@ -20,7 +20,15 @@ export interface WorldOptions
   extends Partial<
     Pick<
       SmtpEdgeOptions,
-      'mailEvents' | 'limits' | 'settings' | 'tls' | 'inspectors' | 'sign' | 'sendmailSocket' | 'trustedNetworks'
+      | 'drainDelayMs'
+      | 'mailEvents'
+      | 'limits'
+      | 'settings'
+      | 'tls'
+      | 'inspectors'
+      | 'sign'
+      | 'sendmailSocket'
+      | 'trustedNetworks'
     >
   > {
   readonly listener?: Partial<SmtpListener>;

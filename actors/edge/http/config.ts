@@ -7,9 +7,6 @@ import { type ConfigOf, configPart } from '../../../runtime/config/schema.ts';
 import { allowedNetworks, trustedNetworks } from '../../../runtime/config/trusted-networks.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 
-const noProxyReason =
-  'HTTP does not support the PROXY protocol, so the load balancer must pass connections through unchanged or be listed in http.trustedProxies';
-
 export const httpConfig = configPart({
   keys: () => ({
     http: {
@@ -18,7 +15,6 @@ export const httpConfig = configPart({
         tls: ['implicit', 'none'],
         // HTTP carries passwords and mail, so plain text stays on this machine unless the operator asks for it.
         defaultTls: (host) => (isLoopback(host) ? 'none' : 'implicit'),
-        noProxyReason,
         does:
           'Addresses for the HTTP API, health checks and metrics. Loopback addresses use plain HTTP and all others ' +
           'use TLS, unless the listener sets tls. It serves metrics without a login, so keep it private and use ' +
@@ -49,7 +45,6 @@ export const httpConfig = configPart({
       listen: listeners({
         default: 'off',
         tls: ['implicit', 'none'],
-        noProxyReason,
         does:
           'Public addresses, usually :443, for mail client autoconfiguration, MTA-STS policies, the HTTP API and ACME ' +
           'TLS-ALPN-01 challenges. Metrics require a token here. Set tls to none only behind a proxy that terminates TLS.',
@@ -67,7 +62,6 @@ export const httpConfig = configPart({
       listen: listeners({
         default: 'off',
         tls: ['none'],
-        noProxyReason,
         does: 'Public addresses, usually :80, that answer ACME HTTP-01 challenges and redirect all other requests to HTTPS.',
       }),
       caFile: text({

@@ -15,8 +15,11 @@ import type { Hono } from 'hono';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { ListenerCertificate, tlsOptionsOf } from '../listener/certificate.ts';
+import { type ProxyLog, ProxyReader } from '../listener/proxy-reader.ts';
 import { ConnectionSlots, defaultPlaces, type PlaceLimits } from './connection-slots.ts';
 import { type HttpAppOptions, type HttpEnv, httpApp, problem } from './http-app.ts';
+import { isLoopback } from './loopback.ts';
+import { ProxiedPeers } from './proxied-peers.ts';
 import { noProxies, type ProxyRules, TrustedProxies } from './request-client.ts';
 import { type ClosableServer, closeServer, connectionsOf } from './server-close.ts';
 
@@ -30,6 +33,8 @@ export interface HttpListener {
   readonly tls: 'none' | 'implicit';
   /** Defaults to `http`. */
   readonly role?: HttpRole;
+  /** Addresses and networks of proxies that start each connection with a PROXY header. */
+  readonly proxiesTrusted?: readonly string[];
 }
 
 /** Implemented by `public-apps.ts`. */
@@ -50,6 +55,7 @@ export interface HttpEdgeOptions extends HttpAppOptions {
   /** For the listeners that have TLS. */
   readonly tls: CertificateSet;
   readonly proxies?: ProxyRules;
+  readonly log?: ProxyLog;
   /** Required for the roles `https` and `acme`. */
   readonly publicApps?: PublicApps | undefined;
   /** Tests override the defaults. */
@@ -115,7 +121,7 @@ function appFor(
 
 function makeServer(
   app: Hono<HttpEnv>,
-  { tls, role = 'http' }: HttpListener,
+  { tls, role = 'http', proxiesTrusted = [] }: HttpListener,
   certificates: ListenerCertificate,
   edge: HttpEdgeOptions,
 ): ClosableServer {
@@ -135,21 +141,29 @@ function makeServer(
       handshakeTimeout: headersMsMax,
     },
   };
-  const handle = withClient(app, proxies, new ConnectionSlots(places), role !== 'http');
+  const peers = new ProxiedPeers();
+  const handle = withClient(app, peers, proxies, new ConnectionSlots(places), role !== 'http');
   const options = { fetch: handle, ...(tls === 'implicit' ? secured : { serverOptions: bounds }) };
   // The adaptor's type also allows HTTP/2, which is not enabled.
   const server = createAdaptorServer(options) as ClosableServer;
   server.setTimeout(silenceMsMax);
   if (role === 'https' && server instanceof TlsServer) edge.publicApps?.answerAlpn(server, headersMsMax);
-  admitBy(new ConnectionSlots(places), proxies, server);
+  admitBy(new ConnectionSlots(places), peers, proxies, server);
+  if (proxiesTrusted.length > 0) peers.readHeaders(server, new ProxyReader(proxiesTrusted, edge.clock, edge.log));
   return server;
 }
 
 /** A proxy shares its connections among clients, so the limits on connections apply to their concurrent requests instead. */
-function withClient(app: Hono<HttpEnv>, proxies: TrustedProxies, requests: ConnectionSlots, isPublic: boolean) {
+function withClient(
+  app: Hono<HttpEnv>,
+  peers: ProxiedPeers,
+  proxies: TrustedProxies,
+  requests: ConnectionSlots,
+  isPublic: boolean,
+) {
   return (request: Request, env: unknown): Response | Promise<Response> => {
     const { incoming, outgoing } = env as HttpBindings;
-    const peer = { address: incoming.socket.remoteAddress ?? '', isEncrypted: 'encrypted' in incoming.socket };
+    const peer = { ...peers.of(incoming.socket), isEncrypted: 'encrypted' in incoming.socket };
     const client = proxies.clientOf(peer, incoming.headers);
     if (client.isForwarded) {
       const leave = requests.enter(client.address, { isLocal: client.isLocal });
@@ -176,10 +190,13 @@ function tooManyRequests(): Response {
 }
 
 /** Rejects before the handshake, which costs little. */
-function admitBy(places: ConnectionSlots, proxies: TrustedProxies, server: ClosableServer): void {
+function admitBy(places: ConnectionSlots, peers: ProxiedPeers, proxies: TrustedProxies, server: ClosableServer): void {
   server.on('connection', (socket: Socket) => {
-    const address = socket.remoteAddress ?? '';
-    const leave = places.enter(address, { isProxy: proxies.includes(address) });
+    const { address, isRemote } = peers.of(socket);
+    const leave = places.enter(address, {
+      isLocal: !isRemote && isLoopback(address),
+      isProxy: proxies.includes(address),
+    });
     if (leave === null) socket.destroy();
     else socket.once('close', leave);
   });

@@ -31,6 +31,8 @@ export interface RequestClient {
 export interface Peer {
   readonly address: string;
   readonly isEncrypted: boolean;
+  /** Set for a PROXY header from another machine, whose loopback address is not ours. */
+  readonly isRemote?: boolean;
 }
 
 type Headers = Readonly<Record<string, string | readonly string[] | undefined>>;
@@ -51,7 +53,8 @@ export class TrustedProxies {
   }
 
   clientOf(peer: Peer, headers: Headers): RequestClient {
-    let client: RequestClient = { ...peer, isLocal: isLoopback(peer.address), isForwarded: false };
+    const { isRemote = false, ...direct } = peer;
+    let client: RequestClient = { ...direct, isLocal: !isRemote && isLoopback(peer.address), isForwarded: false };
     if (!this.includes(peer.address)) return client;
     for (const { node, scheme } of this.#hops(headers).toReversed()) {
       const address = addressOf(node);

@@ -70,6 +70,7 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
     tls: config.tls,
     clock: systemClock,
     bug,
+    log,
     // A witness has no listener, and no memory to spare.
     api: config.listeners.length === 0 ? null : loadedLater(systemClock, loadPages),
   });

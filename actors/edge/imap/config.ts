@@ -1,5 +1,5 @@
 /** Configuration keys of the IMAP server. */
-import { count, flag } from '../../../runtime/config/fields.ts';
+import { count, flag, milliseconds } from '../../../runtime/config/fields.ts';
 import { listeners } from '../../../runtime/config/listeners.ts';
 import { configPart } from '../../../runtime/config/schema.ts';
 
@@ -33,6 +33,15 @@ export const imapConfig = configPart({
         does:
           'Maximum number of open IMAP sessions per client (an IPv4 address or an IPv6 /64). Further connections ' +
           'receive BYE. An office behind one address can have hundreds.',
+      }),
+      drainMs: milliseconds({
+        default: 30_000,
+        min: 0,
+        max: 3_600_000,
+        does:
+          'Period over which a drained node closes its IMAP sessions, so that the clients do not all log in to the ' +
+          'other nodes at once. At least ten sessions are closed per second. With 0, sessions stay open until the ' +
+          'node stops.',
       }),
     },
     imaps: {

@@ -8,14 +8,15 @@ import { Admission, type RejectionReason } from '../listener/admission.ts';
 import { ListenerCertificate } from '../listener/certificate.ts';
 import { ClientListener, type ListenerConfig, type ListenerParts } from '../listener/client-listener.ts';
 import { Connection } from '../listener/connection.ts';
+import { type DrainOptions, followDrain } from '../listener/follow-drain.ts';
 import { closeListeners, openListeners } from '../listener/listeners.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
 import { watchAccounts } from '../listener/revocation.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import type { EdgeLog } from '../smtp/dialogue.ts';
-import { closedTopic } from '../smtp/server.ts';
 import type { ImapEdge } from './dialogue.ts';
+import { closeGradually } from './gradual-close.ts';
 import { checkLimits, defaultLimits, type ImapLimits } from './limits.ts';
 import type { Mirrors } from './mirror/mirrors.ts';
 import { SearchCache } from './search/search-cache.ts';
@@ -23,7 +24,7 @@ import { ImapSession } from './session.ts';
 import { countIn, type ImapStats, newStats } from './stats.ts';
 import { StructureCache } from './structure-cache.ts';
 
-export interface ImapEdgeOptions {
+export interface ImapEdgeOptions extends DrainOptions {
   readonly core: CoreApi;
   readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
@@ -31,6 +32,8 @@ export interface ImapEdgeOptions {
   readonly limits?: Partial<ImapLimits>;
   /** Null: STARTTLS is not offered. */
   readonly tls: CertificateSet | null;
+  /** `imap.drainMs`. Defaults to 0, with which a drain closes no session. */
+  readonly drainMs?: number;
   readonly mirrors: Mirrors;
   readonly clock: Clock;
   readonly random: Random;
@@ -60,7 +63,7 @@ const searchBytesMax = 64 * 1024 * 1024;
 
 /** @throws {OperationError} `badCertificate`, `noCertificate`; or what the system says of a listener, and then none is open */
 export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningImapEdge> {
-  const { core, clock } = options;
+  const { clock, log, drainMs = 0 } = options;
   const certificate = new ListenerCertificate(options.tls);
   const edge = makeEdge(options, certificate);
   const admission = new Admission(edge.limits);
@@ -69,6 +72,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
     certificate,
     admission,
     clock,
+    log,
     handshakeMsMax: edge.limits.handshakeMsMax,
     unreadMsMax: edge.limits.unreadMsMax,
     rejectionLine(reason) {
@@ -98,9 +102,7 @@ export async function startImapEdge(options: ImapEdgeOptions): Promise<RunningIm
   const ends = [
     watchSilence(edge, sessions),
     watchAccounts(edge, sessions, (session) => session.leave('Credentials are no longer valid; log in again')),
-    core.subscribe(closedTopic, (value) => {
-      admission.isClosed = value === true;
-    }),
+    followDrain(options, admission, drainMs === 0 ? undefined : () => closeGradually(sessions, clock, drainMs)),
   ];
   return {
     addresses,

@@ -71,6 +71,9 @@ export class ImapSession implements Dialogue, ConnectionHost {
   #mistakes = 0;
   #hasInputEnded = false;
   #isLeaving = false;
+  /** The node is drained or stopping, and closes this session after the running command. */
+  #isDismissed = false;
+  #isUploading = false;
   #isOver = false;
   /** What is written now is read as part of an answer that has begun. */
   #isWithinAnswer = false;
@@ -268,9 +271,10 @@ export class ImapSession implements Dialogue, ConnectionHost {
     return this.#waitsSinceMs === null ? 0 : nowMs - this.#waitsSinceMs;
   }
 
-  /** Leaves now when idle, and otherwise once the command that runs has its answer. */
+  /** Closes the session now if it is idle, and otherwise after the running command. Only a shutdown interrupts an APPEND. */
   letGo(): void {
-    if (this.#waitsSinceMs !== null) this.leave(shuttingDown);
+    this.#isDismissed = true;
+    if (this.#waitsSinceMs !== null && (this.edge.isStopping || !this.#isUploading)) this.leave(shuttingDown);
   }
 
   cutOff(): void {
@@ -299,6 +303,11 @@ export class ImapSession implements Dialogue, ConnectionHost {
         this.#end();
         continue;
       }
+      if (this.#isDismissed && !this.#isUploading) {
+        // IDLE may have started after `letGo`, and would keep the session for half an hour.
+        this.leave(shuttingDown);
+        continue;
+      }
       this.#connection.flush();
       this.#connection.resume();
       // Since the last input that was whole: who sends a byte now and then keeps a session no longer than who sends none.
@@ -316,12 +325,14 @@ export class ImapSession implements Dialogue, ConnectionHost {
         break;
       case 'upload': {
         const { tag } = input.command;
+        this.#isUploading = true;
         await this.#answer(tag, 'APPEND', async () => {
           const said = await appendMail(this, input, this.#stream, () => this.#next());
           await confirmRightsOrLeave(this);
           await this.sendUpdates({ mayExpunge: true });
           return said;
         });
+        this.#isUploading = false;
         break;
       }
       case 'continue':
@@ -335,7 +346,7 @@ export class ImapSession implements Dialogue, ConnectionHost {
         break;
     }
     await this.rest();
-    if (this.edge.isStopping) this.leave(shuttingDown);
+    if (this.edge.isStopping || this.#isDismissed) this.leave(shuttingDown);
   }
 
   async #run({ tag, name, isUid, arguments: text }: SentCommand): Promise<void> {

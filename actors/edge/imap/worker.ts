@@ -18,6 +18,8 @@ export interface ImapWorkerConfig {
   readonly version: string;
   readonly limits: Partial<ImapLimits>;
   readonly tls: CertificateSet | null;
+  readonly drainDelayMs: number;
+  readonly drainMs: number;
   readonly logLevel: string;
 }
 

@@ -17,16 +17,16 @@ export class Admission {
   readonly #limits: AdmissionLimits;
   readonly #byClient = new Map<string, number>();
   #total = 0;
-  /** This node takes no new sessions: it is being drained, or is about to stop. */
-  isClosed = false;
+  /** `follow-drain.ts` narrows it while the node is drained or about to stop. */
+  openTo: 'all' | 'proxied' | 'none' = 'all';
 
   constructor(limits: AdmissionLimits) {
     this.#limits = limits;
   }
 
-  /** Takes a place, or says why there is none. */
-  enter(address: string): RejectionReason | null {
-    if (this.isClosed) return 'closed';
+  /** Takes a slot, or returns why there is none. @param isProxied a trusted proxy named this client */
+  enter(address: string, isProxied = false): RejectionReason | null {
+    if (this.openTo === 'none' || (this.openTo === 'proxied' && !isProxied)) return 'closed';
     if (this.#total >= this.#limits.connectionsMax) return 'tooManyConnections';
     const client = clientOf(address);
     const count = this.#byClient.get(client) ?? 0;

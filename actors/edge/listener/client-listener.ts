@@ -9,7 +9,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { Admission, RejectionReason } from './admission.ts';
 import { type ListenerCertificate, noCertificate } from './certificate.ts';
 import { type ConnectionFacts, secured } from './connection.ts';
-import { readProxyLine } from './proxy-line.ts';
+import { type ProxiedConnection, type ProxyLog, ProxyReader } from './proxy-reader.ts';
 
 export interface ListenerConfig {
   /** IP address, `::` for all of both families. */
@@ -19,7 +19,7 @@ export interface ListenerConfig {
   readonly tls: 'none' | 'starttls' | 'implicit';
   /** Passwords are taken in clear, if `host` is a loopback address. */
   readonly allowsClearAuth?: boolean;
-  /** Addresses of proxies that send a PROXY line in front of each session; empty for none. */
+  /** Addresses and networks of proxies that start each connection with a PROXY header. */
   readonly proxiesTrusted?: readonly string[];
 }
 
@@ -29,7 +29,8 @@ const keepAliveMs = 120_000;
 export interface ListenerParts extends Omit<ConnectionFacts, 'clientAddress'> {
   readonly certificate: ListenerCertificate;
   readonly admission: Admission;
-  /** What somebody reads who is not let in. */
+  readonly log?: ProxyLog | undefined;
+  /** The reply to a rejected client. */
   rejectionLine(reason: RejectionReason): string;
   /** The client is in, after the handshake where that comes first. */
   welcome(socket: Socket, facts: ConnectionFacts, listener: ListenerConfig): void;
@@ -39,7 +40,8 @@ export class ClientListener {
   readonly #listener: ListenerConfig;
   readonly #parts: ListenerParts;
   readonly #server: Server;
-  /** Not yet in: a PROXY line or a handshake is awaited. */
+  readonly #proxies: ProxyReader;
+  /** Sockets that wait for a PROXY header or a handshake. */
   readonly #pending = new Set<Socket>();
 
   /** @throws {OperationError} `noCertificate` */
@@ -47,6 +49,7 @@ export class ClientListener {
     if (listener.tls === 'implicit' && parts.certificate.context === null) throw noCertificate();
     this.#listener = listener;
     this.#parts = parts;
+    this.#proxies = new ProxyReader(listener.proxiesTrusted ?? [], parts.clock, parts.log);
     // Who has said all it wants may close its side and still read the answers.
     const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveMs };
     this.#server = createServer(options, (socket) => void this.#receive(socket));
@@ -76,8 +79,10 @@ export class ClientListener {
     const { clock, handshakeMsMax, unreadMsMax, certificate } = this.#parts;
     const ignore = (): void => undefined;
     socket.on('error', ignore);
-    const clientAddress = await this.#clientAddress(socket);
-    if (clientAddress === null || socket.destroyed || !this.#enter(socket, clientAddress)) return;
+    const proxied = this.#proxies.expectsHeader(socket) ? await this.#readHeader(socket) : { client: null };
+    if (proxied === null || socket.destroyed) return;
+    const clientAddress = proxied.client ?? socket.remoteAddress ?? '';
+    if (!this.#enter(socket, clientAddress, proxied.client !== null)) return;
     const facts: ConnectionFacts = { clientAddress, clock, handshakeMsMax, unreadMsMax };
     const { context } = certificate;
     if (this.#listener.tls !== 'implicit') return this.#parts.welcome(socket, facts, this.#listener);
@@ -88,22 +93,16 @@ export class ClientListener {
     if (secure !== null) this.#parts.welcome(secure, facts, this.#listener);
   }
 
-  /** Null: it was no client, and is gone. */
-  async #clientAddress(socket: Socket): Promise<string | null> {
-    const address = socket.remoteAddress ?? '';
-    if (this.#listener.proxiesTrusted?.includes(address.replace(/^::ffff:/, '')) !== true) return address;
+  async #readHeader(socket: Socket): Promise<ProxiedConnection | null> {
     this.#pending.add(socket);
-    const cancel = this.#parts.clock.after(this.#parts.handshakeMsMax, () => socket.destroy());
-    const said = await readProxyLine(socket);
-    cancel();
+    const proxied = await this.#proxies.read(socket);
     this.#pending.delete(socket);
-    if (said === null) socket.destroy();
-    return said === '' ? address : said;
+    return proxied;
   }
 
-  #enter(socket: Socket, address: string): boolean {
+  #enter(socket: Socket, address: string, isProxied: boolean): boolean {
     const { admission } = this.#parts;
-    const reason = admission.enter(address);
+    const reason = admission.enter(address, isProxied);
     if (reason === null) {
       socket.once('close', () => admission.leave(address));
       return true;

@@ -3,16 +3,17 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from '../../account/authenticate.ts';
-import { closedTopic } from '../smtp/server.ts';
 import { Admission, type AdmissionLimits, type RejectionReason } from './admission.ts';
 import { ListenerCertificate, type ServerTls } from './certificate.ts';
 import { ClientListener, type ListenerConfig } from './client-listener.ts';
 import { Connection, type ConnectionHost } from './connection.ts';
+import { type DrainOptions, followDrain } from './follow-drain.ts';
 import { closeListeners, openListeners } from './listeners.ts';
 import type { LoginLog } from './login-log.ts';
+import type { ProxyLog } from './proxy-reader.ts';
 import { watchAccounts } from './revocation.ts';
 
-export interface SessionServerOptions {
+export interface SessionServerOptions extends DrainOptions {
   readonly core: CoreApi;
   readonly listeners: readonly ListenerConfig[];
   readonly hostname: string;
@@ -20,6 +21,7 @@ export interface SessionServerOptions {
   readonly tls: CertificateSet | null;
   readonly clock: Clock;
   readonly logins: LoginLog;
+  readonly log?: ProxyLog;
   bug(what: string, error: unknown): void;
 }
 
@@ -65,7 +67,7 @@ export async function startSessionServer(
   options: SessionServerOptions,
   protocol: SessionProtocol,
 ): Promise<SessionServer> {
-  const { core, clock } = options;
+  const { clock, log } = options;
   const admission = new Admission(protocol.limits);
   const certificate = new ListenerCertificate(options.tls);
   const sessions = new Set<Session>();
@@ -75,6 +77,7 @@ export async function startSessionServer(
         certificate,
         admission,
         clock,
+        log,
         handshakeMsMax,
         unreadMsMax,
         rejectionLine: (reason) => protocol.rejectionLines[reason],
@@ -94,12 +97,7 @@ export async function startSessionServer(
       }),
   );
   const addresses = await openListeners(listeners);
-  const ends = [
-    watchAccounts(options, sessions, (session) => session.cutOff()),
-    core.subscribe(closedTopic, (value) => {
-      admission.isClosed = value === true;
-    }),
-  ];
+  const ends = [watchAccounts(options, sessions, (session) => session.cutOff()), followDrain(options, admission)];
   return {
     addresses,
     get sessions() {

@@ -7,7 +7,8 @@ import { followOidcSettings } from './sasl-bearer.ts';
 import type { SessionServer, SessionServerOptions } from './session-server.ts';
 
 /** Plain data: it crosses a thread. */
-export interface SessionWorkerConfig extends Pick<SessionServerOptions, 'listeners' | 'hostname' | 'tls'> {
+export interface SessionWorkerConfig
+  extends Pick<SessionServerOptions, 'listeners' | 'hostname' | 'tls' | 'drainDelayMs'> {
   readonly logLevel: string;
 }
 
@@ -21,7 +22,7 @@ export function runSessionWorker(
     const bug = (what: string, error: unknown): void => log.error({ err: error }, what);
     const logins = new LoginLog(protocol, log, systemClock);
     const unfollow = followOidcSettings(core);
-    const server = await start({ ...config, core, clock: systemClock, logins, bug });
+    const server = await start({ ...config, core, clock: systemClock, logins, log, bug });
     for (const address of server.addresses) log.info({ ...address }, `${title} listens`);
     return {
       stop: (graceMs) => server.stop(graceMs).finally(unfollow),

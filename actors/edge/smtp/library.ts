@@ -1,5 +1,5 @@
 /**
- * The only importer of smtp-server. The library provides listening, PROXY headers, the TLS upgrade with its state reset (RFC
+ * The only importer of smtp-server. The library provides listening, the TLS upgrade with its state reset (RFC
  * 3207 §4.2), and closing with a deadline. Line parsing, commands and replies are ours.
  */
 export { SMTPServer } from 'smtp-server';

@@ -8,6 +8,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { CertificatePem } from '../../../runtime/threads/control-channel.ts';
 import type { Admission, RejectionReason } from '../listener/admission.ts';
 import { type ListenerCertificate, tlsOptionsOf } from '../listener/certificate.ts';
+import { ProxyReader } from '../listener/proxy-reader.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { anonymousPeer, type Peer } from './client.ts';
 import type { Edge, ListenerRole } from './dialogue.ts';
@@ -27,7 +28,7 @@ export interface SmtpListener {
   readonly role?: ListenerRole;
   /** Allows AUTH without TLS. Takes effect only if `host` is a loopback address. */
   readonly allowsClearAuth?: boolean;
-  /** Addresses of proxies that start each connection with a PROXY v1 header. */
+  /** Addresses and networks of proxies that start each connection with a PROXY header. */
   readonly proxiesTrusted?: readonly string[];
   /** Several workers share the port. */
   readonly reusePort?: boolean;
@@ -40,6 +41,9 @@ const reasonLabels: Readonly<Record<RejectionReason, string>> = {
   tooManyFromClient: 'Too many connections from your address',
 };
 
+/** `beforeTls` cannot be sent a reply yet. `proxied` and `unnamed` come from a proxy, with and without a client address. */
+type Arrival = 'direct' | 'beforeTls' | 'proxied' | 'unnamed';
+
 export class SmtpListenerServer extends SMTPServer {
   readonly edge: Edge;
   readonly offersTls: boolean;
@@ -48,6 +52,8 @@ export class SmtpListenerServer extends SMTPServer {
   readonly sessions = new Set<SmtpSession>();
   readonly #listener: SmtpListener;
   readonly #admission: Admission;
+  readonly #proxies: ProxyReader;
+  #proxiedCount = 0;
   /** The client address under which `Admission` counts each session. */
   readonly #places = new WeakMap<SmtpSession, string>();
 
@@ -67,7 +73,6 @@ export class SmtpListenerServer extends SMTPServer {
       authOptional: true,
       disableReverseLookup: true,
       hideENHANCEDSTATUSCODES: false,
-      useProxy: [...(listener.proxiesTrusted ?? [])],
       socketTimeout: edge.limits.silenceMsMax,
       // A client may close its side behind a pipelined mail and still wants the reply. Passed on to node:net.
       allowHalfOpen: true,
@@ -78,6 +83,7 @@ export class SmtpListenerServer extends SMTPServer {
     this.allowsClearAuth = listener.allowsClearAuth === true && isLoopback(listener.host);
     this.#listener = listener;
     this.#admission = admission;
+    this.#proxies = new ProxyReader(listener.proxiesTrusted ?? [], edge.clock, edge.log);
     // A broken connection affects only its session. Without a handler, the error event would end the process.
     this.on('error', (error) => edge.log.debug({ err: error }, 'SMTP connection failed'));
   }
@@ -99,7 +105,7 @@ export class SmtpListenerServer extends SMTPServer {
     return this.edge.isTrusted(this.sourceOf(socket, options) ?? '') ? { kind: 'trusted' } : anonymousPeer;
   }
 
-  /** After "PROXY UNKNOWN" the client has no address. It must not inherit the trust of the proxy's network. */
+  /** A client that its proxy did not name has no address. It must not inherit the trust of the proxy's network. */
   sourceOf(socket: Socket, options: SMTPConnectionOptions): string | undefined {
     return this._expectsProxyHeader(socket) ? options.remoteAddress : socket.remoteAddress;
   }
@@ -108,23 +114,34 @@ export class SmtpListenerServer extends SMTPServer {
   override _acceptSocket(socket: Socket, handshake: boolean): (() => void) | false {
     if (handshake && !this._expectsProxyHeader(socket)) {
       const address = socket.remoteAddress ?? '';
-      if (!this.#enter(socket, address, false)) return false;
+      if (!this.#enter(socket, address, 'beforeTls')) return false;
       // The handshake may fail before a session exists. This handler survives, because the socket never does STARTTLS.
       socket.once('close', () => this.#admission.leave(address));
     }
     return super._acceptSocket(socket, handshake);
   }
 
+  override _expectsProxyHeader(socket: Socket): boolean {
+    return this.#proxies.expectsHeader(socket);
+  }
+
+  /** Replaces the library's parser, which knows neither version 2 nor networks. */
   override _handleProxy(socket: Socket, callback: Parameters<SMTPServer['_handleProxy']>[1]): void {
-    // Without a proxy, the library would only generate an id, at the cost of BigInt arithmetic and an event loop turn.
-    if (this._expectsProxyHeader(socket)) super._handleProxy(socket, callback);
-    else callback(null, { id: `${this.edge.sessionPrefix}${this.edge.stats.sessionsTotal}` });
+    const { sessionPrefix, stats } = this.edge;
+    if (!this._expectsProxyHeader(socket)) return callback(null, { id: `${sessionPrefix}${stats.sessionsTotal}` });
+    // Several connections can wait for their headers at once, so the number of sessions would not be unique.
+    const id = `${sessionPrefix}${socket.localPort}-${this.#proxiedCount++}`;
+    void this.#proxies.read(socket).then((proxied) => {
+      if (proxied === null || socket.destroyed) callback(new Error('The connection had no valid PROXY header.'));
+      else callback(null, proxied.client === null ? { id } : { id, remoteAddress: proxied.client });
+    });
   }
 
   override connect(socket: Socket, options?: SMTPConnectionOptions | null): void {
     const isIn = this.#listener.tls === 'implicit' && !this._expectsProxyHeader(socket);
     const address = options?.remoteAddress ?? socket.remoteAddress ?? '';
-    if (!isIn && !this.#enter(socket, address, true)) return;
+    const named = options?.remoteAddress === undefined ? 'unnamed' : 'proxied';
+    if (!isIn && !this.#enter(socket, address, this._expectsProxyHeader(socket) ? named : 'direct')) return;
     const session = new SmtpSession(this, socket, options ?? {});
     if (!isIn) this.#places.set(session, address);
     this.connections.add(session);
@@ -146,10 +163,12 @@ export class SmtpListenerServer extends SMTPServer {
     if (address !== undefined) this.#admission.leave(address);
   }
 
-  #enter(socket: Socket, address: string, canSpeak: boolean): boolean {
-    const rejection = this.#admission.enter(address);
+  #enter(socket: Socket, address: string, arrival: Arrival): boolean {
+    const rejection = this.#admission.enter(address, arrival === 'proxied');
     if (rejection === null) return true;
-    refuseSocket(socket, canSpeak ? replies[rejection] : null);
+    refuseSocket(socket, arrival === 'beforeTls' ? null : replies[rejection]);
+    // A health check asks a drained node every second, and is not a refused client.
+    if (arrival === 'unnamed' && rejection === 'closed') return false;
     logRefusedConnection(this.edge, this.role, address, replies[rejection]);
     countIn(this.edge.stats.connectionsRefused, reasonLabels[rejection]);
     return false;

@@ -22,6 +22,7 @@ import { SendLimiter } from '../../routing/send-limiter.ts';
 import { trackedSteps } from '../../routing/tracked-steps.ts';
 import { Tracker } from '../../routing/tracker.ts';
 import { Admission } from '../listener/admission.ts';
+import { type DrainOptions, followDrain } from '../listener/follow-drain.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
 import { ListenerCertificate, noCertificate, tlsOptionsOf } from '../listener/certificate.ts';
@@ -37,7 +38,7 @@ import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
 import { type EdgeStats, newStats } from './stats.ts';
 
-export interface SmtpEdgeOptions {
+export interface SmtpEdgeOptions extends DrainOptions {
   readonly core: CoreApi;
   readonly listeners: readonly SmtpListener[];
   /** The path of the socket for local programs. */
@@ -83,8 +84,6 @@ export interface SmtpEdge {
 
 /** Topic published by the core: true while writes are refused because free disk space is low. */
 export const storageLowTopic = 'storageLow';
-/** Topic published by the core: true while this node refuses new sessions. */
-export const closedTopic = 'closed';
 
 /** @throws {OperationError} `badCertificate`, `sendmailSocketUnusable`, or a system error. No listener then stays open. */
 export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge> {
@@ -114,9 +113,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
     options.core.subscribe(storageLowTopic, (value) => {
       edge.isStorageLow = value === true;
     }),
-    options.core.subscribe(closedTopic, (value) => {
-      admission.isClosed = value === true;
-    }),
+    followDrain(options, admission),
     options.core.subscribe(addressChangedTopic, (value) => known.forget(value as string | null)),
     options.core.subscribe(accountChangedTopic, (value) => edge.knownAccounts.forget(value as string | null)),
     options.core.subscribe(domainChangedTopic, (value) => known.forgetDomain(value as string | null)),

@@ -24,6 +24,7 @@ export interface SmtpWorkerConfig {
   readonly limits: Partial<SmtpLimits>;
   readonly settings: Partial<SmtpSettings>;
   readonly tls: CertificateSet | null;
+  readonly drainDelayMs: number;
   readonly logLevel: string;
 }
 
@@ -54,6 +55,7 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
     limits: config.limits,
     settings: config.settings,
     tls: config.tls,
+    drainDelayMs: config.drainDelayMs,
     clock: systemClock,
     random: systemRandom,
     log: threadLogger(name, config.logLevel),

@@ -1,6 +1,7 @@
-/** The last step of `ringpost drain`: waits until remote servers have confirmed the messages that this node has sent. */
+/** The last steps of `ringpost drain`: waits for remote servers to confirm sent messages, and for clients to leave. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
+import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { DrainProgress } from '../../../runtime/lifecycle/drain-progress.ts';
 import { drainStatus } from '../endpoints.ts';
@@ -18,6 +19,25 @@ export async function waitForOutbound(cli: Cli): Promise<number> {
     ({ unconfirmed, graceMs } = await progressOf(cli));
   }
   return unconfirmed;
+}
+
+/** The node bounds the wait. */
+export async function waitForClients(cli: Cli): Promise<void> {
+  let { clients } = await progressOf(cli);
+  if (clients === undefined || clients.isDone) return;
+  if (!cli.isJson) cli.note('Waiting for clients to move to other nodes.');
+  const progress = startProgress(cli.io, cli.clock, 'IMAP sessions closed', false);
+  let most = 0;
+  try {
+    while (clients?.isDone === false) {
+      most = Math.max(most, clients.imapSessions);
+      if (most > 0 && !cli.isJson) progress.report(most - clients.imapSessions, 1 - clients.imapSessions / most);
+      await pause(cli, lookMs);
+      ({ clients } = await progressOf(cli));
+    }
+  } finally {
+    progress.end();
+  }
 }
 
 async function progressOf(cli: Cli): Promise<DrainProgress> {

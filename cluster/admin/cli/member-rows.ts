@@ -10,7 +10,7 @@ import { formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
 import type { MemberPlan } from '../../membership/member-plan.ts';
 import type { ClusterReport } from '../status/report.ts';
-import { waitForOutbound } from './drain-wait.ts';
+import { waitForClients, waitForOutbound } from './drain-wait.ts';
 import { awayCodes } from './watch.ts';
 import { lookMs, pause, watchOrder, whoLeft } from './member-watch.ts';
 import { formatSpan } from '../status/format.ts';
@@ -59,6 +59,7 @@ export async function give(cli: Cli, input: Input, order: MemberOrder, { begun, 
   const isWaiting = !isPlan && !input.flag('detach') && !isUnobservable;
   const left = isWaiting ? await watchOrder(cli, order, answer, () => reportOf(cli)) : null;
   const unconfirmed = isWaiting && order.kind === 'drain' ? await waitForOutbound(cli) : 0;
+  if (isWaiting && order.kind === 'drain') await waitForClients(cli);
   await cli.print({ ...answer, isDone: left === 0 && unconfirmed === 0 }, () => {
     if (isPlan) return 'Nothing was changed.';
     if (unconfirmed > 0) return unconfirmedWords(node, unconfirmed);
@@ -137,7 +138,9 @@ export const memberRows: readonly CliRow[] = [
     permission,
     summary: 'Move leadership away and refuse new connections',
     details:
-      'New SMTP sessions get 421 and /readyz returns 503. Open sessions continue, and replicas stay in place. The node starts no ' +
+      'New SMTP sessions get 421 and /readyz returns 503. The clients of a load balancer are admitted for balancer.drainDelayMs ' +
+      'more. IMAP sessions are then closed over imap.drainMs, and the command waits for that. Other sessions continue, and ' +
+      'replicas stay in place. The node starts no ' +
       'outbound attempts, and the command waits up to shutdown.graceMs for replies to messages already sent. The drain lasts until ' +
       '"ringpost undrain" or a restart. Until then the node does not become a leader, even if all other nodes fail. SIGTERM drains a ' +
       'node automatically.',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidValueError } from '../../../runtime/config/fields.ts';
-import { type ListenerRules, parseListeners } from '../../../runtime/config/listeners.ts';
+import { type ListenerRules, parseListeners, proxyMatcher } from '../../../runtime/config/listeners.ts';
 import { configSchema } from '../../../runtime/composition/config.ts';
 
 const smtp: ListenerRules = { tls: ['starttls', 'none', 'implicit'] };
@@ -52,4 +52,15 @@ void test('a trusted proxy is known however its address is spelt', () => {
   const trusted = ['2001:DB8:0:0::07', '::FFFF:10.0.0.7', 'FE80::01%eth0', '10.0.0.8'];
   const [listener] = parseListeners([{ address: ':993', proxyProtocol: true, trusted }], smtp);
   assert.deepEqual(listener?.trusted, ['2001:db8::7', '10.0.0.7', 'fe80::1%eth0', '10.0.0.8']);
+});
+
+void test('trusted proxies may be networks, but not the whole internet or a mistyped one', () => {
+  const trustedOf = (...trusted: string[]): readonly string[] =>
+    parseListeners([{ address: ':993', proxyProtocol: true, trusted }], smtp)[0]?.trusted ?? [];
+  const isTrusted = proxyMatcher(trustedOf('10.1.0.0/24', '2001:DB8::/32', 'fe80::1%eth0'));
+  for (const address of ['10.1.0.255', '::ffff:10.1.0.1', '2001:db8:5::1', 'fe80::1%eth0'])
+    assert.ok(isTrusted(address), address);
+  for (const address of ['10.1.1.0', '2001:db9::1', 'fe80::1%eth1', '']) assert.ok(!isTrusted(address), address);
+  assert.throws(() => trustedOf('0.0.0.0/0'), /whole internet/);
+  assert.throws(() => trustedOf('10.1.0.7/2'), /bits set beyond its prefix/);
 });
