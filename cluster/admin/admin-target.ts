@@ -7,6 +7,7 @@ import type { Liveness } from '../membership/liveness/liveness.ts';
 import type { LinkSlack } from '../mesh/link-slack.ts';
 import { type EdgeTargetParts, wholeTarget } from '../rpc/edge-target.ts';
 import { clusterApi } from './api.ts';
+import { listenersApi, withClusterListeners } from './balancer/cluster-listeners.ts';
 import { answeringDrain, askingDrain } from './operations/peer-drain.ts';
 import { withRebuild } from './rebuild/rebuild-target.ts';
 import { answeringRepairs, repairPeerTopics, withRepairs } from './repair/repair-target.ts';
@@ -26,6 +27,7 @@ const peerTopics = [
   clusterApi.ledGroups.name,
   clusterApi.nodeHealth.name,
   clusterApi.drainHere.name,
+  listenersApi.own.name,
   bulletinTopic,
   kpiPort.recent.name,
   kpiPort.history.name,
@@ -52,5 +54,6 @@ export function adminTarget(local: CoreTarget, { slackMs, rebuild, ...edge }: Ad
   };
   const repairing = withRepairs(target, { ...others, store, clock, host, remote: bodies });
   const searchable = withLogSearch(board.asking(askingDrain(repairing, gathering), gathering), others);
-  return withRebuild(withMergedReports(searchable, gathering, clock, slackMs), gathering, rebuild);
+  const listing = withClusterListeners(searchable, others);
+  return withRebuild(withMergedReports(listing, gathering, clock, slackMs), gathering, rebuild);
 }

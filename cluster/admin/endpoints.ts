@@ -4,6 +4,7 @@ import { nodeId, shardId } from '../../runtime/base/ids.ts';
 import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import { clusterApi } from './api.ts';
+import { listenersApi } from './balancer/cluster-listeners.ts';
 import { replicaRebuild } from './rebuild/api.ts';
 import { factsOf } from './status/facts.ts';
 import type { ClusterReport } from './status/report.ts';
@@ -33,6 +34,14 @@ export const clusterStatus = adminRow({
   summary: 'Show the nodes, shards and problems of the cluster',
   args: z.strictObject({}),
   run: async ({ core }) => statusOf(await clusterApi.report.call(core)),
+});
+
+export const clusterListeners = adminRow({
+  name: 'cluster-listeners',
+  permission: 'cluster.read',
+  summary: 'List the client listeners of all nodes',
+  args: z.strictObject({}),
+  run: ({ core }) => listenersApi.all.call(core, null),
 });
 
 export const joinTokenCreate = adminRow({
@@ -74,7 +83,7 @@ export const nodeDrain = adminRow({
 export const drainStatus = adminRow({
   name: 'drain-status',
   permission: 'cluster.read',
-  summary: 'Count the sent messages that remote servers have not confirmed to this node yet',
+  summary: 'Count the unconfirmed sent messages and the clients that a drain of this node waits for',
   args: z.strictObject({}),
   run: ({ core }) => drainProgress.call(core, undefined),
 });
@@ -102,6 +111,7 @@ export const authorityChange = adminRow({
 export const endpoints: readonly AdminRow[] = [
   clusterReport,
   clusterStatus,
+  clusterListeners,
   joinTokenCreate,
   memberOrder,
   nodeDrain,

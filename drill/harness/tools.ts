@@ -19,6 +19,7 @@ const packageOf = {
   faketime: 'faketime',
   fetchmail: 'fetchmail',
   fish: 'fish',
+  haproxy: 'haproxy',
   ip: 'iproute2',
   'ldns-signzone': 'ldnsutils',
   lintian: 'lintian',

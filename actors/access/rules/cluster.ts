@@ -12,7 +12,7 @@ const storeKeys = ['store-status', 'store-key-add', 'store-key-keep', 'store-ree
 const backupCut = ['backup-begin', 'backup-renew', 'backup-rows', 'backup-bodies', 'backup-release', 'backup-end'];
 const backup = ['backup-settings', 'backup-facts', 'backup-record', 'backup-record-verify', ...backupCut];
 const members = ['cluster-report', 'join-token-create', 'member-order', 'drain-status', 'replica-rebuild'];
-const nodes = ['cluster-status', 'node-drain'];
+const nodes = ['cluster-status', 'cluster-listeners', 'node-drain'];
 const recovery = ['cluster-promote', 'authority-change'];
 /** All domains share one classifier. */
 const spam = ['spam-train', 'spam-status', 'spam-check', 'spam-reset'];

@@ -1,5 +1,6 @@
 /** The table of the cluster's subcommands, in the order in which help shows them, and what their nouns are. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
+import { haproxyRow } from '../balancer/haproxy-row.ts';
 import { rebuildRow } from '../rebuild/rebuild-row.ts';
 import { standbyRows } from '../standby/standby-rows.ts';
 import { clusterRows } from './cluster-rows.ts';
@@ -26,6 +27,7 @@ export function clusterCliRows(commands: ClusterCommands): readonly CliRow[] {
     rebuildRow,
     promoteRow,
     upgradeRow(commands),
+    haproxyRow,
     drillRow(commands.startDrill),
   ];
 }

@@ -38,7 +38,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
     'admin observer',
     `settings-get settings-all settings-patterns settings-history settings-describe doctor-cluster doctor-filters
      certificate-list spam-status dead-letters-list store-compact-state store-status
-     backup-status cluster-report cluster-status drain-status
+     backup-status cluster-report cluster-status cluster-listeners drain-status
      objects-status objects-shards
      store-verify-progress operator-list operator-token-list role-list permission-list operator-session-list operator-second-factor-show`,
   ],

@@ -300,6 +300,7 @@ export async function recordCluster(cli: JsonRecorder, meshPort: number, second:
     'cluster shards --all',
     'cluster leaders',
     'standby status',
+    'config haproxy',
   ]) {
     await cli.run(line);
   }
