@@ -5,6 +5,7 @@
  *                                      └─ of a node that leaves: it goes away, and its directory says so
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import type { NodeId } from '../../../runtime/base/ids.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
@@ -35,6 +36,7 @@ export async function watchOrder(
   let most = 0;
   let fewest = Number.POSITIVE_INFINITY;
   let slowestReadMs = 0;
+  let isWaitExplained = false;
   for (;;) {
     const askedMs = cli.clock.monotonicMs();
     const report = await readOrGone(cli, order, read);
@@ -52,6 +54,12 @@ export async function watchOrder(
     if (order.kind !== 'leave' && left !== null && (left === 0 || isOver)) {
       progress.end();
       return left;
+    }
+    const awaited = isDrain || isWaitExplained || left === null ? [] : awaitedNodes(facts);
+    if (awaited.length > 0) {
+      progress.end();
+      cli.note(waitingNote(awaited));
+      isWaitExplained = true;
     }
     await pause(cli, lookMs);
   }
@@ -77,10 +85,24 @@ function leftOf(order: MemberOrder, { node, mapVersion }: MemberAnswer, facts: C
 /** All that a forced removal has still to do is in shards that nobody leads, or that wait for a node that is dead. */
 function isStuck(order: MemberOrder, { shards, members }: ClusterFacts): boolean {
   if (!('isForced' in order && order.isForced) || shards.every(({ isServed }) => isServed)) return false;
-  const waitsForDead = ({ desired, voters }: ShardFact): boolean =>
-    members.some(({ id, alive }) => !alive && desired?.includes(id) === true && voters?.includes(id) === false);
-  return shards.every((shard) => isAtGoal(shard) || !shard.isServed || waitsForDead(shard));
+  return shards.every((shard) => isAtGoal(shard) || !shard.isServed || deadTargets(shard, members).length > 0);
 }
+
+/** Returns the nodes that should receive a replica of the shard, but are down. */
+const deadTargets = ({ desired, voters }: ShardFact, members: ClusterFacts['members']): NodeId[] =>
+  members
+    .filter(({ id, alive }) => !alive && desired?.includes(id) === true && voters?.includes(id) === false)
+    .map(({ id }) => id);
+
+/** Returns the failed nodes that all remaining work waits for, or none while some shard can make progress. */
+function awaitedNodes({ shards, members }: ClusterFacts): NodeId[] {
+  const targets = shards.filter((shard) => !isAtGoal(shard)).map((shard) => deadTargets(shard, members));
+  return targets.every(({ length }) => length > 0) ? [...new Set(targets.flat())].sort() : [];
+}
+
+const waitingNote = (nodes: readonly NodeId[]): string =>
+  `The remaining replicas belong on nodes that are down: ${nodes.join(', ')}. ` +
+  'Start those nodes, or interrupt this command and run "ringpost replace" or "ringpost remove" for each.';
 
 /** Null: the node that leaves has gone. */
 async function readOrGone(
