@@ -20,7 +20,7 @@ interface Member {
 }
 
 /** Long enough for a busy machine. It is not a target. */
-export const waitMsMax = 240_000;
+const waitMsMax = 240_000;
 
 /** Forms the cluster, runs `act`, and ends all its processes. The caller adds the delay between the regions. */
 export async function withRegionCluster<Result>(

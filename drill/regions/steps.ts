@@ -5,7 +5,7 @@ import { expectDone } from '../harness/process-command.ts';
 import { pause } from '../harness/wait.ts';
 import { hasWitness } from './layouts.ts';
 import type { RegionOptions, Scenario } from './options.ts';
-import { isServed, type RegionCluster, waitMsMax } from './region-cluster.ts';
+import { isServed, type RegionCluster } from './region-cluster.ts';
 import type { RegionTraffic } from './region-traffic.ts';
 import { type CutResult, type DestroyResult, lostMessageTimes, type StandbyResult } from './verdict.ts';
 
@@ -18,7 +18,9 @@ const sinceMs = (startMs: number): number => Math.round(systemClock.monotonicMs(
 export async function cutOff(cluster: RegionCluster, traffic: RegionTraffic, region: string): Promise<CutResult> {
   const { network } = cluster;
   const isOther = (name: string): boolean => name !== region;
-  await cluster.untilRecovered();
+  await cluster.until(`the status says that the loss of ${region} is survived`, cluster.nodes()[0]!, ({ regions }) => {
+    return regions?.losses.find((loss) => loss.region === region)?.outcome === 'survives';
+  });
   const serviceMs = await traffic.timeService(cluster.endpoints(isOther), () => network.cutOff(region));
   if (serviceMs !== null) {
     await cluster.untilDown(region, cluster.nodes(isOther)[0]!, isServed);
@@ -75,7 +77,7 @@ export async function rebuild(cluster: RegionCluster, { isPromoted, durability }
   const pairs = await cluster.joinReplacements();
   // A promotion has already removed the lost nodes.
   for (const { lost, added } of isPromoted ? [] : pairs) {
-    expectDone(await cluster.nodes()[0]!.cli(['replace', lost, '--with', added], '', waitMsMax), `replace ${lost}`);
+    expectDone(await cluster.nodes()[0]!.cli(['replace', lost, '--with', added, '--detach']), `replace ${lost}`);
   }
   await cluster.untilRecovered();
   await cluster.set('copies.durability', durability);
