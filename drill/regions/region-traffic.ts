@@ -102,6 +102,21 @@ export class RegionTraffic {
     return results.every(({ isServed }) => isServed) ? Math.round(Math.max(...results.map(({ ms }) => ms))) : null;
   }
 
+  /** Sends `count` messages one after another, and returns the time from MAIL to 250 of each. */
+  async timeMessages(endpoints: readonly Endpoint[], count: number): Promise<number[]> {
+    const endpoint = inTurn(() => endpoints);
+    const times: number[] = [];
+    for (let i = 0; i < count; i++) {
+      const probe = new Probe({ endpoint, mail: this.#maker.makeProbe(boxes[i % boxes.length]!), books: this.books });
+      await probe.prepare();
+      const { ms, isServed, told, wrong } = await probe.run();
+      if (!isServed) throw new Error(`A message was not accepted: ${told.at(-1)}`);
+      this.#wrongReplies.push(...wrong);
+      times.push(ms);
+    }
+    return times;
+  }
+
   abandon(): void {
     this.#load.abandon();
   }

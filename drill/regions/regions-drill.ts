@@ -6,7 +6,8 @@ import type { RegionOptions, Scenario } from './options.ts';
 import { type RegionCluster, withRegionCluster } from './region-cluster.ts';
 import { RegionTraffic } from './region-traffic.ts';
 import { cutLine, formatRegionsJson, formatRegionsTable } from './report.ts';
-import { cutOff, destroyLeaderRegion, promoteStandby, rebuild } from './steps.ts';
+import { promoteStandby } from './standby-step.ts';
+import { cutOff, destroyLeaderRegion, rebuild } from './steps.ts';
 import { type ClusterResult, type CutResult, failuresOf, type RegionsResult } from './verdict.ts';
 
 type Progress = (line: string) => void;

@@ -1,4 +1,5 @@
 /** The result of the region drill, as text and as JSON. */
+import type { StandbyResult } from './standby-verdict.ts';
 import {
   type ClusterResult,
   type CutResult,
@@ -7,7 +8,6 @@ import {
   failuresOf,
   type MailResult,
   type RegionsResult,
-  type StandbyResult,
 } from './verdict.ts';
 
 const seconds = (ms: number | null): string => (ms === null ? 'more than 30 s' : `${(ms / 1_000).toFixed(1)} s`);
@@ -38,12 +38,14 @@ function clusterLines({ layout, nodesPerRegion, cuts, destroyed, rebuiltMs, mail
   ];
 }
 
-function standbyLines({ mail, serviceMs, destroyedMs, recoveryPointMs, lostAcceptedMs }: StandbyResult): string[] {
+function standbyLines(result: StandbyResult): string[] {
+  const { mail, latency, healthyLagMs, serviceMs, cutMs, destroyedMs, recoveryPointMs, lostAcceptedMs } = result;
   const before = (ms: number): string => `${seconds(destroyedMs - ms)} before the loss`;
-  const oldest = lostAcceptedMs.length === 0 ? '' : `; oldest lost message ${before(Math.min(...lostAcceptedMs))}`;
+  const oldest = lostAcceptedMs.length === 0 ? '' : `; the oldest was accepted ${before(Math.min(...lostAcceptedMs))}`;
   return [
-    `standby promoted: service back in ${seconds(serviceMs)}`,
-    `  recovery point ${recoveryPointMs === null ? 'unknown' : before(recoveryPointMs)}${oldest}`,
+    `standby: lag ${seconds(healthyLagMs)}; MAIL to 250 in ${latency.farMs} ms, and in ${latency.nearMs} ms without the delay`,
+    `  link stalled ${before(cutMs)}; recovery point ${recoveryPointMs === null ? 'unknown' : before(recoveryPointMs)}`,
+    `  promoted in ${seconds(serviceMs)}; messages lost: ${lostAcceptedMs.length}${oldest}`,
     mailLine(mail),
   ];
 }

@@ -7,7 +7,7 @@ import { hasWitness } from './layouts.ts';
 import type { RegionOptions, Scenario } from './options.ts';
 import { isServed, type RegionCluster } from './region-cluster.ts';
 import type { RegionTraffic } from './region-traffic.ts';
-import { type CutResult, type DestroyResult, lostMessageTimes, type StandbyResult } from './verdict.ts';
+import type { CutResult, DestroyResult } from './verdict.ts';
 
 /** How long clients can send to the leader region after it has noticed that the second region is cut off. */
 const aloneMs = 2_000;
@@ -84,40 +84,8 @@ export async function rebuild(cluster: RegionCluster, { isPromoted, durability }
   return sinceMs(startMs);
 }
 
-/** Lets the standby fall behind, destroys the main region, and promotes the standby. */
-export async function promoteStandby(cluster: RegionCluster, traffic: RegionTraffic): Promise<StandbyResult> {
-  const [{ name: main }, { name: remote }] = cluster.layout;
-  const standby = cluster.nodes((region) => region === remote)[0]!;
-  // With a recovery point before the first message, losing all mail would pass.
-  const loadedMs = systemClock.nowMs();
-  await cluster.until('the recovery point has passed the first messages', standby, (status) => {
-    return (status.standby?.recoveryPointMs ?? 0) > loadedMs;
-  });
-  cluster.network.cutOff(remote);
-  await traffic.untilAccepted(10);
-  // A resend could replace a lost message and hide the loss.
-  traffic.abandon();
-  const destroyedMs = systemClock.nowMs();
-  await cluster.destroy(main);
-  const startMs = systemClock.monotonicMs();
-  const status = await cluster.untilDown(main, standby);
-  const recoveryPointMs = await promote(cluster, standby);
-  const isBack = (await traffic.timeService(cluster.endpoints())) !== null;
-  const serviceMs = isBack ? sinceMs(startMs) : null;
-  const { mail, mailboxes } = await traffic.finish();
-  const { ledger, acceptedMs } = traffic.books;
-  return {
-    mail,
-    serviceMs,
-    destroyedMs,
-    statusPointMs: status.standby?.recoveryPointMs ?? null,
-    recoveryPointMs,
-    lostAcceptedMs: lostMessageTimes(ledger, acceptedMs, mailboxes),
-  };
-}
-
 /** Returns the recovery point that the command reported. */
-async function promote(cluster: RegionCluster, node: ClusterNode): Promise<number | null> {
+export async function promote(cluster: RegionCluster, node: ClusterNode): Promise<number | null> {
   const { recoveryPointMs } = await node.ask<{ readonly recoveryPointMs?: number | null }>(['promote', '--yes']);
   await cluster.until('the promoted cluster serves', node, isServed);
   return recoveryPointMs ?? null;

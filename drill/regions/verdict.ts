@@ -1,5 +1,6 @@
 /** What the region drill observed, and whether that passes. Pure. */
-import { compare, isClean, Ledger, type Mailboxes, type Verdict } from '../harness/ledger.ts';
+import { isClean, type Verdict } from '../harness/ledger.ts';
+import { standbyFailures, type StandbyResult } from './standby-verdict.ts';
 
 export const failoverTargetMs = 5_000;
 
@@ -25,18 +26,6 @@ export interface DestroyResult {
   readonly serviceMs: number | null;
 }
 
-export interface StandbyResult {
-  readonly mail: MailResult;
-  readonly serviceMs: number | null;
-  /** This and the following times are wall clock. */
-  readonly destroyedMs: number;
-  /** The recovery point in the standby's status, after the loss and before the promotion. */
-  readonly statusPointMs: number | null;
-  readonly recoveryPointMs: number | null;
-  /** When each lost message was acknowledged. */
-  readonly lostAcceptedMs: readonly number[];
-}
-
 /** The parts of steps that did not run are empty or null. */
 export interface ClusterResult {
   readonly layout: string;
@@ -54,19 +43,6 @@ export interface RegionsResult {
   readonly isStrict: boolean;
   readonly clusters: readonly ClusterResult[];
   readonly standby: StandbyResult | null;
-}
-
-/** Returns when each acknowledged message that a mailbox lacks was acknowledged. */
-export function lostMessageTimes(
-  ledger: Ledger,
-  acceptedMs: ReadonlyMap<number, number>,
-  mailboxes: Mailboxes,
-): number[] {
-  return [...ledger.entries].flatMap((entry) => {
-    const single = new Ledger();
-    single.enter(entry, entry.outcome);
-    return compare(single, mailboxes).lost > 0 ? [acceptedMs.get(entry.number)!] : [];
-  });
 }
 
 /** Returns the reasons why the drill failed. A busy machine can miss the time target, so that counts only with `--strict`. */
@@ -89,25 +65,4 @@ function clusterFailures({ layout, cuts, destroyed, mail }: ClusterResult, isStr
 function cutFailures({ region, serviceMs }: CutResult, isStrict: boolean): string[] {
   if (serviceMs === null) return [`service did not return while ${region} was cut off`];
   return isStrict && serviceMs > failoverTargetMs ? [`the failover from ${region} took ${serviceMs} ms`] : [];
-}
-
-function standbyFailures({ mail, serviceMs, statusPointMs, recoveryPointMs, lostAcceptedMs }: StandbyResult): string[] {
-  const { doubled, refusedFound, strays, uidFaults } = mail;
-  const points = [
-    ['the status', statusPointMs],
-    ['promote', recoveryPointMs],
-  ] as const;
-  return [
-    ...(serviceMs === null ? ['the promoted standby did not accept mail'] : []),
-    ...points.flatMap(([source, pointMs]) => {
-      if (pointMs === null) return [`${source} reported no recovery point`];
-      const early = lostAcceptedMs.filter((ms) => ms < pointMs).length;
-      return early === 0 ? [] : [`lost messages from before the recovery point of ${source}: ${early}`];
-    }),
-    // A message from after the recovery point may be missing in some or all of its mailboxes.
-    ...(doubled + refusedFound + strays + uidFaults === 0
-      ? []
-      : [`after the promotion: ${JSON.stringify({ doubled, refusedFound, strays, uidFaults })}`]),
-    ...mail.otherFaults,
-  ];
 }
