@@ -146,7 +146,7 @@ if (rounds > 0) {
       const node = balanced.cluster.node(`n${1 + (round % 3)}`);
       for (const [name, fault] of Object.entries(faults)) {
         const figures = await measure(balanced, node, fault);
-        t.diagnostic(`${name} ${node.id} ${JSON.stringify(figures)}`);
+        process.stdout.write(`${name} ${node.id} ${JSON.stringify(figures)}\n`);
         if (name === 'SIGTERM') assert.equal(figures['failed'], 0);
       }
     }

@@ -1,10 +1,11 @@
 /** How long a drain or a shutdown waits for clients. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ClientDrain } from '../../../actors/edge/client-drain.ts';
 import { flatName } from '../../../runtime/observe/flat-counts.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 const usual = { delayMs: 5_000, imapMs: 30_000, graceMs: 60_000 };
 

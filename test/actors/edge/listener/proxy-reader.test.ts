@@ -4,10 +4,11 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ProxyReader } from '../../../../actors/edge/listener/proxy-reader.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { proxyHeader } from '../../../support/proxy-headers.ts';
+
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 function world() {
   const clock = new FakeClock();
