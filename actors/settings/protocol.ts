@@ -13,6 +13,7 @@ export {
   settingWarning,
   tidySettingKey,
 } from './lookup.ts';
+export { isMapSetting, mapSettingDefault, mapSettingFields, type MapSettingKey } from './replication.ts';
 
 /** Of a secret, `before` and `after` say only `set`. */
 export interface SettingChange {

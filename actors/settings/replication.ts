@@ -50,6 +50,8 @@ export type MapSettingKey = keyof typeof mapSettingFields;
 
 export const isMapSetting = (key: string): key is MapSettingKey => Object.hasOwn(mapSettingFields, key);
 
+export const mapSettingDefault = (key: MapSettingKey): string => replicationSettings[key]!.byDefault;
+
 export interface ReplicationValues {
   readonly repairAfterMs: number;
   readonly copyBytesPerSecond: number;

@@ -1,8 +1,14 @@
 /** Reads and changes the settings that the cluster map stores (`cluster/membership/metadata/regions.ts`). */
 import { errorData } from '../../../runtime/base/errors.ts';
 import { clusterPort, type RegionSettings } from '../../../runtime/node/cluster-port.ts';
-import { clusterSettings, parseSetting, type SettingsAnswers } from '../../settings/protocol.ts';
-import { type MapSettingKey, mapSettingFields, replicationSettings } from '../../settings/replication.ts';
+import {
+  clusterSettings,
+  mapSettingDefault,
+  mapSettingFields,
+  type MapSettingKey,
+  parseSetting,
+  type SettingsAnswers,
+} from '../../settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, ifUnknown, query } from '../directory.ts';
 
@@ -12,7 +18,7 @@ const historyMsMax = 3_000;
 /** Returns the value, or null if it is the default. */
 function valueIn(settings: RegionSettings, key: MapSettingKey): string | null {
   const value = settings[mapSettingFields[key]];
-  return value === replicationSettings[key]!.byDefault ? null : value;
+  return value === mapSettingDefault(key) ? null : value;
 }
 
 function stateOf(settings: RegionSettings, key: MapSettingKey): SettingsAnswers['all'][string] {
@@ -25,7 +31,7 @@ export async function setMapSetting(
   key: MapSettingKey,
   given: string | null,
 ): Promise<SettingsAnswers['set']> {
-  const value = given === null ? replicationSettings[key]!.byDefault : parseSetting(key, given).value;
+  const value = given === null ? mapSettingDefault(key) : parseSetting(key, given).value;
   const changed = await clusterPort.setRegionSettings.call(context.core, { [mapSettingFields[key]]: value });
   const [before, after] = [valueIn(changed.before, key), valueIn(changed.after, key)];
   // The settings actor only keeps the history. Its shard may be refusing writes, which must not fail the change.

@@ -7,8 +7,13 @@ import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { visibleSetting } from '../../access/visible-setting.ts';
 import { keepDeletedKey } from '../../mailbox/protocol.ts';
-import { clusterSettings, formatSetting, settingWarning, tidySettingKey } from '../../settings/protocol.ts';
-import { isMapSetting } from '../../settings/replication.ts';
+import {
+  clusterSettings,
+  formatSetting,
+  isMapSetting,
+  settingWarning,
+  tidySettingKey,
+} from '../../settings/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
 import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';
