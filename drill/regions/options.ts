@@ -46,7 +46,7 @@ in turn, and then destroys the disks of the leader region. It also accepts --see
   --nodes-per-region N   from 1 to 3 (default 1)
   --sudden               destroy the leader region at once; by default the second region is cut off first
   --matrix               instead of these three: four clusters that combine them
-  --steps LIST           any of cut,destroy,rebuild,standby (default cut,destroy; with --matrix also rebuild)
+  --steps LIST           any of cut,destroy,rebuild,standby (default cut,destroy)
   --rounds N             how often each region is cut off (default 1)
   --round-trip MS        between regions (default 80)
   --durability LEVEL     regions (the default) or majority, which loses mail in the witness layout unless --sudden
@@ -82,8 +82,7 @@ export function parseRegionOptions(words: readonly string[], drawnSeed: number):
   if (values.matrix === true && (values.layout ?? values['nodes-per-region'] ?? values.sudden) !== undefined) {
     throw new TypeError('--matrix cannot be combined with --layout, --nodes-per-region or --sudden.');
   }
-  const defaultSteps = values.matrix === true ? 'cut,destroy,rebuild' : 'cut,destroy';
-  const chosen = (values.steps ?? defaultSteps).split(',').map((step) => oneOf('steps', step, steps));
+  const chosen = (values.steps ?? 'cut,destroy').split(',').map((step) => oneOf('steps', step, steps));
   if (chosen.includes('rebuild') && !chosen.includes('destroy'))
     throw new TypeError('--steps rebuild needs destroy too.');
   return {
