@@ -13,7 +13,7 @@ import { holdsNode, openDataDirectory } from '../../runtime/store/data-directory
 import { caHash } from '../identity/certificates.ts';
 import { readCaCertificate } from '../identity/identity-files.ts';
 import { formatToken, newSecret, secretHashOf } from '../identity/token.ts';
-import type { MadeToken } from './status/report.ts';
+import type { JoinTokenOrder, MadeToken } from './status/report.ts';
 import { nodeStarting, pendingTokensDamaged, startFirst } from './cli/codes.ts';
 
 const fileName = 'pending-tokens.json';
@@ -22,11 +22,12 @@ const tokensMax = 100;
 export interface PendingToken {
   readonly secretHash: string;
   readonly expiresMs: number;
+  /** Number of nodes that it admits. Absent for one. */
+  readonly uses?: number;
 }
 
-export interface PendingTokenOrder {
+export interface PendingTokenOrder extends JoinTokenOrder {
   readonly directory: string;
-  readonly expiresInMs: number;
   readonly clock: Clock;
   readonly random: Random;
 }
@@ -42,7 +43,7 @@ export async function makePendingToken(order: PendingTokenOrder): Promise<Omit<M
   const lock = lockedOut(directory, clock);
   try {
     const good = readPendingTokens(directory).filter((token) => token.expiresMs > nowMs);
-    write(directory, [...good.slice(1 - tokensMax), { secretHash: secretHashOf(secret), expiresMs }]);
+    write(directory, [...good.slice(1 - tokensMax), pendingToken(secretHashOf(secret), expiresMs, order.uses)]);
   } finally {
     lock.close();
   }
@@ -74,7 +75,11 @@ export function readPendingTokens(directory: string): readonly PendingToken[] {
   if (!Array.isArray(value) || value.length > tokensMax || !value.every(isPendingToken)) {
     throw pendingTokensDamaged(resolve(path));
   }
-  return value.map(({ secretHash, expiresMs }) => ({ secretHash, expiresMs }));
+  return value.map(({ secretHash, expiresMs, uses }) => pendingToken(secretHash, expiresMs, uses));
+}
+
+function pendingToken(secretHash: string, expiresMs: number, uses: number | undefined): PendingToken {
+  return { secretHash, expiresMs, ...(uses === undefined ? {} : { uses }) };
 }
 
 /**
@@ -104,7 +109,8 @@ export async function commitPendingTokens(
 
 function isPendingToken(value: unknown): value is PendingToken {
   if (typeof value !== 'object' || value === null) return false;
-  const { secretHash, expiresMs } = value as Readonly<Record<string, unknown>>;
+  const { secretHash, expiresMs, uses = 1 } = value as Readonly<Record<string, unknown>>;
+  if (!Number.isSafeInteger(uses)) return false;
   return typeof secretHash === 'string' && /^[\w-]{43}$/.test(secretHash) && Number.isSafeInteger(expiresMs);
 }
 

@@ -9,6 +9,7 @@ import type { Identity } from '../identity/identity-files.ts';
 import { type JoinEndpointOptions, openJoinEndpoint } from '../identity/join-endpoint.ts';
 import { formatToken, newSecret, secretHashOf } from '../identity/token.ts';
 import type { LinkRefusal } from '../mesh/codes.ts';
+import { feature, requireFeature } from '../membership/metadata/features.ts';
 import { theCluster } from '../membership/metadata/protocol.ts';
 import type { MetadataClient } from '../membership/metadata-client.ts';
 import type { JoinTokenOrder, MadeToken } from '../admin/status/report.ts';
@@ -53,12 +54,14 @@ export class JoinService {
     });
   }
 
-  async create({ expiresInMs }: JoinTokenOrder): Promise<MadeToken> {
+  async create({ expiresInMs, uses = 1 }: JoinTokenOrder): Promise<MadeToken> {
     const { random, clock, commands, identity, address } = this.#o;
+    const map = uses > 1 ? await commands.query(theCluster, { kind: 'map' }) : null;
+    if (map !== null) requireFeature(map, feature.sharedJoinTokens);
     const secret = newSecret(random);
     // By this node's clock; that of the cluster may be another one.
     const expiresMs = clock.nowMs() + expiresInMs;
-    const order = { secretHash: secretHashOf(secret), expiresMs, lifeMs: expiresInMs };
+    const order = { secretHash: secretHashOf(secret), expiresMs, lifeMs: expiresInMs, uses };
     await commands.ask(theCluster, { kind: 'createToken', ...order });
     // The first one signed the certificate that this node's listener presents.
     return { token: formatToken({ caHash: caHash(identity().caCertificate), secret }), expiresMs, address: address() };

@@ -188,6 +188,8 @@ export interface RefusalReport {
 
 export interface JoinTokenOrder {
   readonly expiresInMs: number;
+  /** Number of nodes that the token admits. Absent for one. */
+  readonly uses?: number | undefined;
 }
 
 export interface MadeToken {

@@ -1,8 +1,8 @@
 /**
  * The metadata actor: the cluster map, the join tokens and the CA key.
  *
- * Guarantees: a token admits one key, a name belongs to one key, and a node's latest boot record is kept. Commands are
- * idempotent. Each change increases the map's version. Only nodes can read the CA key.
+ * Guarantees: a token admits no more keys than it was created for, a name belongs to one key, and a node's latest boot record
+ * is kept. Commands are idempotent. Each change increases the map's version. Only nodes can read the CA key.
  * Leaves to others: the rules (`cluster-rules.ts`), certificates (`cluster/identity/`), placement (`cluster/placement/`).
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
@@ -24,6 +24,8 @@ import {
   unfitFounding,
   unfitNode,
   unfitStart,
+  unfitUses,
+  withUse,
 } from './cluster-rules.ts';
 import {
   badRecord,
@@ -136,16 +138,17 @@ const isOf = (node: NodeId, keyHash: string) => (record: NodeRecord) =>
   record.id === node && record.keyHash === keyHash;
 
 function createToken(turn: Turn, command: CommandOf<'createToken'>): ClusterAnswers['createToken'] {
-  const { secretHash, lifeMs } = command;
+  const { secretHash, lifeMs, uses = 1 } = command;
   if (turn.principal.kind !== 'operator') nodesOnly(turn, 'create join tokens');
   if (!isHash(secretHash)) throw badRecord('secretHash is not a base64url SHA-256 hash.');
+  refuseUnfit(unfitUses(uses));
   requireMap(turn);
   const known = turn.get<TokenRow>(tokenKey(secretHash));
   if (known !== undefined) return { expiresMs: known.expiresMs };
   const end = tokenEnd(lifeMs === undefined ? command.expiresMs : turn.nowMs + lifeMs, turn.nowMs);
   if (typeof end !== 'number') throw end;
   if (sweepTokens(turn) >= tokensMax) throw tooManyTokens(tokensMax);
-  turn.put(tokenKey(secretHash), { expiresMs: end, usedBy: null } satisfies TokenRow);
+  turn.put(tokenKey(secretHash), { expiresMs: end, usedBy: null, ...(uses > 1 ? { uses } : {}) } satisfies TokenRow);
   return { expiresMs: end };
 }
 
@@ -164,7 +167,8 @@ function admit(turn: Turn, { secretHash, node, sealedCa }: CommandOf<'admit'>): 
   const { map, token, known } = judged(turn, secretHash, joiner);
   if (node.role === 'witness') requireFeature(map, feature.witness);
   if (node.isStandby === true) requireStandbyFit(map, node);
-  if (token.usedBy === null) turn.put(tokenKey(secretHash), { ...token, usedBy: joiner } satisfies TokenRow);
+  const used = withUse(token, joiner);
+  if (used !== null) turn.put(tokenKey(secretHash), used);
   if (sealedCa !== undefined) keepSealed(turn, sealedCa.authority, sealedCa.sealed);
   if (known === undefined) {
     const after = change(turn, { ...node, state: 'member', admittedMs: turn.nowMs, started: null });

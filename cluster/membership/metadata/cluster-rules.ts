@@ -38,8 +38,12 @@ const certificateCharactersMax = 8_192;
 
 export interface TokenRow {
   readonly expiresMs: number;
-  /** Null until somebody comes in with it. */
-  readonly usedBy: { readonly node: string; readonly keyHash: string } | null;
+  /** The first node that was admitted. An older leader knows only this field, and so admits no further node. */
+  readonly usedBy: Joiner | null;
+  /** Number of nodes that the token admits. Absent for one. */
+  readonly uses?: number;
+  /** The nodes that were admitted after the first. */
+  readonly alsoUsedBy?: readonly Joiner[];
 }
 
 export interface Joiner {
@@ -59,9 +63,26 @@ export const isHash = (text: unknown): text is string => typeof text === 'string
 export function judgeToken(token: TokenRow | undefined, joiner: Joiner, nowMs: number): OperationError | null {
   if (token === undefined) return tokenUnknown();
   if (token.expiresMs <= nowMs) return tokenExpired(token.expiresMs);
-  const { usedBy } = token;
-  if (usedBy === null || (usedBy.keyHash === joiner.keyHash && usedBy.node === joiner.node)) return null;
-  return tokenUsed(usedBy.node);
+  const users = usersOf(token);
+  if (users.length < (token.uses ?? 1) || hasUsed(token, joiner)) return null;
+  return tokenUsed(users.map(({ node }) => node).join(', '));
+}
+
+/** Returns the token after it has admitted the node, or null if the node is repeating its request. */
+export function withUse(token: TokenRow, joiner: Joiner): TokenRow | null {
+  if (hasUsed(token, joiner)) return null;
+  if (token.usedBy === null) return { ...token, usedBy: joiner };
+  return { ...token, alsoUsedBy: [...(token.alsoUsedBy ?? []), joiner] };
+}
+
+const usersOf = ({ usedBy, alsoUsedBy = [] }: TokenRow): readonly Joiner[] =>
+  usedBy === null ? [] : [usedBy, ...alsoUsedBy];
+
+const hasUsed = (token: TokenRow, joiner: Joiner): boolean =>
+  usersOf(token).some(({ node, keyHash }) => node === joiner.node && keyHash === joiner.keyHash);
+
+export function unfitUses(uses: number): OperationError | null {
+  return isCount(uses) && uses <= nodesMax ? null : badRecord(`uses is not between 1 and ${nodesMax}.`);
 }
 
 /** Whether the joiner may have that name, or have it again. */

@@ -38,9 +38,9 @@ export const tokenExpired = (expiresMs: number): OperationError =>
     fix: newToken,
   });
 
-export const tokenUsed = (node: string): OperationError =>
+export const tokenUsed = (nodes: string): OperationError =>
   refused('tokenUsed', {
-    problem: `The join token was already used by node ${node}. A token admits one node.`,
+    problem: `The join token was already used by node ${nodes}. A token admits one node, or as many as --uses allowed.`,
     fix: newToken,
   });
 

@@ -61,6 +61,8 @@ export const feature = {
   sendingAtScale: 'sendingAtScale',
   /** Region labels, standby nodes and the settings of `regions.ts` apply. Older nodes would compute a different placement. */
   regions: 'regions',
+  /** A join token can admit several nodes (`cluster-rules.ts`). An older leader would refuse all but the first. */
+  sharedJoinTokens: 'sharedJoinTokens',
 } as const;
 
 export type Feature = (typeof feature)[keyof typeof feature];

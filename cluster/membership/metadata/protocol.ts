@@ -178,6 +178,8 @@ export type ClusterCommand =
       readonly secretHash: string;
       readonly expiresMs: number | null;
       readonly lifeMs?: number;
+      /** Number of nodes that it admits. The default is 1. */
+      readonly uses?: number;
     }
   /**
    * The same key under the same name gets the same certificate again, until it has started.

@@ -250,3 +250,18 @@ void test('a witness is let in as one, and until it has started it may be let in
     code: 'badClusterRecord',
   });
 });
+
+void test('a token with several uses admits that many nodes, and a repeated or refused join uses none', () => {
+  const bench = foundedBench();
+  const secretHash = hashOf('shared');
+  const create = (uses: number) => bench.ask({ kind: 'createToken', secretHash, expiresMs: null, uses });
+  const admit = (name: string, key?: string) => bench.ask({ kind: 'admit', secretHash, node: newNode(name, key) });
+  for (const uses of [0, 1.5, 65]) assert.throws(() => create(uses), { code: 'badClusterRecord' });
+  create(3);
+  for (const name of ['n2', 'n2', 'n3', 'n3']) admit(name);
+  assert.throws(() => admit('n3', 'another key'), { code: 'nodeIdTaken' });
+  assert.equal(admit('n4').map.nodes.length, 4);
+  create(10);
+  assert.throws(() => admit('n5'), { code: 'tokenUsed', message: /n2, n3, n4/ });
+  assert.equal(admit('n3').map.nodes.length, 4);
+});
