@@ -37,6 +37,10 @@ export function manPage(rows: readonly CliRow[], version: string, date: Date): s
       'RINGPOST_URL, RINGPOST_TOKEN, RINGPOST_CACERT',
       'A remote node, the operator token for it, and the certificates to trust.',
     ),
+    ...item(
+      'RINGPOST_JOIN_TOKEN, RINGPOST_JOIN_TOKEN_FILE',
+      'A join token, or a file that holds one. With it, a new node joins a cluster through mesh.seeds at its first start.',
+    ),
     '.SH FILES',
     ...item(configFile, 'The configuration of the installed node. It overrides ringpost.toml in the data directory.'),
     ...item(dataDirectory, 'The data directory, with all mail. Removing Ringpost never deletes it.'),

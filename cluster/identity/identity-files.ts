@@ -160,6 +160,8 @@ export async function readOrMakeKey(directory: string): Promise<string> {
   return key;
 }
 
+export const hasKey = (directory: string): boolean => existsSync(join(directory, keyName));
+
 /** Null: none was made yet. @throws {OperationError} `identityDamaged` */
 export async function readKey(directory: string): Promise<string | null> {
   const path = join(resolve(directory), keyName);

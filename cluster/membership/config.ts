@@ -1,6 +1,6 @@
 /** Configuration keys that describe a node and bound its failure detection, and the type of all configuration that the cluster reads. */
 import { badConfigValue } from '../../runtime/config/codes.ts';
-import { flag, milliseconds, text, trimmed } from '../../runtime/config/fields.ts';
+import { flag, milliseconds, oneOf, text, trimmed } from '../../runtime/config/fields.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { type ConfigOf, configPart } from '../../runtime/config/schema.ts';
 import type { RuntimeConfig } from '../../runtime/node/config.ts';
@@ -49,6 +49,21 @@ export const memberConfig = configPart({
           'imap.listen, imaps.listen and http.listen to off.',
       }),
     },
+    join: {
+      role: oneOf({
+        default: 'full',
+        values: ['full', 'witness', 'standby'],
+        does:
+          'Role in which a new node joins at its first start, with a token in RINGPOST_JOIN_TOKEN. It has no effect on ' +
+          'an existing node or on "ringpost join", which has --witness and --standby.',
+      }),
+      clusterDefaults: flag({
+        default: 'false',
+        does:
+          'Whether a node that joins at its first start copies the listeners of a member, listens for nodes on :2580 ' +
+          'and encrypts its store, as with "ringpost join --cluster-defaults". It requires hostname.',
+      }),
+    },
     failureDetection: {
       timeoutMsMin: milliseconds({
         default: livenessSettings.silenceMs,
@@ -89,4 +104,7 @@ export type ClusterConfig = RuntimeConfig &
   ConfigOf<typeof memberConfig> & {
     /** A node tells the cluster whether it accepts inbound mail. */
     readonly smtp: { readonly listen: readonly Listener[] };
+    /** It also reports where it serves metrics. */
+    readonly http: { readonly listen: readonly Listener[] };
+    readonly https: { readonly listen: readonly Listener[] };
   };

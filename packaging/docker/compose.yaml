@@ -21,6 +21,11 @@ x-listeners: &listeners
   RINGPOST_IMAPS_LISTEN: ":993"
   RINGPOST_SUBMISSIONS_LISTEN: ":465"
 
+# These apply only while the volume of a node is empty. Without a token, such a node does not start.
+x-join: &join
+  RINGPOST_MESH_SEEDS: 172.28.25.11:2580,172.28.25.12:2580,172.28.25.13:2580
+  RINGPOST_JOIN_TOKEN: ${JOIN_TOKEN:-}
+
 services:
   n1:
     <<: *node
@@ -39,7 +44,8 @@ services:
     <<: *node
     hostname: mx2.example.org
     environment:
-      <<: *listeners
+      <<: [*listeners, *join]
+      RINGPOST_NODE_ID: n2
       RINGPOST_HOSTNAME: mx2.example.org
       RINGPOST_MESH_LISTEN: 172.28.25.12:2580
     networks:
@@ -52,7 +58,8 @@ services:
     <<: *node
     hostname: mx3.example.org
     environment:
-      <<: *listeners
+      <<: [*listeners, *join]
+      RINGPOST_NODE_ID: n3
       RINGPOST_HOSTNAME: mx3.example.org
       RINGPOST_MESH_LISTEN: 172.28.25.13:2580
     networks:

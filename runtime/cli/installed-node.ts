@@ -8,6 +8,7 @@
 import { resolve } from 'node:path';
 import { OperationError } from '../base/errors.ts';
 import { installLayout, type InstalledNode, isInstalledData } from '../config/installation.ts';
+import { hasJoinVariable } from '../config/join-variables.ts';
 import { readTomlFile } from '../config/toml-file.ts';
 import type { CliRow } from './cli-row.ts';
 import { needsRoot, notSetUp } from './codes.ts';
@@ -66,8 +67,9 @@ export function directCommand(
   if (!needsServiceUser) return { input: directed, userNote: null };
   // A command that can use the admin socket may need no node at all, as `backup verify --from` does. It fails when it connects.
   if (row.needs === 'nothing' && installation.isDenied(dataDirectory)) throw needsRoot(dataDirectory);
-  // An empty directory may be a disk that is not mounted, or a node that is meant to join a cluster.
-  if (row.name === 'start' && !installation.holdsNode(dataDirectory)) throw notSetUp(dataDirectory);
+  // An empty directory may be a disk that is not mounted, or a node that is meant to join a cluster. With a token, `start` only joins.
+  if (row.name === 'start' && !hasJoinVariable(environment) && !installation.holdsNode(dataDirectory))
+    throw notSetUp(dataDirectory);
   return installation.isRoot ? asServiceUser(row, directed, installation) : { input: directed, userNote: null };
 }
 

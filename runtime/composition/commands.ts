@@ -2,12 +2,16 @@
 import { sendmailCli } from '../../actors/admin/sendmail/sendmail-cli.ts';
 import { type ProgramFacts, startCommands } from '../../actors/admin/startup/start-commands.ts';
 import { newClusterSettings, settingNames, splitSets } from '../../actors/settings/seeds.ts';
+import { systemClock } from '../base/clock.ts';
+import { systemRandom } from '../base/random.ts';
 import { nodeNouns, nodeRows } from '../cli/node-rows.ts';
 import type { CliSpec } from '../cli/run.ts';
 import { keepFirstSettings } from '../config/first-settings.ts';
 import { configSchema } from './config.ts';
 
 export type CommandTable = Pick<CliSpec, 'rows' | 'nouns'>;
+
+const features = async (): Promise<readonly string[]> => (await import('./kinds.ts')).features;
 
 /** Returns the commands needed to run `words`. A node starts without the other commands, which are a third of all code. */
 export async function commandsFor(words: readonly string[], facts: ProgramFacts): Promise<CommandTable> {
@@ -39,7 +43,7 @@ export async function allCommands(facts: ProgramFacts): Promise<CommandTable> {
     splitSets,
     settingNames,
     keepFirstSettings: (data, sets) => keepFirstSettings(data, [...newClusterSettings, ...sets]),
-    features: async () => (await import('./kinds.ts')).features,
+    features,
     startDrill: async (words) => (await import('../../cluster/admin/local-cluster/programs.ts')).runDrill(words),
   });
   const restoreRows = restoreCli(async () => (await import('./restore-node.ts')).nodeRestorer);
@@ -59,6 +63,12 @@ function nodeCommands(facts: ProgramFacts): CommandTable {
   const commands = startCommands({
     ...facts,
     configSchema,
+    async joinAtFirstStart(sources, tell) {
+      const { joinAtFirstStart } = await import('../../cluster/admin/cli/first-start.ts');
+      const { exitingOnSignal } = await import('../lifecycle/signals.ts');
+      const start = { configSchema, sources, version: facts.version, features, tell };
+      return await exitingOnSignal(() => joinAtFirstStart({ ...start, clock: systemClock, random: systemRandom }));
+    },
     runNode: async (loaded, hooks) => (await import('./run-node.ts')).runNode(loaded, hooks, facts),
   });
   return { rows: nodeRows(commands), nouns: nodeNouns };

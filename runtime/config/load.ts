@@ -13,6 +13,7 @@ import { unitWarning } from '../base/quantities.ts';
 import { nearest } from '../base/suggest.ts';
 import { badConfigSet, badConfigValue, dataInNodeFile, settingInConfigFile, unknownConfigKey } from './codes.ts';
 import { findInstalledFile, type InstalledNode, installedNode } from './installation.ts';
+import { joinVariables } from './join-variables.ts';
 import { findNodeFile } from './node-file.ts';
 import { type ConfigKey, type ConfigOf, type ConfigPart, keysOfParts, type Machine, variablePrefix } from './schema.ts';
 import { readTomlFile } from './toml-file.ts';
@@ -171,8 +172,8 @@ function takeTable(
   }
 }
 
-/** The command line reads these to reach a remote node. */
-const clientVariables: readonly string[] = ['RINGPOST_URL', 'RINGPOST_TOKEN', 'RINGPOST_CACERT'];
+/** These variables are not keys. The command line reads the first three to reach a remote node. */
+const otherVariables: readonly string[] = ['RINGPOST_URL', 'RINGPOST_TOKEN', 'RINGPOST_CACERT', ...joinVariables];
 
 /**
  * An unknown variable is only a warning, because other software sets variables with this prefix: Kubernetes sets
@@ -185,16 +186,13 @@ function takeEnvironment(
   warnings: string[],
 ): void {
   for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith(variablePrefix) || value === undefined || clientVariables.includes(variable)) continue;
+    if (!variable.startsWith(variablePrefix) || value === undefined || otherVariables.includes(variable)) continue;
     const found = keys.find((each) => each.variable === variable);
     if (found !== undefined) {
       given.set(found.key, { value, source: variable });
       continue;
     }
-    const near = nearest(
-      variable,
-      keys.map((each) => each.variable),
-    );
+    const near = nearest(variable, [...keys.map((each) => each.variable), ...joinVariables]);
     warnings.push(`Ignoring unknown environment variable ${variable}.${near === null ? '' : ` Did you mean ${near}?`}`);
   }
 }

@@ -25,3 +25,14 @@ export function signalled(log: Pick<Logger, 'info' | 'warn' | 'flush'>, clock: C
     process.on('SIGINT', onSignal);
   });
 }
+
+/** Runs work that is safe to interrupt. As the first process of a container, Node would ignore a signal that has no handler. */
+export async function exitingOnSignal<T>(work: () => Promise<T>): Promise<T> {
+  const exit = (): never => process.exit(0);
+  process.on('SIGTERM', exit).on('SIGINT', exit);
+  try {
+    return await work();
+  } finally {
+    process.off('SIGTERM', exit).off('SIGINT', exit);
+  }
+}

@@ -31,6 +31,8 @@ export interface NodeHooks {
 
 export interface StartOptions<Config> extends ProgramFacts {
   readonly configSchema: ConfigSchema<Config>;
+  /** Called for a directory without a node. Returns true if the node has joined a cluster, and false if it may create one. */
+  readonly joinAtFirstStart: (sources: ConfigSources, tell: (text: string) => void) => Promise<boolean>;
   /** Settles when the node has stopped. */
   readonly runNode: (loaded: LoadedConfig<Config>, hooks: NodeHooks) => Promise<void>;
 }
@@ -46,9 +48,14 @@ export function startCommands<Config extends MailConfig>(options: StartOptions<C
 
 async function start<Config extends MailConfig>(options: StartOptions<Config>, sources: ConfigSources): Promise<void> {
   const { version, io, runNode } = options;
-  const loaded = loadKeys(options.configSchema, sources);
+  let loaded = loadKeys(options.configSchema, sources);
+  let hasNode = await holdsNode(loaded.config.data);
+  if (!hasNode && (await options.joinAtFirstStart(nodeSources(sources), noticesTo(io)))) {
+    hasNode = true;
+    // The join has saved the name of the node, and perhaps its listeners.
+    loaded = loadKeys(options.configSchema, sources);
+  }
   const { data, smtp } = loaded.config;
-  const hasNode = await holdsNode(data);
   const sets = splitSetsOfNode(sources.sets ?? [], hasNode, noticesTo(io));
   if (!hasNode) {
     await io.out(
@@ -102,9 +109,13 @@ async function quickstart<Config extends MailConfig>(
   });
 }
 
-/** Loads the configuration without the cluster-wide settings that `--set` may also contain. */
+/** Removes the cluster-wide settings that `--set` may also contain. */
+function nodeSources(sources: ConfigSources): ConfigSources {
+  return { ...sources, sets: splitSets(sources.sets ?? []).node, alsoKnown: settingNames };
+}
+
 function loadKeys<Config>(schema: ConfigSchema<Config>, sources: ConfigSources): LoadedConfig<Config> {
-  return schema.load({ ...sources, sets: splitSets(sources.sets ?? []).node, alsoKnown: settingNames });
+  return schema.load(nodeSources(sources));
 }
 
 /** Settings on the command line override those that `init` saved. */

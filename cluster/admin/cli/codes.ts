@@ -79,7 +79,7 @@ export const pendingTokensDamaged = (path: string): OperationError =>
 export const joinUnfinished = (directory: string): OperationError =>
   refused('joinUnfinished', {
     problem: `${directory} contains an unfinished join.`,
-    fix: 'run "ringpost join" again, or choose another directory.',
+    fix: 'run "ringpost join" again, start with RINGPOST_JOIN_TOKEN, or choose another directory.',
   });
 
 export const drillFailed = (): OperationError =>
@@ -107,3 +107,23 @@ export const upgradeRefused = (refusals: readonly string[]): OperationError =>
     'upgradeRefused',
     `This version cannot be started on this node:\n${refusals.map((each) => `  ${each}`).join('\n')}`,
   );
+
+export const joinTokenNeeded = (directory: string, key: string): OperationError =>
+  refused('joinTokenNeeded', {
+    problem: `${directory} has no node, and ${key} is set without a join token. Starting could create a second cluster.`,
+    fix:
+      'to join, set RINGPOST_JOIN_TOKEN to the output of "ringpost token create". For the first node of a new cluster, run ' +
+      '"ringpost init" first. If the node exists, mount its disk.',
+  });
+
+export const joinTokenUnusable = (problem: string): OperationError =>
+  refused('joinTokenUnusable', {
+    problem: `${problem}.`,
+    fix: 'put the output of "ringpost token create" either in RINGPOST_JOIN_TOKEN, or in a file that RINGPOST_JOIN_TOKEN_FILE names.',
+  });
+
+export const joinSeedsMissing = (): OperationError =>
+  refused('joinSeedsMissing', {
+    problem: 'A join token is set, but mesh.seeds is empty, so this node cannot find its cluster.',
+    fix: 'set RINGPOST_MESH_SEEDS to the mesh address of a member, such as 192.0.2.1:2580, or to the URL of a service registry.',
+  });

@@ -16,6 +16,8 @@ export interface TakenDefaults {
   readonly notes: readonly string[];
 }
 
+export const nodeNameOf = (hostname: string): string => hostname.toLowerCase().replace(/\..*/, '').slice(0, 32);
+
 /** Completes the order with what must be known before a member is asked. @throws {OperationError} `hostnameNeeded` */
 export function withDefaults(order: JoinOrder): JoinOrder {
   const { configSchema, sources } = order;
@@ -26,7 +28,6 @@ export function withDefaults(order: JoinOrder): JoinOrder {
   const source = loaded.sources.get('node.id');
   // A generated file has the name of an attempt that failed, perhaps for a mistyped host name.
   const isNamed = source !== undefined && !(source === findNodeFile(data) && isNodeFileOwn(data));
-  const label = hostname.toLowerCase().replace(/\..*/, '').slice(0, 32);
   const defaults = new Map(unsetOf(productionMesh, loaded));
   const newKeyFile = holdsNode(data) ? null : defaultKeyFile(loaded);
   if (newKeyFile !== null) defaults.set('store.keyFile', newKeyFile);
@@ -34,7 +35,7 @@ export function withDefaults(order: JoinOrder): JoinOrder {
     ...order,
     takesDefaults: true,
     createsKey: newKeyFile !== null,
-    node: order.node ?? (isNamed ? node.id : label),
+    node: order.node ?? (isNamed ? node.id : nodeNameOf(hostname)),
     sources: { ...sources, sets: [...(sources.sets ?? []), ...setsOf(defaults)] },
   };
 }

@@ -69,6 +69,11 @@ void test('installed node: an ordinary user is refused, and start creates no clu
   assert.throws(() => direct('start', { user: 'ringpost', nodes: [] }), { code: 'notSetUp' });
 });
 
+void test('installed node: with a join token, start may use an empty directory', () => {
+  for (const name of ['RINGPOST_JOIN_TOKEN', 'RINGPOST_JOIN_TOKEN_FILE'])
+    assert.equal(direct('start', { nodes: [], environment: { [name]: 'x' } }).data, '/srv/mail');
+});
+
 void test('installed node: a clone has none', () => assert.equal(installedNode(), null));
 
 void test("installed node: the operator's file overrides the saved keys, for that node only", (t) => {

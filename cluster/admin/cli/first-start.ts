@@ -1,0 +1,115 @@
+/**
+ * Decides what `ringpost start` does in a directory without a node: join with a token from the environment, or found a cluster.
+ *
+ * Guarantees: with any sign that the node is meant to join, it joins or fails, and never founds a cluster. The remains of an
+ * earlier node are not overwritten.
+ * Leaves to others: the retries (`join-through-seeds.ts`) and the join itself (`forming.ts`).
+ */
+import { readFile } from 'node:fs/promises';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { decodeTextFile } from '../../../runtime/base/text-file.ts';
+import { keepKeyCopy } from '../../../runtime/cli/first-store-key.ts';
+import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
+import { hasJoinVariable, joinTokenFileVariable, joinTokenVariable } from '../../../runtime/config/join-variables.ts';
+import type { Environment } from '../../../runtime/config/schema.ts';
+import { openDataDirectory } from '../../../runtime/store/data-directory.ts';
+import { hasKey } from '../../identity/identity-files.ts';
+import { parseToken } from '../../identity/token.ts';
+import type { ClusterConfig } from '../../membership/config.ts';
+import { seedLookup } from '../../membership/gossip/seed-lookup.ts';
+import { joinSeedsMissing, joinTokenNeeded, joinTokenUnusable, joinUnfinished } from './codes.ts';
+import type { JoinOrder } from './forming.ts';
+
+export interface FirstStart extends Pick<JoinOrder, 'configSchema' | 'sources' | 'version' | 'clock' | 'random'> {
+  readonly features: () => Promise<readonly string[]>;
+  /** Reports progress to the operator. */
+  readonly tell: (text: string) => void;
+}
+
+/** Returns true if the node has joined, and false if it may found a cluster. @throws {OperationError} */
+export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
+  const { configSchema, sources, version, clock, random, tell } = start;
+  const environment = sources.env ?? {};
+  const { config, sources: origins } = configSchema.load(sources);
+  if (!hasJoinVariable(environment)) {
+    requireFreeToFound(config);
+    return false;
+  }
+  const token = await readToken(environment);
+  if (config.mesh.seeds.length === 0) throw joinSeedsMissing();
+  requireNoRemains(config.data, clock);
+  const [{ joinCluster }, { nodeNameOf, withDefaults }, { joinThroughSeeds }] = await Promise.all([
+    import('./forming.ts'),
+    import('./join-defaults.ts'),
+    import('./join-through-seeds.ts'),
+  ]);
+  const { role, clusterDefaults } = config.join;
+  const given: JoinOrder = {
+    configSchema,
+    sources,
+    version,
+    clock,
+    random,
+    token,
+    address: '',
+    // The default of `node.id` is that of a first node. An interrupted join has saved its name, and continues with it.
+    node: origins.has('node.id') ? config.node.id : nodeNameOf(config.hostname),
+    role: role === 'witness' ? 'witness' : 'full',
+    isStandby: role === 'standby',
+    features: await start.features(),
+  };
+  const order = clusterDefaults ? withDefaults(given) : given;
+  tell(`${config.data} has no node yet. Joining a cluster as ${given.node}, through ${config.mesh.seeds.join(', ')}.`);
+  const joined = await joinThroughSeeds({
+    seeds: config.mesh.seeds,
+    lookUp: seedLookup(dnsServersOf(config), { keys: config.discovery, clock, environment }),
+    join: (address) => joinCluster({ ...order, address }),
+    clock,
+    tell,
+  });
+  tell(`${joined.node} has joined cluster ${joined.clusterId} (${joined.members.map(({ id }) => id).join(', ')}).`);
+  for (const note of [...(joined.plan?.warnings ?? []), ...(joined.defaults?.notes ?? [])]) tell(note);
+  if (order.createsKey === true) tell(keepKeyCopy(configSchema.load(sources).config.store.keyFile));
+  return true;
+}
+
+function requireFreeToFound({ data, mesh, join }: ClusterConfig): void {
+  // A first node writes its header before its key, and a joining node after it.
+  if (hasKey(data)) throw joinUnfinished(data);
+  if (mesh.seeds.length > 0) throw joinTokenNeeded(data, 'mesh.seeds');
+  if (join.role !== 'full') throw joinTokenNeeded(data, 'join.role');
+  if (join.clusterDefaults) throw joinTokenNeeded(data, 'join.clusterDefaults');
+}
+
+async function readToken(environment: Environment): Promise<string> {
+  const inline = environment[joinTokenVariable]?.trim() ?? '';
+  const path = environment[joinTokenFileVariable] ?? '';
+  if (inline !== '' && path !== '')
+    throw joinTokenUnusable(`Both ${joinTokenVariable} and ${joinTokenFileVariable} are set`);
+  const token = path === '' ? inline : await readTokenFile(path);
+  if (token === '') {
+    const variable = environment[joinTokenVariable] === undefined ? joinTokenFileVariable : joinTokenVariable;
+    throw joinTokenUnusable(`${path || variable} is empty`);
+  }
+  // A mistyped token is reported at once, even if no seed is reachable.
+  parseToken(token);
+  return token;
+}
+
+async function readTokenFile(path: string): Promise<string> {
+  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
+    // The value is not shown, because it may be the token itself in the wrong variable.
+    throw joinTokenUnusable(`The file that ${joinTokenFileVariable} names cannot be read (${error.code})`);
+  });
+  return decodeTextFile(bytes).text.trim();
+}
+
+/** A store that has lost its header is refused here, before the join replaces its certificates. */
+function requireNoRemains(path: string, clock: Clock): void {
+  try {
+    openDataDirectory({ path, clock }).close();
+  } catch (error) {
+    if (!(error instanceof OperationError) || error.code !== 'dataDirectoryEmpty') throw error;
+  }
+}
