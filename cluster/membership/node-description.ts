@@ -1,4 +1,7 @@
 /** The description that a node reports at each start, from its configuration and version. */
+import type { HostPort } from '../../runtime/config/host-ports.ts';
+import type { Listener } from '../../runtime/config/listeners.ts';
+import { isLoopback } from '../../runtime/config/loopback.ts';
 import { meshAddress } from '../mesh/advertised-address.ts';
 import type { ClusterConfig } from './config.ts';
 import type { Duties } from './metadata/duties.ts';
@@ -17,11 +20,23 @@ export interface AboutNode {
 }
 
 export function aboutNode(
-  { node, mesh, smtp, hostname }: Pick<ClusterConfig, 'mesh' | 'node' | 'smtp' | 'hostname'>,
+  {
+    node,
+    mesh,
+    smtp,
+    http,
+    https,
+    hostname,
+  }: Pick<ClusterConfig, 'mesh' | 'node' | 'smtp' | 'http' | 'https' | 'hostname'>,
   program: Pick<AboutNode, 'version' | 'features'>,
   ownAddress?: () => string,
 ): AboutNode {
-  const duties = { keepsMail: node.keepsMail, takesMail: smtp.listen.length > 0, hostname: hostname.toLowerCase() };
+  const duties = {
+    keepsMail: node.keepsMail,
+    takesMail: smtp.listen.length > 0,
+    hostname: hostname.toLowerCase(),
+    metricsListeners: { http: scrapedListener(http.listen), https: scrapedListener(https.listen) },
+  };
   return {
     get address() {
       return meshAddress({ mesh }, ownAddress) ?? '';
@@ -32,4 +47,11 @@ export function aboutNode(
     ...program,
     duties,
   };
+}
+
+/** Prometheus sends no PROXY header, and usually runs on another machine. */
+function scrapedListener(listeners: readonly Listener[]): HostPort | null {
+  const direct = listeners.filter(({ proxyProtocol }) => !proxyProtocol);
+  const listener = direct.find(({ host }) => !isLoopback(host)) ?? direct[0];
+  return listener === undefined ? null : { host: listener.host, port: listener.port };
 }

@@ -32,8 +32,10 @@ import { rememberedOf } from '../identity/remembered-map.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
 import { type Feature, feature, isOn, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
+import { scrapeTargetsOf } from './scrape-targets.ts';
 import { channel } from '../mesh/channel-multiplexer.ts';
 import { WebSocketTransport } from '../mesh/websocket-transport.ts';
+import { scrapeTargets } from '../../runtime/node/scrape-port.ts';
 import { mailHostsOf } from '../membership/metadata/duties.ts';
 import { judgeFeatures, ownFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
@@ -63,7 +65,7 @@ import { type ListenerSections, sharedListenersOf } from '../identity/shared-lis
 export interface NodeClusterOptions {
   readonly config: Pick<
     ClusterConfig,
-    'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'smtp' | 'hostname'
+    'mesh' | 'node' | 'failureDetection' | 'dns' | 'discovery' | 'smtp' | 'http' | 'https' | 'hostname'
   > &
     ListenerSections;
   /** True if `mesh.listen` is the default. The node then starts even if the port is taken. */
@@ -233,6 +235,7 @@ export class NodeCluster {
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       ...regionSettingHandlers(this.#commands),
       clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
+      scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#map, this.#o.config.node.id, query)),
       clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#map)),
       clusterPort.requireRetention.handledBy(() => {
         if (this.#map !== null) requireFeature(this.#map, feature.keepDeleted);

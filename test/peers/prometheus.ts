@@ -91,6 +91,10 @@ export async function startPrometheus(t: TestContext, spec: PrometheusSpec): Pro
       { job_name: 'ringpost', static_configs: [{ targets: spec.targets, labels: { cluster: 'main' } }] },
     ],
   };
+  return await startPrometheusWith(t, directory, config);
+}
+
+export async function startPrometheusWith(t: TestContext, directory: string, config: object): Promise<PrometheusApi> {
   const address = await startServer(t, 'prometheus', directory, config, [`--storage.tsdb.path=${directory}/data`]);
   return async <Data>(path: string, parameters = {}) => {
     const response = await fetch(`http://${address}/api/v1/${path}?${new URLSearchParams(parameters).toString()}`);

@@ -1,13 +1,14 @@
 /**
- * The routes of `http.listen`: /healthz, /readyz, /metrics and the API. `public-apps.ts` restricts them for the public.
+ * The routes of `http.listen`: /healthz, /readyz, /metrics, /metrics/targets and the API. `public-apps.ts` restricts them for the public.
  *
  * /healthz responds as long as this thread runs. /readyz returns 200 only while the core reports ready, and otherwise 503 with the
- * reasons. These two and /metrics change nothing and expose no mail.
+ * reasons. These two and the metrics routes change nothing and expose no mail.
  */
 import type { HttpBindings } from '@hono/node-server';
 import { type Context, Hono } from 'hono';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData, tryLater } from '../../../runtime/base/errors.ts';
+import { scrapeTargets } from '../../../runtime/node/scrape-port.ts';
 import type { HealthReport } from '../../../runtime/observe/health.ts';
 import type { MetricsReport } from '../../../runtime/observe/metrics.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -64,6 +65,15 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
     const text = await metricsText(report);
     // The exposition format's own media type: https://prometheus.io/docs/instrumenting/exposition_formats/
     return c.body(text, 200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' });
+  });
+  app.get('/metrics/targets', async (c) => {
+    const { listener = c.env.isPublic ? 'https' : 'http', by = listener === 'https' ? 'hostname' : 'address' } =
+      c.req.query();
+    if ((listener !== 'http' && listener !== 'https') || (by !== 'hostname' && by !== 'address'))
+      return problem(400, 'bad request', 'listener must be http or https, and by must be hostname or address.');
+    const asked = inTime(clock, answerMsMax, scrapeTargets.call(core, { listener, by }), noAnswer);
+    const groups = await asked.catch((error: unknown) => errorData(error));
+    return 'code' in groups ? problem(503, 'targets unavailable', groups.text, { code: groups.code }) : c.json(groups);
   });
   if (api !== null) app.all('*', async (c) => (await api()).notFound(notFound).fetch(c.req.raw, c.env));
   app.notFound(notFound);

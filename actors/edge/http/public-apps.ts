@@ -1,7 +1,7 @@
 /**
  * What the public listeners serve. This file is loaded only if one is configured.
  *
- *     https.listen   the routes of `http-app.ts`, with /metrics behind a token; HTTP-01 and TLS-ALPN-01 challenges
+ *     https.listen   the routes of `http-app.ts`, with /metrics and /metrics/targets behind a token; HTTP-01 and TLS-ALPN-01 challenges
  *     acme.listen    HTTP-01 challenges, and a redirect to HTTPS
  *
  * Challenges are read from the cluster at each request, so any node can answer for an order that another node placed.
@@ -33,7 +33,7 @@ export function publicApps(options: PublicAppsOptions): PublicApps {
   return {
     https: (routes) =>
       challengeApp(options)
-        .use('/metrics', metricsGuard(options))
+        .use('/metrics/*', metricsGuard(options))
         .all('*', (c) => routes.fetch(c.req.raw, c.env)),
     acme: challengeApp(options).all('*', (c) => {
       const { hostname, pathname, search } = new URL(c.req.url);

@@ -4,6 +4,7 @@
  * An edge node has listeners and no shards, so its disk may be small. A storage-only node has shards and no listeners, which
  * matters here only for DNS records.
  */
+import type { HostPort } from '../../../runtime/config/host-ports.ts';
 import { type ClusterMap, isWitness, type NodeRecord } from './protocol.ts';
 
 export interface Duties {
@@ -12,6 +13,8 @@ export interface Duties {
   readonly takesMail: boolean;
   /** As it names itself to other servers. */
   readonly hostname: string;
+  /** Where it serves /metrics; null for a listener that is off. An older version does not report this. */
+  readonly metricsListeners?: Readonly<Record<'http' | 'https', HostPort | null>>;
 }
 
 export const keepsMail = ({ duties }: Pick<NodeRecord, 'duties'>): boolean => duties?.keepsMail !== false;
@@ -30,7 +33,7 @@ export function asPlaced(map: ClusterMap): ClusterMap {
 }
 
 /** Of a node as other servers see it: what the DNS should say of it. */
-export type MailHost = Omit<Duties, 'keepsMail'>;
+export type MailHost = Pick<Duties, 'takesMail' | 'hostname'>;
 
 /** Couriers run where queues are, so whoever keeps mail sends it, too. */
 export function mailHostsOf({ nodes }: ClusterMap): readonly MailHost[] {

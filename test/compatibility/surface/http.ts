@@ -36,6 +36,7 @@ const otherRoutes = [
   ['GET', '/healthz'],
   ['GET', '/readyz'],
   ['GET', '/metrics'],
+  ['GET', '/metrics/targets'],
   ['GET', '/openapi.json'],
   ['GET', '/console'],
   ['GET', '/account'],

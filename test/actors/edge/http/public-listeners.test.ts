@@ -37,13 +37,15 @@ async function world(t: TestContext) {
     if (asked.kind === 'httpChallenge') return asked.token === 'pending' ? 'pending.thumbprint' : null;
     return asked.name === 'mx.example.org' ? { chainPem: validation.certificate, keyPem: validation.key } : null;
   };
-  const inspect = async (topic: string) =>
-    topic === 'health'
-      ? { isReady: false, conditions: [{ name: 'reach', isMet: false, text: secret }] }
-      : {
-          labels: {},
-          metrics: [{ name: 'ringpost_up', help: 'Up.', type: 'gauge', values: [{ labels: {}, value: 1 }] }],
-        };
+  const inspect = async (topic: string, argument: unknown) =>
+    topic === 'scrapeTargets'
+      ? [argument]
+      : topic === 'health'
+        ? { isReady: false, conditions: [{ name: 'reach', isMet: false, text: secret }] }
+        : {
+            labels: {},
+            metrics: [{ name: 'ringpost_up', help: 'Up.', type: 'gauge', values: [{ labels: {}, value: 1 }] }],
+          };
   const core = { query, inspect } as unknown as CoreApi;
   const bug = (_: string, error: unknown): void => assert.fail(String(error));
   const log = { debug: line, info: line, error: line };
@@ -105,6 +107,18 @@ void test('https.listen serves metrics only with a token, and http.listen withou
   }
   assert.match((await get(https, '/metrics', { authorization: `Bearer ${token}` })).text, /^ringpost_up 1$/m);
   assert.match((await get(http, '/metrics')).text, /^ringpost_up 1$/m);
+});
+
+void test('the scrape targets need the metrics token on https.listen, and default to the listener that is asked', async (t) => {
+  const { https, http, get } = await world(t);
+  for (const path of ['/metrics/targets', '/metrics/%74argets', '/%6detrics/targets?by=address'])
+    assert.equal((await get(https, path)).status, 401, path);
+  const queryOf = async (port: number, search = ''): Promise<unknown> =>
+    JSON.parse((await get(port, `/metrics/targets${search}`, { authorization: `Bearer ${token}` })).text);
+  assert.deepEqual(await queryOf(https), [{ listener: 'https', by: 'hostname' }]);
+  assert.deepEqual(await queryOf(http), [{ listener: 'http', by: 'address' }]);
+  assert.deepEqual(await queryOf(http, '?listener=https&by=address'), [{ listener: 'https', by: 'address' }]);
+  assert.equal((await get(http, '/metrics/targets?listener=smtp')).status, 400);
 });
 
 void test('a changed token file applies without a restart, and an invalid one grants nothing', async (t) => {
