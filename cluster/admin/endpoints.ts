@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { nodeId, shardId } from '../../runtime/base/ids.ts';
 import { type AdminRow, adminRow } from '../../runtime/cli/admin-row.ts';
 import { drainProgress } from '../../runtime/lifecycle/drain-progress.ts';
+import { nodesMax } from '../membership/metadata/cluster-rules.ts';
 import { clusterApi } from './api.ts';
 import { listenersApi } from './balancer/cluster-listeners.ts';
 import { replicaRebuild } from './rebuild/api.ts';
@@ -48,8 +49,11 @@ export const joinTokenCreate = adminRow({
   name: 'join-token-create',
   permission: 'join.write',
   summary: 'Create a join token for a new node',
-  args: z.strictObject({ expiresInMs: z.int().min(1).max(expiresMsMax) }),
-  run: ({ core }, { expiresInMs }) => clusterApi.createJoinToken.call(core, { expiresInMs }),
+  args: z.strictObject({
+    expiresInMs: z.int().min(1).max(expiresMsMax),
+    uses: z.int().min(1).max(nodesMax).optional(),
+  }),
+  run: ({ core }, order) => clusterApi.createJoinToken.call(core, order),
 });
 
 const node = z.string().min(1).max(64).transform(nodeId);

@@ -4,14 +4,15 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { joinTokenCreate } from '../endpoints.ts';
-import type { Input } from '../../../runtime/cli/input.ts';
+import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
 import type { ConfigSchema } from '../../../runtime/config/load.ts';
 import { isLoopbackAddress } from '../../../runtime/config/loopback.ts';
 import type { ClusterConfig } from '../../membership/config.ts';
 import { meshAddress } from '../../mesh/advertised-address.ts';
-import type { MadeToken } from '../status/report.ts';
+import { nodesMax } from '../../membership/metadata/cluster-rules.ts';
+import type { JoinTokenOrder, MadeToken } from '../status/report.ts';
 
 const rowName = 'token create';
 const expiresMsDefault = 3_600_000;
@@ -28,14 +29,21 @@ function withJoinToken(row: CliRow, configSchema: ConfigSchema<ClusterConfig>): 
     ...row,
     summary: 'Create an access token for an account, or a join token for a new node',
     details:
-      `${row.details ?? ''} Without an address, prints a token for "ringpost join". It admits one node and expires after an ` +
-      'hour unless you set --expires.',
+      `${row.details ?? ''} Without an address, prints a token for "ringpost join" or RINGPOST_JOIN_TOKEN. It admits ` +
+      'one node unless you set --uses, and expires after an hour unless you set --expires.',
     args: [
       { name: '[address]', summary: `${address?.summary ?? 'address of the account'}; omit it to create a join token` },
     ],
-    examples: [...row.examples, 'ringpost token create --expires 1h'],
-    run: (cli, input) =>
-      input.argumentOr('address', null) === null ? create(cli, input, configSchema) : row.run(cli, input),
+    options: [
+      ...(row.options ?? []),
+      { flags: '--uses <count>', summary: `number of nodes that a join token admits, up to ${nodesMax} (default: 1)` },
+    ],
+    examples: [...row.examples, 'ringpost token create --expires 1h', 'ringpost token create --uses 2'],
+    async run(cli, input) {
+      if (input.argumentOr('address', null) === null) return await create(cli, input, configSchema);
+      if (input.option('uses') !== null) throw wrongUsage('--uses applies only to join tokens. Omit the address.');
+      return await row.run(cli, input);
+    },
   };
 }
 
@@ -44,12 +52,16 @@ async function create(cli: Cli, input: Input, configSchema: ConfigSchema<Cluster
     if (input.option(name) !== null)
       throw wrongUsage(`--${name} applies only to account tokens and requires an address.`);
   }
-  const made = await tokenOf(cli, expiryOf(cli, input), configSchema);
+  const uses = wholeNumber('--uses', input.option('uses') ?? '1', 1);
+  if (uses > nodesMax) throw wrongUsage(`--uses must be at most ${nodesMax}, the largest size of a cluster.`);
+  // An older node rejects the field.
+  const order = { expiresInMs: expiryOf(cli, input), ...(uses > 1 ? { uses } : {}) };
+  const made = await tokenOf(cli, order, configSchema);
   if (cli.isJson)
     return cli.print({ token: made.token, expiresAt: formatTime(made.expiresMs), address: made.address }, () => '');
   await cli.io.out(`${made.token}\n`);
   cli.note(
-    `This token admits one node and expires in ${formatDuration(made.expiresMs - cli.clock.nowMs() + 999)}. On the new node, run:\n` +
+    `This token admits ${uses > 1 ? `${uses} nodes` : 'one node'} and expires in ${formatDuration(made.expiresMs - cli.clock.nowMs() + 999)}. On the new node, run:\n` +
       `  ringpost join ${made.address ?? 'HOST:PORT'} --token TOKEN --cluster-defaults --hostname NAME\n` +
       'It gets the listeners of this node. To choose everything yourself:\n' +
       `  ringpost join ${made.address ?? 'HOST:PORT'} --token TOKEN --data DIR --node NAME --set mesh.listen=ADDRESS:PORT`,
@@ -63,15 +75,15 @@ async function create(cli: Cli, input: Input, configSchema: ConfigSchema<Cluster
 }
 
 /** From the node that runs; where none does, in its directory, and the node takes it over when it starts. */
-async function tokenOf(cli: Cli, expiresInMs: number, configSchema: ConfigSchema<ClusterConfig>): Promise<MadeToken> {
+async function tokenOf(cli: Cli, order: JoinTokenOrder, configSchema: ConfigSchema<ClusterConfig>): Promise<MadeToken> {
   try {
-    return await cli.node.call(joinTokenCreate, { expiresInMs });
+    return await cli.node.call(joinTokenCreate, order);
   } catch (error) {
     if (!(error instanceof OperationError) || error.code !== 'notRunning') throw error;
     const { makePendingToken } = await import('../pending-tokens.ts');
     const { dataDirectory: directory, clock, random } = cli;
     const { config } = configSchema.load({ sets: [`data=${directory}`], withNodeFile: true });
-    const made = await makePendingToken({ directory, expiresInMs, clock, random });
+    const made = await makePendingToken({ ...order, directory, clock, random });
     cli.note('This node is not running. The token becomes valid when the node starts.');
     return { ...made, address: meshAddress(config) };
   }

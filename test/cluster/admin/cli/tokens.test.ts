@@ -118,3 +118,15 @@ void test('a list of tokens that was tampered with is refused as a whole', (t) =
     assert.throws(() => readPendingTokens(data), { code: 'pendingTokensDamaged' }, text);
   }
 });
+
+void test('--uses is validated, and is kept with the token of a stopped node', async (t) => {
+  const data = await initialised(t);
+  const create = (...words: string[]) => say(['token', 'create', '--data', data, '--uses', ...words]);
+  for (const words of [['0'], ['65'], ['many'], ['2', 'ann@example.org']])
+    assert.equal((await create(...words)).status, 2, words.join(' '));
+  assert.match((await create('3')).err, /admits 3 nodes/);
+  assert.deepEqual(
+    readPendingTokens(data).map(({ uses }) => uses),
+    [3],
+  );
+});
