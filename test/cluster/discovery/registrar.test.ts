@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
 import { registryUnreachable } from '../../../cluster/discovery/codes.ts';
 import { Registrar } from '../../../cluster/discovery/registrar.ts';
 import type { Registry } from '../../../cluster/discovery/registry.ts';
+import { nextTurn } from '../../support/bench-core.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
 async function startRegistrar() {
@@ -42,12 +42,12 @@ async function startRegistrar() {
   const callsWithin = async (durationMs: number): Promise<string[]> => {
     for (let passedMs = 0; passedMs < durationMs; passedMs += 250) {
       clock.advance(250);
-      await turn();
+      await nextTurn();
     }
     return calls.splice(0);
   };
   registrar.start();
-  await turn();
+  await nextTurn();
   assert.deepEqual(calls.splice(0), ['healthy']);
   return { registrar, world, clock, warnings, callsWithin };
 }
