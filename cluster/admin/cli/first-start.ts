@@ -1,8 +1,8 @@
 /**
  * Decides what `ringpost start` does in a directory without a node: join with a token from the environment, or found a cluster.
  *
- * Guarantees: with any sign that the node is meant to join, it joins or fails, and never founds a cluster. The remains of an
- * earlier node are not overwritten.
+ * Guarantees: a node with a token, a registry among its seeds or a `join` key joins or fails, and never founds a cluster. The remains of
+ * an earlier node are not overwritten.
  * Leaves to others: the retries (`join-through-seeds.ts`) and the join itself (`forming.ts`).
  */
 import { readFile } from 'node:fs/promises';
@@ -12,6 +12,7 @@ import { decodeTextFile } from '../../../runtime/base/text-file.ts';
 import { keepKeyCopy } from '../../../runtime/cli/first-store-key.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
 import { hasJoinVariable, joinTokenFileVariable, joinTokenVariable } from '../../../runtime/config/join-variables.ts';
+import { parseRegistryUrl } from '../../../runtime/config/registry-url.ts';
 import type { Environment } from '../../../runtime/config/schema.ts';
 import { openDataDirectory } from '../../../runtime/store/data-directory.ts';
 import { hasKey } from '../../identity/identity-files.ts';
@@ -34,6 +35,11 @@ export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
   const { config, sources: origins } = configSchema.load(sources);
   if (!hasJoinVariable(environment)) {
     requireFreeToFound(config);
+    // Plain seeds are no reason to refuse, because the first node may have the same configuration as the others.
+    if (config.mesh.seeds.length > 0)
+      tell(
+        `${config.data} has no node and ${joinTokenVariable} is not set, so this node does not join through mesh.seeds.`,
+      );
     return false;
   }
   const token = await readToken(environment);
@@ -77,7 +83,7 @@ export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
 function requireFreeToFound({ data, mesh, join }: ClusterConfig): void {
   // A first node writes its header before its key, and a joining node after it.
   if (hasKey(data)) throw joinUnfinished(data);
-  if (mesh.seeds.length > 0) throw joinTokenNeeded(data, 'mesh.seeds');
+  if (mesh.seeds.some((seed) => parseRegistryUrl(seed) !== null)) throw joinTokenNeeded(data, 'mesh.seeds');
   if (join.role !== 'full') throw joinTokenNeeded(data, 'join.role');
   if (join.clusterDefaults) throw joinTokenNeeded(data, 'join.clusterDefaults');
 }

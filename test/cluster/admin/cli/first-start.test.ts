@@ -35,7 +35,7 @@ function firstStart(data: string, env: Record<string, string>, clock: Clock = ne
 void test('first start: a node that is meant to join never founds a cluster', async (t) => {
   const data = join(emptyDirectory(t), 'node');
   const cases: [Record<string, string>, string][] = [
-    [seeds, 'joinTokenNeeded'],
+    [{ RINGPOST_MESH_SEEDS: 'etcd://127.0.0.1:2379/mail' }, 'joinTokenNeeded'],
     [{ RINGPOST_JOIN_ROLE: 'witness' }, 'joinTokenNeeded'],
     [{ RINGPOST_JOIN_TOKEN: '' }, 'joinTokenUnusable'],
     [{ ...seeds, RINGPOST_JOIN_TOKEN_FILE: `${data}.missing` }, 'joinTokenUnusable'],
@@ -45,6 +45,7 @@ void test('first start: a node that is meant to join never founds a cluster', as
   ];
   for (const [env, code] of cases) await assert.rejects(firstStart(data, env), { code }, JSON.stringify(env));
   assert.equal(await firstStart(data, {}), false);
+  assert.equal(await firstStart(data, seeds), false);
   assert.equal(existsSync(data), false);
 });
 
