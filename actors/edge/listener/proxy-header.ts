@@ -78,7 +78,11 @@ function sourceOf(family: number, block: Buffer): string | null {
 /** A proxy that listens on both families reports IPv4 clients as IPv4-mapped addresses. */
 function canonical(address: string): string {
   if (isIP(address) === 4) return address;
-  return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/, '');
+  // SocketAddress drops a zone, but throws if one follows a long address.
+  return new SocketAddress({ address: address.replace(/%.*/, ''), family: 'ipv6' }).address.replace(
+    /^::ffff:(?=\d+\.)/,
+    '',
+  );
 }
 
 /** Checks the framing of all TLVs and the checksum. Other TLVs grant nothing: only TLS that ends at this node counts as TLS. */

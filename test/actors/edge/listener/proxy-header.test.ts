@@ -14,6 +14,7 @@ const valid: readonly [Buffer, client: string | null][] = [
   [Buffer.from('PROXY TCP4 192.0.2.7 192.0.2.1 4000 25\r\n'), '192.0.2.7'],
   [Buffer.from('PROXY TCP6 2001:DB8:0::7 2001:db8::1 4000 25\r\n'), '2001:db8::7'],
   [Buffer.from('PROXY TCP6 ::ffff:192.0.2.7 ::ffff:192.0.2.1 4000 25\r\n'), '192.0.2.7'],
+  [Buffer.from('PROXY TCP6 0000:0000:0000:0000:0000:ffff:192.168.100.200%1 ::1 4000 25\r\n'), '192.168.100.200'],
   [Buffer.from('PROXY UNKNOWN\r\n'), null],
   [proxyHeader('192.0.2.7'), '192.0.2.7'],
   [proxyHeader('192.0.2.7', tlv(0xea, Buffer.from('\x01vpce-1')), tlv(0x04, Buffer.alloc(0))), '192.0.2.7'],
