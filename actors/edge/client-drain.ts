@@ -50,10 +50,13 @@ export class ClientDrain {
     return { isDone: closedForMs >= 0 && !awaitsImap && !awaitsSmtp, imapSessions: imap };
   }
 
-  /** Delays the shutdown of a node behind a load balancer. Other nodes stop at once: their clients may have no other node. */
-  async beforeStop(): Promise<void> {
+  /**
+   * Delays the shutdown of a node behind a load balancer. Where clients may have no other node, a wait would only extend the outage.
+   * @param nodeCount members that can serve clients, including this node
+   */
+  async beforeStop(nodeCount: number): Promise<void> {
     const { delayMs, graceMs } = this.#times;
-    if (delayMs === 0) return;
+    if (delayMs === 0 || nodeCount <= 1) return;
     const untilMs = this.#clock.monotonicMs() + graceMs;
     while (this.#clock.monotonicMs() < untilMs && !(await this.progress()).isDone)
       await new Promise<void>((resolve) => void this.#clock.after(checkEveryMs, resolve));

@@ -130,7 +130,7 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     async beforeStop() {
       opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
       // A node that has left or must restart cannot serve the clients of a load balancer meanwhile.
-      const clientsLeft = shutdown.isRequested ? undefined : clients.beforeStop();
+      const clientsLeft = shutdown.isRequested ? undefined : clients.beforeStop(servingNodeCount(opened));
       await Promise.all([clientsLeft, edges.finishWork(), services.stop(), scrub?.stop()]);
     },
     afterStop() {
@@ -140,6 +140,12 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       services.close();
     },
   };
+}
+
+function servingNodeCount(opened: NodeCluster | undefined): number {
+  const nodes = opened?.cluster.membership.map?.nodes ?? [];
+  return nodes.filter(({ state, role, started }) => state !== 'removed' && role !== 'witness' && started !== null)
+    .length;
 }
 
 function edgeInspections({ loaded: { config }, edges }: NodeParts, clients: ClientDrain) {

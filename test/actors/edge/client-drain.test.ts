@@ -10,13 +10,18 @@ const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 const usual = { delayMs: 5_000, imapMs: 30_000, graceMs: 60_000 };
 
 /** Returns the seconds until the wait ends, while the sessions stay open. */
-async function secondsOf(wait: 'drain' | 'stop', sessions: Record<string, number>, times = usual): Promise<number> {
+async function secondsOf(
+  wait: 'drain' | 'stop',
+  sessions: Record<string, number>,
+  times = usual,
+  nodeCount = 3,
+): Promise<number> {
   const clock = new FakeClock();
   const stats = async (worker: string) => ({ [flatName('ringpost_sessions', '')]: sessions[worker] ?? 0 });
   const drain = new ClientDrain({ stats }, clock, times);
   drain.setDrained(true);
   let hasStopped = false;
-  if (wait === 'stop') void drain.beforeStop().then(() => (hasStopped = true));
+  if (wait === 'stop') void drain.beforeStop(nodeCount).then(() => (hasStopped = true));
   for (let seconds = 0; seconds < 100; seconds++) {
     await nextTurn();
     if (wait === 'stop' ? hasStopped : (await drain.progress()).isDone) return seconds;
@@ -42,4 +47,8 @@ void test('client drain: without a balancer, a shutdown does not wait and a drai
   assert.equal(await secondsOf('stop', { smtp: 1, imap: 1 }, direct), 0);
   assert.equal(await secondsOf('drain', { smtp: 1 }, direct), 0);
   assert.equal(await secondsOf('drain', { imap: 1 }, direct), 40);
+});
+
+void test('client drain: the only node stops at once, because its clients have nowhere to move', async () => {
+  assert.equal(await secondsOf('stop', { smtp: 1, imap: 1 }, usual, 1), 0);
 });
