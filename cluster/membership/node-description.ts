@@ -49,9 +49,9 @@ export function aboutNode(
   };
 }
 
-/** Prometheus sends no PROXY header, and usually runs on another machine. */
+/** Prometheus usually runs on another machine. A listener with the PROXY protocol serves it too, unless `trusted` includes it. */
 function scrapedListener(listeners: readonly Listener[]): HostPort | null {
-  const direct = listeners.filter(({ proxyProtocol }) => !proxyProtocol);
-  const listener = direct.find(({ host }) => !isLoopback(host)) ?? direct[0];
+  const directFirst = listeners.toSorted((a, b) => Number(a.proxyProtocol) - Number(b.proxyProtocol));
+  const listener = directFirst.find(({ host }) => !isLoopback(host)) ?? directFirst[0];
   return listener === undefined ? null : { host: listener.host, port: listener.port };
 }

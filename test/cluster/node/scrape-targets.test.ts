@@ -31,6 +31,20 @@ void test('scrape targets: each node is listed with its own listener, an older o
   assert.deepEqual(targets({ listener: 'http', by: 'address' }), byAddress);
 });
 
+void test('scrape targets: a node behind a load balancer is listed, if possible with a listener without the PROXY protocol', () => {
+  const proxied = '{"address":":443","proxyProtocol":true,"trusted":["10.0.0.7"]}';
+  const balanced = [
+    node(1, [`https.listen=[${proxied}]`]),
+    node(2, [`https.listen=[${proxied},{"address":":8443"}]`]),
+    node(3, [`https.listen=[{"address":"127.0.0.1:8443"},${proxied}]`]),
+  ];
+  const groups = scrapeTargetsOf({ ...map, nodes: balanced }, 'n1', { listener: 'https', by: 'address' });
+  assert.deepEqual(
+    groups.flatMap((group) => group.targets),
+    ['192.0.2.1:443', '192.0.2.2:8443', '192.0.2.3:443'],
+  );
+});
+
 void test('scrape targets: the labels give the role and the region', () => {
   const groups = scrapeTargetsOf(map, 'n1', { listener: 'https', by: 'address' });
   assert.deepEqual(
