@@ -5,6 +5,7 @@
  * an earlier node are not overwritten.
  * Leaves to others: the retries (`join-through-seeds.ts`) and the join itself (`forming.ts`).
  */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -34,7 +35,12 @@ export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
   const environment = sources.env ?? {};
   const { config, sources: origins } = configSchema.load(sources);
   if (!hasJoinVariable(environment)) {
-    requireFreeToFound(config);
+    const refusal = reasonNotToFound(config);
+    if (refusal !== null) {
+      // The advice to join would be wrong for a damaged node.
+      if (existsSync(config.data)) requireNoRemains(config.data, clock);
+      throw refusal;
+    }
     // Plain seeds are no reason to refuse, because the first node may have the same configuration as the others.
     if (config.mesh.seeds.length > 0)
       tell(
@@ -80,12 +86,12 @@ export async function joinAtFirstStart(start: FirstStart): Promise<boolean> {
   return true;
 }
 
-function requireFreeToFound({ data, mesh, join }: ClusterConfig): void {
+function reasonNotToFound({ data, mesh, join }: ClusterConfig): OperationError | null {
   // A first node writes its header before its key, and a joining node after it.
-  if (hasKey(data)) throw joinUnfinished(data);
-  if (mesh.seeds.some((seed) => parseRegistryUrl(seed) !== null)) throw joinTokenNeeded(data, 'mesh.seeds');
-  if (join.role !== 'full') throw joinTokenNeeded(data, 'join.role');
-  if (join.clusterDefaults) throw joinTokenNeeded(data, 'join.clusterDefaults');
+  if (hasKey(data)) return joinUnfinished(data);
+  if (mesh.seeds.some((seed) => parseRegistryUrl(seed) !== null)) return joinTokenNeeded(data, 'mesh.seeds');
+  if (join.role !== 'full') return joinTokenNeeded(data, 'join.role');
+  return join.clusterDefaults ? joinTokenNeeded(data, 'join.clusterDefaults') : null;
 }
 
 async function readToken(environment: Environment): Promise<string> {

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { joinAtFirstStart } from '../../../../cluster/admin/cli/first-start.ts';
 import { joinThroughSeeds } from '../../../../cluster/admin/cli/join-through-seeds.ts';
-import { readMembership } from '../../../../cluster/identity/identity-files.ts';
+import { readMembership, readOrMakeKey } from '../../../../cluster/identity/identity-files.ts';
 import { formatToken } from '../../../../cluster/identity/token.ts';
 import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { configSchema } from '../../../../runtime/composition/config.ts';
-import { holdsNode, readDataHeader } from '../../../../runtime/store/data-directory.ts';
+import { holdsNode, readDataHeader, restoreMarkerName } from '../../../../runtime/store/data-directory.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { clusterId, identityWorld, n1, openDoor, started } from '../../identity/identity-world.ts';
 import { emptyDirectory } from './cli-world.ts';
@@ -47,6 +47,19 @@ void test('first start: a node that is meant to join never founds a cluster', as
   assert.equal(await firstStart(data, {}), false);
   assert.equal(await firstStart(data, seeds), false);
   assert.equal(existsSync(data), false);
+});
+
+void test('first start: a store without its header, or an unfinished restore, is not taken for a node that must join', async (t) => {
+  for (const [name, code] of Object.entries({
+    'store.lmdb': 'dataMissing',
+    [restoreMarkerName]: 'restoreUnfinished',
+  })) {
+    const data = emptyDirectory(t);
+    writeFileSync(join(data, name), 'mail');
+    await assert.rejects(firstStart(data, { RINGPOST_JOIN_ROLE: 'witness' }), { code });
+    await readOrMakeKey(data);
+    await assert.rejects(firstStart(data, {}), { code });
+  }
 });
 
 void test('first start: a node joins under its host name, and continues after a refusal', async (t) => {
