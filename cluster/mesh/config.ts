@@ -32,7 +32,8 @@ export const meshConfig = configPart({
           'stands for all of its addresses, _ringpost._tcp.example.net for its SRV records, ' +
           'file:/etc/ringpost/seeds for the entries in that file, and a URL as in discovery.url for the nodes in ' +
           'that service registry. Seeds are looked up every few seconds while no other node is reachable. They ' +
-          'never form a cluster. A new node joins through them if RINGPOST_JOIN_TOKEN is set, and otherwise refuses to start.',
+          'never form a cluster. A new node joins through them if RINGPOST_JOIN_TOKEN is set. Without it, a new node ' +
+          'creates its own cluster, or refuses to start if a seed is a registry.',
       }),
       dial: nodeAddresses({
         does:

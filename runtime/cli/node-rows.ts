@@ -88,8 +88,8 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       details:
         'SIGTERM or Ctrl-C stops the node after its sessions finish. A second signal stops it immediately. In a directory ' +
         'without a node, this creates a new single-node cluster. To add a node to an existing cluster, run "ringpost join" first, ' +
-        'or set mesh.seeds and put a join token in RINGPOST_JOIN_TOKEN (or its path in RINGPOST_JOIN_TOKEN_FILE). With mesh.seeds ' +
-        'and no token, a new node does not start.',
+        'or set mesh.seeds and put a join token in RINGPOST_JOIN_TOKEN (or its path in RINGPOST_JOIN_TOKEN_FILE). With a registry ' +
+        'in mesh.seeds and no token, a new node does not start.',
       options: [dataOption, ...configOptions],
       examples: [
         'ringpost start --data /var/lib/ringpost',
