@@ -5,7 +5,7 @@ import type { clusterMetrics } from './metrics.ts';
 import type { Cluster } from '../cluster.ts';
 import type { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import type { SpareReplicaMonitor } from '../admin/status/spare-replica-monitor.ts';
-import type { StandbyReport } from '../standby/lag-monitor.ts';
+import type { StandbyReport } from '../standby/standby-report.ts';
 
 type ClusterView = Pick<Cluster, 'host' | 'liveness' | 'leaderOf'>;
 

@@ -1,7 +1,7 @@
 /** Combines the reports of the standby nodes into the cluster's recovery point, its problems and its status lines. Pure. */
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import type { StandbyReport } from '../../standby/lag-monitor.ts';
+import type { StandbyReport } from '../../standby/standby-report.ts';
 import { formatSpan } from '../status/format.ts';
 import { nodeProblem, type Problem } from '../status/problem.ts';
 import type { ClusterReport } from '../status/report.ts';

@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { clusterPort, type NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
-import type { StandbyReport } from '../../standby/lag-monitor.ts';
+import type { StandbyReport } from '../../standby/standby-report.ts';
 import { clusterApi } from '../api.ts';
 import type { NodeHealth } from './report.ts';
 

@@ -11,7 +11,7 @@ import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { PeerStatus } from '../../membership/liveness/peer-state.ts';
 import type { ClusterMap } from '../../membership/metadata/protocol.ts';
 import type { Role } from '../../raft/protocol.ts';
-import type { StandbyReport } from '../../standby/lag-monitor.ts';
+import type { StandbyReport } from '../../standby/standby-report.ts';
 
 export interface ClusterReport {
   readonly nowMs: number;

@@ -13,7 +13,7 @@ import { changedMembers } from '../../../cluster/membership/metadata/member-rule
 import type { ClusterMap } from '../../../cluster/membership/metadata/protocol.ts';
 import { DesiredPlacement } from '../../../cluster/placement/desired-placement.ts';
 import { nextMove } from '../../../cluster/placement/next-move.ts';
-import type { StandbyReport } from '../../../cluster/standby/lag-monitor.ts';
+import type { StandbyReport } from '../../../cluster/standby/standby-report.ts';
 import { logIndex, nodeId, shardId, term } from '../../../runtime/base/ids.ts';
 import { sample } from '../admin/cli/sample-report.ts';
 import { mapOf, type NodeWords } from '../placement/maps.ts';
