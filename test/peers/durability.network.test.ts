@@ -1,5 +1,6 @@
 /** `copies.durability = regions` on real nodes: what clients and the operator see while one of two regions is lost. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodeProgram } from '../../drill/harness/child.ts';
 import { ImapClient } from '../../drill/harness/imap-client.ts';
@@ -77,6 +78,9 @@ void test('without a second region, mail is deferred and readable, and a remote 
     problems.some(({ code }) => code === 'secondRegionMissing'),
     JSON.stringify(problems),
   );
+
+  const target = join(tempDir(t), 'backups');
+  expectDone(await west.cli(['backup', 'create', '--to', target, '--key-file', 'none']), 'backup create');
 
   const environment = { RINGPOST_URL: `http://127.0.0.1:${west.httpPort}`, RINGPOST_TOKEN: operator!.token };
   const words = [programPath, 'set', 'copies.durability', 'majority'];
