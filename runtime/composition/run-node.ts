@@ -21,6 +21,9 @@ import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
 
+/** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
+const witnessWorkerHeap = { workingBytesMax: 0 };
+
 /** Modules with further admin endpoints, which the HTTP worker loads. */
 const endpointModules = [new URL('../../cluster/admin/endpoints.ts', import.meta.url).href];
 
@@ -50,7 +53,7 @@ export async function runNode(
   // A witness runs only the HTTP worker, for its admin socket.
   const edges = new Edges(
     specs.filter(({ name }) => !isWitness || name === 'http'),
-    { clock: systemClock, log },
+    { clock: systemClock, log, heap: isWitness ? witnessWorkerHeap : undefined },
     metrics,
   );
   const { options } = tracingOptions(config, io.environment);

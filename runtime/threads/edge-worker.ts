@@ -35,6 +35,8 @@ export interface EdgeWorkerOptions {
   readonly clock: Clock;
   readonly log: ThreadLog;
   readonly heapMegabytesMax?: number;
+  /** Replaces the thread's own limit for collecting its heap under load. */
+  readonly heap?: WorkerSeed['heap'];
 }
 
 export class EdgeWorker {
@@ -48,13 +50,13 @@ export class EdgeWorker {
   #cause: string | undefined;
 
   constructor(options: EdgeWorkerOptions, onEnd: (reason: string) => void) {
-    const { name, entry, clock, log } = options;
+    const { name, entry, clock, log, heap } = options;
     this.#o = options;
     const core = new MessageChannel();
     const control = new MessageChannel();
     const permits = new MessageChannel();
     const ports = { core: core.port2, control: control.port2, permits: permits.port2 };
-    const seed: WorkerSeed = { name, entry: entry.href, ...ports };
+    const seed: WorkerSeed = { name, entry: entry.href, heap, ...ports };
     this.control = new RemoteControl(control.port1, name, clock);
     this.#port = core.port1;
     this.#worker = new Worker(new URL('./edge-thread.ts', import.meta.url), {

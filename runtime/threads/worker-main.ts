@@ -24,6 +24,7 @@ export interface WorkerSeed {
   readonly name: string;
   /** URL of the edge's entry file. */
   readonly entry: string;
+  readonly heap?: Pick<RestingHeapOptions, 'workingBytesMax'> | undefined;
   readonly core: MessagePort;
   readonly control: MessagePort;
   readonly permits: MessagePort;
@@ -37,10 +38,10 @@ export function runEdgeWorker<Config>(
   begin: (core: CoreApi, config: Config, name: string) => Promise<EdgeControl>,
   heap: Pick<RestingHeapOptions, 'workingBytesMax'> = {},
 ): void {
-  const { name, core: port, control: controlPort, permits } = workerData as WorkerSeed;
+  const { name, core: port, control: controlPort, permits, heap: givenHeap } = workerData as WorkerSeed;
   borrowPermits(permits);
   // Ends with the thread.
-  void new RestingHeap(systemClock, heap);
+  void new RestingHeap(systemClock, givenHeap ?? heap);
   let core: CoreClient | undefined;
   let edge: EdgeControl | undefined;
   const serving = (): EdgeControl => {
