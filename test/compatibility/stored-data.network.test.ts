@@ -6,6 +6,7 @@ import { until } from '../../drill/harness/wait.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { listMailbox, testPassword, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { assertIncludes, readMailbox } from './contents.ts';
 import { currentProgram, releases } from './releases.ts';
@@ -185,7 +186,9 @@ for (const commit of releases) {
   for (const nodes of [1, 3]) {
     for (const stop of ['a clean stop', 'kill -9'] as const) {
       const name = `data of ${commit.slice(0, 7)} opens: ${nodes === 1 ? 'one node' : 'three nodes'} after ${stop}`;
-      void test(name, (t) => openStoredData(t, commit, nodes, stop));
+      // The rolling upgrade also opens the data of three nodes after a clean stop.
+      const options = nodes === 3 && stop === 'a clean stop' ? onlyInLongRun : {};
+      void test(name, options, (t) => openStoredData(t, commit, nodes, stop));
     }
   }
 }

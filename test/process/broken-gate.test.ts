@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
 import { runCommand } from '../../drill/harness/process-command.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 import { tempDir } from '../support/process-place.ts';
 
 /** What `OutputGate` decides by. */
@@ -37,7 +38,7 @@ function brokenProgram(directory: string): string {
   return join(directory, 'runtime/main.ts');
 }
 
-void test('drill: our own program with an open output gate is seen to lose acknowledged mail', async (t) => {
+void test('the drill detects a build that answers before its write', onlyInLongRun, async (t) => {
   const directory = tempDir(t);
   const program = brokenProgram(directory);
   // Compiled code is kept by path, and this one never comes again.
