@@ -82,7 +82,9 @@ async function scenario(t: TestContext, cluster: ProcessCluster, server: Registr
     for (const node of cluster.nodes) {
       await node.life.ready();
       await deliverThrough(node, node.id);
-      assert.deepEqual((await nodeStatus(node.life))['problems'], []);
+      // Replicas catch up briefly while leadership returns to the restarted node.
+      const isHealthy = async () => ((await nodeStatus(node.life))['problems'] as NodeProblem[]).length === 0;
+      await until(`${node.id} reports no problem`, isHealthy, waitMsMax, 200);
     }
     assert.deepEqual(await n3.terminate(), { code: 0, signal: null });
   });
