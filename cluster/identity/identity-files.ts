@@ -277,7 +277,7 @@ const underWay = new Map<string, Promise<void>>();
 export function replaceFile(directory: string, name: string, text: string, mode: number): Promise<void> {
   const path = join(resolve(directory), name);
   const written = (underWay.get(path) ?? Promise.resolve()).then(() => replaceNow(path, text, mode));
-  // Whoever asked hears of a failure; the next one writes the whole file anyhow.
+  // The caller gets the error through `written`. The next write replaces the whole file, so it need not fail too.
   const settled = written.catch(() => undefined);
   underWay.set(path, settled);
   void settled.then(() => {

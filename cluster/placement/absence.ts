@@ -76,7 +76,7 @@ export class AbsenceWatch {
   async #say(command: MemberCommand): Promise<void> {
     if (this.#isSaying) return;
     this.#isSaying = true;
-    // Said again at the next look, where it did not come through.
+    // If the command fails, the map is unchanged and the next check sends it again.
     await this.#o.say(command).catch(() => undefined);
     this.#isSaying = false;
   }

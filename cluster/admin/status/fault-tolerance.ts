@@ -6,6 +6,7 @@ import {
   type ClusterFacts,
   holdsMail,
   isAtGoal,
+  isInCluster,
   isVoter,
   type MemberFact,
   replicaCount,
@@ -44,6 +45,9 @@ function spareForDurability({ report, members, shards }: ClusterFacts): number {
 export function toleranceLines(facts: ClusterFacts): string[] {
   const { report, members, goal, shards } = facts;
   const nodes = members.filter(holdsMail);
+  if (nodes.length === 1 && members.some((member) => isInCluster(member) && member.isStandby)) {
+    return ['One voting node: no automatic failover. If it is lost, run "ringpost promote" on a standby.'];
+  }
   if (nodes.length <= 1) {
     const { meshProblem } = report.self;
     const isOnLoopback = nodes.some(({ address }) => address !== null && isLoopbackAddress(address));

@@ -85,6 +85,10 @@ void test('one region loses everything, or only recent mail once a standby elsew
   assert.deepEqual(lossesOf(cluster('n1=a n2=a n3=a s1=a', { rest })), ['a stops all']);
 });
 
+void test('one voting node with a standby is not called a single node', () => {
+  assert.match(toleranceLines(factsOf(cluster('n1=a s1=b'))).join(' '), /^One voting node: .*ringpost promote/);
+});
+
 void test('three regions whose replicas are not spread yet are a problem', () => {
   const [problem] = statusJson(cluster('n1=a n2=a n3=b n4=c')).problems.filter(({ code }) => code === 'regionAtRisk');
   assert.equal(problem?.text, 'losing region a would stop 6 shards: the other regions have no quorum');
