@@ -88,6 +88,7 @@ function smtpWorkerConfig({ config, certificate }: EdgeFacts, listeners: readonl
       dataBytesMax: limits.dataBufferBytesMax,
       silenceMsMax: smtp.idleTimeoutMs,
       dataBytesPerSecondMin: smtp.dataRateMinBytesPerS,
+      backlogMsMax: smtp.backlogMsMax,
       connectionsMax: smtp.connectionsMax,
       connectionsPerClientMax: smtp.connectionsPerClientMax,
     },

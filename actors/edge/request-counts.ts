@@ -2,10 +2,10 @@
 import type { LabelledNumbers, MetricValues } from '../../runtime/observe/metric-table.ts';
 
 /**
- * Rejections that this server caused: the status class "mail system" (RFC 3463 §3.4), a login that could not be checked, and server
- * errors of HTTP. 4.3.2 is left out, because a node that is drained or stopping sends it on purpose.
+ * Rejections that this server caused: the status class "mail system" (RFC 3463 §3.4), overload, a login that could not be
+ * checked, and server errors of HTTP. 4.3.2 is left out, because a node that is drained or stopping sends it on purpose.
  */
-const ownFailure = /^(smtp 4\d\d 4\.3\.(?!2$)|smtp 454 |http 5)/;
+const ownFailure = /^(smtp 4\d\d 4\.3\.(?!2$)|smtp 451 4\.4\.5$|smtp 454 |http 5)/;
 
 const total = (numbers: LabelledNumbers, isCounted: (label: string) => boolean = () => true): number =>
   numbers.reduce((sum, [label, value]) => (isCounted(label) ? sum + value : sum), 0);

@@ -43,7 +43,7 @@ export class FakeCore implements CoreApi {
   readonly #addresses = new Map<string, { target: AddressTarget; full: boolean }>();
   readonly #domains = new Map<string, DomainPolicy>();
   readonly #known = new Map<string, string>();
-  readonly #topics = new Map<string, (value: unknown) => void>();
+  readonly #topics = new Map<string, Set<(value: unknown) => void>>();
   readonly #accounts = new Map<string, FakeAccount>();
   readonly mails: StoredMail[] = [];
   readonly left: LeftMail[] = [];
@@ -127,7 +127,7 @@ export class FakeCore implements CoreApi {
   }
 
   publish(topic: string, value: unknown): void {
-    this.#topics.get(topic)?.(value);
+    for (const listener of this.#topics.get(topic) ?? []) listener(value);
   }
 
   bodiesOf(mailboxId: string): string[] {
@@ -156,8 +156,9 @@ export class FakeCore implements CoreApi {
   }
 
   subscribe(topic: string, listener: (value: unknown) => void): () => void {
-    this.#topics.set(topic, listener);
-    return () => this.#topics.delete(topic);
+    const listeners = this.#topics.get(topic) ?? new Set();
+    this.#topics.set(topic, listeners.add(listener));
+    return () => listeners.delete(listener);
   }
 
   async inspect(topic: string, argument?: unknown): Promise<unknown> {

@@ -53,6 +53,16 @@ export const smtpConfig = configPart({
           'Minimum average transfer rate during DATA, in bytes per second. A slower session is closed to free its ' +
           'memory. A higher value disconnects legitimate clients on slow links.',
       }),
+      backlogMsMax: milliseconds({
+        default: 1_000,
+        min: 100,
+        max: 600_000,
+        does:
+          'Expected wait for the cluster, beyond which the node is overloaded and answers MAIL with 451. Clients that ' +
+          'have logged in or are trusted get twice as long. A backlog below 256 lookups or commits is never ' +
+          'refused, unless the SMTP thread itself is short of CPU. Raise it if slow links make every commit take ' +
+          'longer.',
+      }),
       connectionsMax: count({
         default: 12_000,
         min: 1,

@@ -18,6 +18,7 @@ import type { Tracker } from '../../routing/tracker.ts';
 import type { SubmitContext } from '../../routing/submit.ts';
 import type { LoginLog } from '../listener/login-log.ts';
 import type { MailMemory } from '../listener/mail-memory.ts';
+import type { OverloadGuard } from './overload.ts';
 import type { BodyCollector } from './body-collector.ts';
 import type { Client, Peer } from './client.ts';
 import type { KnownAccounts } from './known-accounts.ts';
@@ -72,6 +73,7 @@ export interface Edge {
   /** Signs what leaves. */
   readonly sign: NonNullable<SubmitContext['sign']>;
   readonly memory: MailMemory;
+  readonly overload: OverloadGuard;
   readonly stats: EdgeStats;
   /** Said by the core's guard on free space. */
   isStorageLow: boolean;

@@ -32,6 +32,8 @@ export interface SmtpLimits {
   readonly queryMsMax: number;
   /** How long the commit of a small mail may take before 451 (`door/commit-time.ts`). RFC 5321 §4.5.3.2.6 has the client wait ten minutes. */
   readonly commitMsMax: number;
+  /** The expected wait for the cluster, beyond which MAIL is answered 451 4.4.5 (`overload.ts`). */
+  readonly backlogMsMax: number;
 }
 
 export const defaultLimits: SmtpLimits = {
@@ -50,6 +52,7 @@ export const defaultLimits: SmtpLimits = {
   refusalsMax: 100,
   queryMsMax: 20_000,
   commitMsMax: 30_000,
+  backlogMsMax: 1_000,
 };
 
 export interface SmtpSettings {

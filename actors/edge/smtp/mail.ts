@@ -33,6 +33,7 @@ export const mailVerb: Verb = {
     const path = reversePathOf(dialogue, parsed.path);
     if (path === null) return dialogue.reply(replies.badSender);
     if (edge.isStorageLow) return dialogue.reply(replies.storageFull);
+    if (!admit(dialogue)) return dialogue.reply(replies.overloaded);
     if (client.kind === 'authenticated')
       replyWhenSettled(dialogue, 'MAIL', beginForAccount(dialogue, client.account, { ...parsed, path }));
     else if (client.kind === 'local') replyWhenSettled(dialogue, 'MAIL', beginForLocalProgram(dialogue, parsed));
@@ -40,6 +41,11 @@ export const mailVerb: Verb = {
     else replyWhenSettled(dialogue, 'MAIL', beginInspected(dialogue, inspection, { ...parsed, path }));
   },
 };
+
+/** Under overload, mail servers are refused first, because they retry. Local programs do not, and are never refused. */
+function admit({ client, edge }: Dialogue): boolean {
+  return client.kind === 'local' || edge.overload.admit(client.kind === 'anonymous' ? 1 : 2);
+}
 
 function begin(dialogue: Dialogue, { path, parameters }: PathArgument, localNames: LocalNames | null = null): Reply {
   // Port 25 does not offer DSN, so it ignores the parameters of clients that send them anyway.

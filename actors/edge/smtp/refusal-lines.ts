@@ -10,7 +10,7 @@ import type { MailEventFields } from '../../mail-log/fields.ts';
 import type { Dialogue, Edge, ListenerRole } from './dialogue.ts';
 import { reversePathOf } from './envelope-address.ts';
 import { parsePathArgument } from './parameters.ts';
-import type { Reply } from './replies.ts';
+import { type Reply, replies } from './replies.ts';
 
 /** A MAIL, RCPT or DATA command that awaits its reply. */
 export interface MailCommand {
@@ -31,6 +31,7 @@ export function logRefusedCommand(
 ): void {
   // A client that pipelines sends RCPT and DATA behind a command whose refusal has been logged.
   if (name !== 'MAIL' && transaction === null) return;
+  if (reply === replies.overloaded && !dialogue.edge.overload.takeLogLine()) return;
   const recipients = transaction?.recipients.map(({ given }) => given) ?? [];
   if (name === 'DATA' && recipients.length === 0) return;
   const { edge, role, clientAddress } = dialogue;

@@ -26,6 +26,7 @@ import { type DrainOptions, followDrain } from '../listener/follow-drain.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import { MailMemory } from '../listener/mail-memory.ts';
 import { ListenerCertificate, noCertificate, tlsOptionsOf } from '../listener/certificate.ts';
+import { followOidcSettings } from '../listener/sasl-bearer.ts';
 import { anonymousClient } from './commit.ts';
 import type { Edge, EdgeLog } from './dialogue.ts';
 import { accountChangedTopic, KnownAccounts } from './known-accounts.ts';
@@ -33,6 +34,7 @@ import { addressChangedTopic, domainChangedTopic, KnownAddresses } from './known
 import { checkLimits, defaultLimits, defaultSettings, type SmtpLimits, type SmtpSettings } from './limits.ts';
 import { type SmtpListener, SmtpListenerServer } from './listener.ts';
 import { listenForLocalUsers } from './local/socket.ts';
+import { guardedCore, OverloadGuard } from './overload.ts';
 import { watchSessions } from './timeouts.ts';
 import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
@@ -92,6 +94,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
   const certificates = new ListenerCertificate(options.tls);
   // Without a certificate, smtp-server would use its built-in one, whose private key is public.
   if (options.tls === null && options.listeners.some(({ tls }) => tls === 'implicit')) throw noCertificate();
+  const unfollowOidc = followOidcSettings(edge.core);
   const admission = new Admission(edge.limits);
   const servers = options.listeners.map(
     (listener) => new SmtpListenerServer(listener, edge, admission, options.tls, certificates),
@@ -103,6 +106,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
   const failed = [...opened, ...local].find((each) => each.status === 'rejected');
   if (failed !== undefined) {
     for (const { server } of servers) server.close();
+    unfollowOidc();
     throw failed.reason;
   }
   const sessions = function* (): Iterable<SmtpSession> {
@@ -110,6 +114,7 @@ export async function startSmtpEdge(options: SmtpEdgeOptions): Promise<SmtpEdge>
   };
   const endWatch = watchSessions(edge, sessions);
   const unsubscribes = [
+    unfollowOidc,
     options.core.subscribe(storageLowTopic, (value) => {
       edge.isStorageLow = value === true;
     }),
@@ -150,10 +155,12 @@ async function openLocal(path: string, edge: Edge): Promise<SmtpListenerServer> 
 }
 
 function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
-  const { core, clock, log, hostname, random, inspectors, dnsServers = [], sign = signatureLines } = options;
+  const { clock, log, hostname, random, inspectors, dnsServers = [], sign = signatureLines } = options;
   const resolver = dnsResolver({ servers: dnsServers, clock });
   const limits: SmtpLimits = { ...defaultLimits, ...options.limits };
   checkLimits(limits);
+  const overload = new OverloadGuard(clock, limits.backlogMsMax);
+  const core = guardedCore(options.core, overload);
   const queryOptions = { principal: anonymousClient, timeoutMs: limits.queryMsMax };
   return {
     core,
@@ -185,6 +192,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     sessionPrefix: `${randomText(random, 8)}-`,
     router: new RecipientRouter(core, limits, queryOptions, known, lazyVerifier(options)),
     memory: new MailMemory(limits.dataBytesMax, limits.messageBytesMax),
+    overload,
     stats: newStats(),
     isStorageLow: false,
     isStopping: false,

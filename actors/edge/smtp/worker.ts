@@ -4,7 +4,6 @@ import { systemRandom } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
-import { followOidcSettings } from '../listener/sasl-bearer.ts';
 import { mailEventLogOf } from '../../mail-log/edge-log.ts';
 import type { SettingsAnswers } from '../../settings/protocol.ts';
 import type { SmtpLimits, SmtpSettings } from './limits.ts';
@@ -43,7 +42,6 @@ function settingsOf(all: SettingsAnswers['all']): Partial<SmtpSettings> {
 }
 
 runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
-  const unfollowOidc = followOidcSettings(core);
   const edge = await startSmtpEdge({
     core,
     listeners: config.listeners,
@@ -67,7 +65,6 @@ runEdgeWorker<SmtpWorkerConfig>(async (core, config, name) => {
   return {
     async stop(graceMs) {
       unfollow();
-      unfollowOidc();
       await edge.stop(graceMs);
     },
     stats: () => Promise.resolve(flatStats(edge.stats())),

@@ -120,7 +120,7 @@ void test('the series of the KPIs are 0 before anything happens', async () => {
 
 void test('only failures of this server are request errors, and successors split the old labels', async () => {
   const counts = new NodeCounts(metrics);
-  const own = ['451 4.3.0', '452 4.3.1', '454 4.7.0', 'http 503'];
+  const own = ['451 4.3.0', '451 4.4.5', '452 4.3.1', '454 4.7.0', 'http 503'];
   const others = ['451 4.7.1', '452 4.2.2', '421 4.3.2', '550 5.1.1', '552 5.3.4', 'http 429'];
   for (const reason of [...own, ...others]) counts.counter('ringpost_mails_refused_total', reason).add();
   counts.counter('ringpost_mails_accepted_total', 'smtp').add(100);
@@ -129,9 +129,9 @@ void test('only failures of this server are request errors, and successors split
   const text = await scrape({ counts, read: async () => ({}), loopDelay, labels: {} });
   loopDelay.stop();
   for (const line of [
-    'ringpost_requests_total{protocol="smtp"} 108',
+    'ringpost_requests_total{protocol="smtp"} 109',
     'ringpost_requests_total{protocol="http"} 2',
-    'ringpost_request_errors_total{protocol="smtp"} 3',
+    'ringpost_request_errors_total{protocol="smtp"} 4',
     'ringpost_request_errors_total{protocol="http"} 1',
     'ringpost_rejections_total{protocol="smtp",code="550",status="5.1.1"} 1',
     'ringpost_rejections_total{protocol="http",code="429",status=""} 1',
