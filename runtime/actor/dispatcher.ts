@@ -10,6 +10,12 @@ import type { Activation } from './activation.ts';
  * edge and the core wait for each other's batches instead of working in parallel.
  */
 const sliceMs = 1;
+/**
+ * Each slice ends with a frame to every follower and a disk sync on each. A slow or throttled CPU would pay that for every second
+ * command, so a slice continues until it has run this many, or for `sliceMsMax`.
+ */
+export const sliceCommandsMin = 32;
+export const sliceMsMax = 10;
 
 export interface DispatcherOptions {
   readonly clock: Clock;
@@ -78,11 +84,12 @@ export class Dispatcher {
 
   #runActors(): void {
     const { clock, mayRun } = this.#o;
-    const untilMs = clock.monotonicMs() + sliceMs;
+    const beganMs = clock.monotonicMs();
     const ready = this.#ready;
     let next = 0;
     for (; next < ready.length; next++) {
-      if (clock.monotonicMs() > untilMs || !mayRun()) break;
+      const allowedMs = next < sliceCommandsMin ? sliceMsMax : sliceMs;
+      if (clock.monotonicMs() - beganMs > allowedMs || !mayRun()) break;
       const activation = ready[next]!;
       // Empty when its shard was lost.
       activation.backlog.shift()?.();

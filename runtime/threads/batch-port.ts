@@ -14,6 +14,9 @@
  * would send one batch per socket. Answers are sent in a microtask, because a commit releases many at once and the core's next
  * step, building a transaction, would delay them.
  *
+ * Under load, answers also wait for the check phase. The other thread has work anyway, and each batch of calls costs the core a frame
+ * to every leader that it concerns.
+ *
  * Every call settles exactly once, errors keep their code, and both ends may call. `core-wire.ts` defines the operations, and
  * `edge-worker.ts` manages the other thread.
  */
@@ -49,10 +52,13 @@ export interface BatchPortOptions {
 }
 
 /**
- * A batch of this size is sent immediately, so that both threads work in parallel. Posting a batch costs about as much as five
- * to ten additional items, so smaller batches would waste CPU.
+ * Without load, a batch of this size is sent immediately, so that both threads work in parallel. Posting a batch costs about as
+ * much as five to ten additional items, so smaller batches would waste CPU.
  */
 export const batchItemsMax = 6;
+/** The port is under load while at least this many calls are open. */
+export const busyCallsMin = 16;
+const busyBatchItemsMax = 256;
 const answered = 0;
 const failed = 1;
 
@@ -61,6 +67,8 @@ export class BatchPort {
   readonly #pending: PendingCalls;
   #batch: Item[] = [];
   #transfer = new Set<ArrayBuffer>();
+  /** Calls of the other thread that are not answered yet. */
+  #serving = 0;
   #isFlushDue = false;
   #isAnswerDue = false;
   #isClosed = false;
@@ -95,6 +103,12 @@ export class BatchPort {
     this.#send(item);
   }
 
+  /** Sends a notification in a microtask, so that it precedes later answers to other threads. */
+  tellNow(item: Item): void {
+    this.#send(item);
+    this.#answerNow();
+  }
+
   /** Returns bytes for an item that is sent in this turn. Their buffer is transferred to the other thread with the batch. */
   giveAway(bytes: Uint8Array): Uint8Array {
     const own = transferable(bytes);
@@ -115,7 +129,8 @@ export class BatchPort {
   #send(item: Item): void {
     if (this.#isClosed) return;
     const count = this.#batch.push(item);
-    if (item[0] < 0) this.#answerNow();
+    const isBusy = this.#serving + this.#pending.size >= busyCallsMin;
+    if (item[0] < 0 && !isBusy) this.#answerNow();
     else if (!this.#isFlushDue) {
       this.#isFlushDue = true;
       this.#o.clock.soon(() => {
@@ -123,7 +138,7 @@ export class BatchPort {
         this.#flush();
       });
     }
-    if (count >= batchItemsMax) this.#flush();
+    if (count >= (isBusy ? busyBatchItemsMax : batchItemsMax)) this.#flush();
   }
 
   /** Flushes in a microtask, together with the other answers of the current task. */
@@ -176,7 +191,11 @@ export class BatchPort {
   }
 
   #serve(item: Item, id: number): void {
-    const settle: Settle = (outcome) => this.#send(outcome.ok ? success(id, outcome) : failure(id, outcome.error));
+    this.#serving++;
+    const settle: Settle = (outcome) => {
+      this.#serving--;
+      this.#send(outcome.ok ? success(id, outcome) : failure(id, outcome.error));
+    };
     try {
       this.#o.serve(item, settle);
     } catch (error) {

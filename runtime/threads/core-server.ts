@@ -119,7 +119,7 @@ export class CoreServer {
     invariant(this.#subscriptions.size < limits.subscriptionsMax, 'a worker stays within the subscription limit');
     try {
       const end = this.#target.subscribe(topic, (value) => {
-        this.#port.tell([0, op.published, topic, sendable(value)]);
+        this.#port.tellNow([0, op.published, topic, sendable(value)]);
       });
       this.#subscriptions.set(topic, end);
     } catch (error) {

@@ -8,6 +8,7 @@ import {
   batchItemsMax,
   BatchPort,
   type BatchPortOptions,
+  busyCallsMin,
   type Item,
   type Port,
 } from '../../../runtime/threads/batch-port.ts';
@@ -76,6 +77,38 @@ void test('calls of one turn share messages: full ones leave at once, the rest a
   );
   assert.deepEqual(sizes(), [batchItemsMax, batchItemsMax, 1]);
   here.close();
+});
+
+void test('under load, the calls of one turn share one message, and small batches return with a lower load', async () => {
+  const { here, posted } = pair(echo);
+  const sizes = () => posted.splice(0).map((batch) => batch.length);
+  const early = Array.from({ length: Math.floor(busyCallsMin / batchItemsMax) }, () => batchItemsMax);
+  await Promise.all(Array.from({ length: 100 }, (_, i) => call(here, 1, i)));
+  assert.deepEqual(sizes(), [...early, 100 - early.length * batchItemsMax]);
+  await Promise.all(Array.from({ length: batchItemsMax + 1 }, (_, i) => call(here, 1, i)));
+  assert.deepEqual(sizes(), [batchItemsMax, 1]);
+  here.close();
+});
+
+void test('under load, answers wait for the end of the turn, and otherwise for a microtask', async () => {
+  const clock = new FakeClock();
+  const posted = [];
+  const settles = [];
+  const listeners = {};
+  const port = { postMessage: (batch) => posted.push(batch.length), on: (event, on) => (listeners[event] = on) };
+  void new BatchPort({ port, clock, peer: 'there', serve: (_item, settle) => settles.push(settle), receive: () => {} });
+  listeners.message(Array.from({ length: busyCallsMin + 10 }, (_, at) => [at + 1, 1]));
+  const answer = async (count) => {
+    for (const settle of settles.splice(0, count)) settle({ ok: true, answer: null });
+    await Promise.resolve();
+  };
+  await answer(5);
+  await answer(5);
+  assert.deepEqual(posted, []);
+  clock.runSoon();
+  assert.deepEqual(posted, [10]);
+  await answer(1);
+  assert.deepEqual(posted, [10, 1]);
 });
 
 void test('both ends may call', async () => {
