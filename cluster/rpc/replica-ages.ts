@@ -1,5 +1,5 @@
 /**
- * Proves how current this node's replicas are, so that a query can be answered without waiting for another region.
+ * Proves how current this node's replicas are, so that a query can be answered without a confirmation by a majority.
  *
  * The node asks its peers where their logs end, for all shards in one call. An entry that was committed before the question
  * was sent is in the logs of a majority of the voters. So a replica that has applied as much as any majority reported holds
@@ -38,11 +38,16 @@ export interface ReplicaAgesOptions {
   readonly peers: () => readonly NodeId[];
 }
 
-/** `never`: some node may not know the call. `onDemand`: only after `wanted`. `always`: the cluster spans regions. */
+/** `never`: some node may not know the call. `onDemand`: only after `wanted`, or under load. `always`: the cluster spans regions. */
 export type Polling = 'never' | 'onDemand' | 'always';
 
 const pollEveryMs = 200;
 const pollOnDemandForMs = 60_000;
+/** Polling one peer costs about as much as confirming this many queries a second. Above that, `recent` queries use the replicas. */
+export const busyKeysPerPeer = 10;
+const countMs = 1_000;
+const keysMax = 10_000;
+export const busyForMs = 5_000;
 /** A busy replica is always behind the latest report, so the earlier ones are needed too. */
 const reportsKept = recentMsMax / pollEveryMs + 1;
 /** Stands for a null `lastIndex` in a report. */
@@ -64,6 +69,11 @@ export class ReplicaAges {
   #allChangedMs = Number.NEGATIVE_INFINITY;
   #polling: Polling = 'never';
   #wantedUntilMs = Number.NEGATIVE_INFINITY;
+  /** The actors that `recent` queries have read since `#countedSinceMs`. */
+  readonly #keys = new Set<string>();
+  #countedSinceMs = Number.NEGATIVE_INFINITY;
+  #keysNeeded = 0;
+  #busyUntilMs = Number.NEGATIVE_INFINITY;
   #cancelPoll: (() => void) | null = null;
   #isStopped = false;
 
@@ -85,6 +95,25 @@ export class ReplicaAges {
   wanted(): void {
     this.#wantedUntilMs = this.#o.clock.monotonicMs() + pollOnDemandForMs;
     if (this.#cancelPoll === null) this.#poll();
+  }
+
+  /**
+   * Counts a `recent` query. Returns false if it should be confirmed instead: within one region, that is the case for an actor that
+   * was just read, because the edges cache only confirmed answers.
+   */
+  queried(key: string): boolean {
+    if (this.#polling !== 'onDemand') return true;
+    const nowMs = this.#o.clock.monotonicMs();
+    if (nowMs - this.#countedSinceMs >= countMs || this.#keys.size >= keysMax) {
+      this.#keys.clear();
+      this.#countedSinceMs = nowMs;
+      this.#keysNeeded = busyKeysPerPeer * this.#o.peers().length;
+    }
+    if (this.#keys.has(key)) return false;
+    if (this.#keys.add(key).size !== this.#keysNeeded) return true;
+    this.#busyUntilMs = nowMs + busyForMs;
+    if (this.#cancelPoll === null) this.#poll();
+    return true;
   }
 
   stop(): void {
@@ -110,10 +139,10 @@ export class ReplicaAges {
     return completeMs === null ? null : nowMs - completeMs;
   }
 
-  /** Returns the replica's age if it may answer a `recent` query, or null. Within one region, a confirmation is cheap enough. */
+  /** Returns the replica's age if it may answer a `recent` query, or null. Within one region, it may only under load. */
   recentAgeMs(shard: ShardId): number | null {
-    if (this.#polling !== 'always') return null;
     const nowMs = this.#o.clock.monotonicMs();
+    if (this.#polling !== 'always' && nowMs >= this.#busyUntilMs) return null;
     const completeMs = this.#completeMs(shard, nowMs);
     if (completeMs === null || nowMs - completeMs > recentMsMax) return null;
     const changedMs = Math.max(this.#allChangedMs, this.#changedMs.get(shard) ?? Number.NEGATIVE_INFINITY);
@@ -144,7 +173,8 @@ export class ReplicaAges {
     const { self, clock, calls, peers, shards } = this.#o;
     const askedMs = clock.monotonicMs();
     this.#cancelPoll = null;
-    const isDue = this.#polling === 'always' || (this.#polling === 'onDemand' && askedMs < this.#wantedUntilMs);
+    const isWanted = askedMs < Math.max(this.#wantedUntilMs, this.#busyUntilMs);
+    const isDue = this.#polling === 'always' || (this.#polling === 'onDemand' && isWanted);
     if (!isDue) return;
     this.#cancelPoll = clock.after(pollEveryMs, () => this.#poll());
     this.#keep(self, { askedMs, ...this.#ownReport() });

@@ -42,7 +42,7 @@ export interface ShardRouterOptions {
   readonly isAlive: (node: NodeId) => boolean;
   readonly linkedPeers: () => readonly NodeId[];
   readonly roundTripMs: RoundTripMs;
-  readonly ages: Pick<ReplicaAges, 'ageMs' | 'recentAgeMs' | 'holders' | 'wanted'>;
+  readonly ages: Pick<ReplicaAges, 'ageMs' | 'recentAgeMs' | 'holders' | 'wanted' | 'queried'>;
   readonly limits: Pick<Limits, 'callsInFlightMax' | 'askTimeoutMs'>;
 }
 
@@ -85,7 +85,9 @@ export class ShardRouter {
     this.#client.start({ is: 'ask', request }, shard, request.timeoutMs, settle);
   }
 
-  query(request: QueryRequest, settle: Settle): void {
+  query(given: QueryRequest, settle: Settle): void {
+    const needsConfirmation = given.recent === true && !this.#o.ages.queried(given.key);
+    const request = needsConfirmation ? { ...given, recent: false } : given;
     const shard = this.#o.shardOf(request.kind, request.key);
     if (this.#answerIfRecent(request, shard, settle)) return;
     if (isClientRead(request)) this.#o.ages.wanted();

@@ -200,7 +200,7 @@ export interface AskOptions {
    */
   readonly local?: (asOfMs: number) => void;
   /**
-   * For queries only: in a cluster that spans regions, accept an answer from a replica that was complete at most a second ago.
+   * For queries only: across regions or under load, accept an answer from a replica that was complete at most a second ago.
    * The callback is called only for such an answer. Any other answer is confirmed as usual. See `read-recent.ts`.
    */
   readonly recent?: (asOfMs: number) => void;

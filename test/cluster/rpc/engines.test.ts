@@ -99,7 +99,13 @@ class RoutedCluster {
       serves: (shard) => host.serves(shard),
       holds: () => true,
       roundTripMs: () => null,
-      ages: { ageMs: () => null, recentAgeMs: () => null, holders: () => [], wanted: () => undefined },
+      ages: {
+        ageMs: () => null,
+        recentAgeMs: () => null,
+        holders: () => [],
+        wanted: () => undefined,
+        queried: () => true,
+      },
       linkedPeers: () => this.calls.peersOf(name),
     });
     this.routers.set(name, router);

@@ -1,7 +1,7 @@
 /** Which queries a replica may answer without confirmation, and which age it reports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Polling } from '../../../cluster/rpc/replica-ages.ts';
+import { busyForMs, busyKeysPerPeer, type Polling } from '../../../cluster/rpc/replica-ages.ts';
 import { kind } from '../../../cluster/rpc/wire.ts';
 import { recentMsMax } from '../../../runtime/actor/read-recent.ts';
 import type { QueryRequest } from '../../../runtime/actor/request.ts';
@@ -117,9 +117,42 @@ void test('within one region, nodes poll only for a minute after a local read, a
   assert.deepEqual(framesOf(world, kind.logPositions), []);
 });
 
+/** Sends as many recent queries as make a node with three peers busy, and waits for the first reports. */
+function burst(world, keyOf = (at) => `${shard}.a${at}`) {
+  for (let at = 0; at < 3 * busyKeysPerPeer; at++) world.query('n2', shard, { recent: true, key: keyOf(at) });
+  world.pass(2 * oneWayMs + 5);
+}
+
+void test('within one region, a replica answers recent queries only while many actors are read', () => {
+  const world = regions('onDemand');
+  burst(world, () => `${shard}.a`);
+  assert.equal(answerAt(world, 'n2'), 'led by n1');
+  assert.deepEqual(framesOf(world, kind.logPositions), []);
+  burst(world);
+  const other = { recent: true, key: `${shard}.b` };
+  assert.equal(answerAt(world, 'n2', other), 'local at n2');
+  assert.equal(answerAt(world, 'n2', other), 'led by n1', 'a repeated query is confirmed, so that the edge caches it');
+  assert.equal(answerAt(world, 'n2', { key: `${shard}.c` }), 'led by n1');
+  world.pass(busyForMs);
+  world.mesh.sent = [];
+  assert.equal(answerAt(world, 'n2'), 'led by n1');
+  world.pass(500);
+  assert.deepEqual(framesOf(world, kind.logPositions), []);
+});
+
+void test('load does not let a replica answer that lags', () => {
+  const world = regions('onDemand');
+  place(world, 'n1', 6);
+  place(world, 'n3', 6);
+  burst(world);
+  assert.notEqual(framesOf(world, kind.logPositions).length, 0);
+  assert.equal(answerAt(world, 'n2'), 'led by n1');
+});
+
 void test('no poll is sent while older nodes may be in the cluster', () => {
   const world = regions('never');
   answerAt(world, 'n2', { local: true });
+  burst(world);
   assert.deepEqual(framesOf(world, kind.logPositions), []);
 });
 
