@@ -85,7 +85,7 @@ function oneOf<Name extends string, Value extends string>(
   return { [name]: value } as { readonly [name in Name]?: Value };
 }
 
-function wholeNumber(name: string, text: string | undefined, min: number): number | null {
+export function wholeNumber(name: string, text: string | undefined, min: number): number | null {
   if (text === undefined || text === '') return null;
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < min)

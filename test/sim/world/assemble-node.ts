@@ -60,7 +60,7 @@ export function openNode(place: NodePlace): OpenedNode {
     writing: (bytes) => guard.noteWrite(bytes),
     isRoomLow: (isNeeded) => (isNeeded ? guard.isFull() : guard.isLow()),
     isExhausted: () => guard.isExhausted(),
-    observe: () => undefined,
+    observe: (commit) => place.observe?.(commit),
   };
   const cluster: Cluster = new Cluster({
     parts,
@@ -117,6 +117,7 @@ export function assembleNode(place: NodePlace, { parts, cluster, guard, watch }:
     host,
     cluster,
     marks,
+    target,
     tiering: engine.tiering,
     greeter: new Greeter({
       self: id,

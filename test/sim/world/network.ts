@@ -44,10 +44,13 @@ export class Network {
   refused: (machine: Machine, by: NodeId, refusal: LinkRefusal) => void = () => undefined;
   /** The one-way delay that the distance between two nodes adds. It is no fault, so `healAll` keeps it. */
   distanceMs: (from: NodeId, to: NodeId) => number = () => 0;
+  /** Called for each frame that is sent over a link. */
+  sent: (from: NodeId, to: NodeId, lane: Lane, frame: unknown, packed: Uint8Array) => void = () => undefined;
+  /** The typical one-way delay of a link. Each frame takes between half and twice as long. */
+  delayMs: number;
   readonly #timeline: Timeline;
   readonly #dice: Dice;
   readonly #machines: readonly Machine[];
-  readonly #delayMs: number;
   readonly #connections = new Map<string, Connection>();
   readonly #listeners = new Map<Life, TransportEvents>();
   /** `from to` -> how many cuts hold. */
@@ -63,7 +66,7 @@ export class Network {
     this.#timeline = timeline;
     this.#dice = dice;
     this.#machines = machines;
-    this.#delayMs = dice.spread(0.05, 4);
+    this.delayMs = dice.spread(0.05, 4);
     if (machines.length > 1) this.#connectLater();
   }
 
@@ -151,6 +154,7 @@ export class Network {
     const connection = this.#linked(from, to);
     if (connection?.told.has(life) !== true) return;
     const packed = pack(frame);
+    this.sent(from, to, lane, frame, packed);
     const way = `${from} ${lane}`;
     connection.bytes.set(way, (connection.bytes.get(way) ?? 0) + packed.byteLength);
     const arrive = (): void => this.#arrive(connection, from, to, lane, packed);
@@ -162,7 +166,7 @@ export class Network {
   #travel(connection: Connection, way: string, from: NodeId, to: NodeId, arrive: () => void): void {
     const quality = this.#qualities.get(pairName(from, to));
     const degradedMs = quality === undefined ? 0 : travelMs(quality, this.#dice);
-    const delayMs = this.#delayMs * this.#dice.between(0.5, 2) + this.extraDelayMs * this.#dice.between(0.5, 1);
+    const delayMs = this.delayMs * this.#dice.between(0.5, 2) + this.extraDelayMs * this.#dice.between(0.5, 1);
     const noSoonerMs = Math.max(connection.arrivals.get(way) ?? 0, connection.toldMs.get(to) ?? 0);
     const atMs = Math.max(this.#timeline.nowMs + delayMs + degradedMs + this.distanceMs(from, to), noSoonerMs);
     connection.arrivals.set(way, atMs);
@@ -286,7 +290,7 @@ export class Network {
   }
 
   #turnAway(machine: Machine, by: NodeId, refusal: LinkRefusal): void {
-    this.#timeline.after(this.#delayMs, machine.life!, () => this.refused(machine, by, refusal));
+    this.#timeline.after(this.delayMs, machine.life!, () => this.refused(machine, by, refusal));
   }
 
   /** Only a machine that has power says that nobody listens. */

@@ -12,13 +12,14 @@ import type { AboutNode } from '../../../cluster/membership/node-description.ts'
 import type { Transport } from '../../../cluster/mesh/transport.ts';
 import type { MetadataClient } from '../../../cluster/membership/metadata-client.ts';
 import type { Configuration } from '../../../cluster/raft/protocol.ts';
-import type { ShardLog } from '../../../runtime/actor/log.ts';
+import type { GroupCommit, ShardLog } from '../../../runtime/actor/log.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../../runtime/base/ids.ts';
 import type { Limits } from '../../../runtime/base/limits.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { ReadableStore } from '../../../runtime/store/layered-store.ts';
 import type { Store } from '../../../runtime/store/store.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import type { Tiering } from '../../../runtime/tiering/tiering.ts';
 import type { Greeter } from './greeter.ts';
 import type { LogEvents } from './watched-log.ts';
@@ -31,6 +32,8 @@ export interface SimNode {
   readonly tiering: Tiering;
   readonly greeter: Greeter;
   readonly marks: Marks;
+  /** The interface that the node's worker threads call. */
+  readonly target: CoreTarget;
   /** As an edge of this node asks: wherever the shard is led. */
   ask(request: CommandRequest, settle: Settle): void;
   query(request: QueryRequest, settle: Settle): void;
@@ -55,6 +58,7 @@ export interface NodePlace {
   readonly freeBytesMin: number;
   readonly events: LogEvents & NodeEvents;
   readonly cluster: ClusterPlace;
+  readonly observe?: (commit: GroupCommit) => void;
 }
 
 export interface NodeEvents {

@@ -1,0 +1,78 @@
+/** A worker thread of a simulated node. It reaches the core through the production client, server and batch port. */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { Port } from '../../../runtime/threads/batch-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { CoreClient } from '../../../runtime/threads/core-client.ts';
+import { CoreServer } from '../../../runtime/threads/core-server.ts';
+import type { Machine } from '../world/machine.ts';
+import { NodeClock } from '../world/node-clock.ts';
+import type { Dice } from '../world/random.ts';
+import type { SimWorld } from '../world/sim-world.ts';
+import type { Owner } from '../world/timeline.ts';
+
+/** How long an event keeps the thread busy. Calls that arise meanwhile share a batch. */
+const eventCostMs = 0.05;
+
+export class EdgeThread implements Owner {
+  readonly name: string;
+  readonly clock: Clock;
+  readonly random: Dice;
+  readonly core: CoreApi;
+  #busyUntilMs = 0;
+
+  /** @param posted called for each message between the two threads */
+  constructor(world: SimWorld, { id, life, node, hardware }: Machine, posted: () => void) {
+    this.name = `edge-${id}`;
+    this.clock = new NodeClock(world.timeline, this, hardware);
+    this.random = world.dice.split(this.name);
+    const { clock, random, name: peer } = this;
+    const { target } = node!;
+    const edgePort = new SimPort(clock, posted);
+    const corePort = new SimPort(life!.clock, posted);
+    edgePort.peer = corePort;
+    corePort.peer = edgePort;
+    const onBug = (error: unknown): void => world.oracle.fail(`${peer}: ${String(error)}`);
+    void new CoreServer({ port: corePort, target, clock: life!.clock, peer, onBug });
+    this.core = new CoreClient({ port: edgePort, clock, random, shardCount: target.shardCount });
+  }
+
+  readyMs(nowMs: number): number {
+    return Math.max(nowMs, this.#busyUntilMs);
+  }
+
+  ran(nowMs: number): void {
+    this.#busyUntilMs = nowMs + eventCostMs;
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.after(delayMs, resolve));
+  }
+}
+
+/** One end of a message channel that stays open. */
+class SimPort implements Port {
+  peer: SimPort = this;
+  readonly #clock: Clock;
+  readonly #posted: () => void;
+  #listener: (value: unknown) => void = () => undefined;
+
+  constructor(clock: Clock, posted: () => void) {
+    this.#clock = clock;
+    this.#posted = posted;
+  }
+
+  postMessage(value: unknown, transfer: readonly ArrayBuffer[]): void {
+    const { peer } = this;
+    const clone = structuredClone(value, { transfer: [...transfer] });
+    this.#posted();
+    peer.#clock.soon(() => peer.#listener(clone));
+  }
+
+  on(event: 'message' | 'close', listener: (value: unknown) => void): void {
+    if (event === 'message') this.#listener = listener;
+  }
+
+  close(): void {
+    throw new Error('A port between threads was closed in a run without faults.');
+  }
+}
