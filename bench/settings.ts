@@ -23,6 +23,19 @@ export interface Settings {
   readonly groups: number;
   /** Nodes of ours; more than one are a cluster. Each scenario but `cluster-scaling` uses the first only. */
   readonly nodes: readonly number[];
+  /** cluster-scaling, cluster-overload: the CPU quota of each node, in cores. With `auto` the scenario chooses. */
+  readonly cpuShare: number | 'auto' | 'off';
+  /** cluster-scaling, cluster-overload: messages per node before anything is measured. */
+  readonly warmupMessages: number;
+  /** cluster-scaling: another checkout to measure beside this one; empty for none. */
+  readonly compare: string;
+  /** cluster-scaling: `host:port` of the nodes of a running cluster. Empty: the bench starts its own. */
+  readonly target: readonly string[];
+  /** With `target`: the recipients, a file with more of them, the sender, and the nodes' metrics URLs. */
+  readonly to: readonly string[];
+  readonly toFile: string;
+  readonly from: string;
+  readonly metrics: readonly string[];
   /** smtp-out: mails in the queue of each round; queue-scale: mails in the large queue; rebalance: mails in all mailboxes. */
   readonly mails: number;
   /** Remote domains that they are for. */
@@ -55,21 +68,28 @@ export interface Settings {
 }
 
 export const usage = `npm run bench -- <scenario> [flags]
-  --sessions 1,10,50        concurrent SMTP sessions
+  --sessions 1,10,50        concurrent SMTP sessions; cluster-scaling: per node
   --size 1,10,100           message size in KiB, headers included; rebalance: size of stored messages, then of other mail
   --mode open|one-per-connection   connection mode (repeatable; default: both in smtp-in, otherwise open)
   --peer postfix|bare       also load this server, in alternating rounds (repeatable); imap: dovecot
-  --rounds 5                rounds per server; medians are printed
+  --rounds 5                rounds per server; medians are printed (3 for cluster-scaling)
   --seconds 4               length of a round, after --warmup seconds (default 1)
-  --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,5 for cluster-scaling)
-  --recipients 100          distinct recipients; --pick round-robin|uniform
+  --nodes 3                 smtp-in, cluster-…: Ringpost nodes, all on this machine (1,3,6,9 for cluster-scaling)
+  --cpu-share 0.25|off      cluster-scaling, cluster-overload: CPU quota of each node, in cores (default: fits this machine)
+  --warmup-messages 5000    cluster-scaling, cluster-overload: messages per node before the measurement
+  --compare DIR             cluster-scaling: also measure the Ringpost of this checkout, in alternating rounds
+  --target HOST:PORT,…      cluster-scaling: load a running cluster over SMTP. This stores real mail and does not delete it
+  --to ADDRESS,…            with --target: the recipients; or --to-file FILE, a list or CSV file of addresses
+  --from ADDRESS            with --target: the sender (default: sender@load.example)
+  --metrics URL,…           with --target: the metrics of every node, for CPU per message and entries per commit
+  --recipients 100          distinct recipients (1000 for cluster-scaling); --pick round-robin|uniform
   --messages 1000000        mailbox-scale, restart, imap (10000), imap-large (100000): messages in the mailbox;
                             campaign (10000): recipients of the long run
   --accounts 100000         accounts-scale, account-lists, restart, rebalance (1000): accounts
-  --connections 10000       idle-connections, imap-idle (2000)
+  --connections 10000       idle-connections, imap-idle (2000); cluster-overload (18000): most sessions of the offer
   --groups 1024             idle-groups: Raft groups, each with a replica on three nodes
   --mails 10000             smtp-out, queue-scale: messages in the queue; rebalance: in all mailboxes;
-                            campaign (1000): recipients in each round beside the peer
+                            campaign (1000): recipients in each round beside the peer; message-work (2000): messages per load
   --domains 10              smtp-out, queue-scale, campaign: number of remote domains
   --dead-mails 50000        queue-scale: messages for one domain that does not respond
   --suppressed 10000        campaign: addresses on the suppression list
@@ -96,16 +116,24 @@ const flags = {
   size: { type: 'string' },
   mode: { type: 'string', multiple: true },
   peer: { type: 'string', multiple: true },
-  rounds: { type: 'string', default: '5' },
+  rounds: { type: 'string' },
   seconds: { type: 'string' },
   warmup: { type: 'string', default: '1' },
-  recipients: { type: 'string', default: '100' },
+  recipients: { type: 'string' },
   pick: { type: 'string', default: 'round-robin' },
   messages: { type: 'string' },
   accounts: { type: 'string' },
   connections: { type: 'string' },
   groups: { type: 'string', default: '1024' },
   nodes: { type: 'string' },
+  'cpu-share': { type: 'string' },
+  'warmup-messages': { type: 'string', default: '5000' },
+  compare: { type: 'string' },
+  target: { type: 'string', multiple: true },
+  to: { type: 'string', multiple: true },
+  'to-file': { type: 'string' },
+  from: { type: 'string' },
+  metrics: { type: 'string', multiple: true },
   mails: { type: 'string' },
   domains: { type: 'string' },
   'dead-mails': { type: 'string', default: '50000' },
@@ -129,6 +157,8 @@ export interface ScenarioDefaults {
   readonly sessions: readonly number[];
   readonly sizesKib: readonly number[];
   readonly modes: readonly SessionMode[];
+  readonly rounds?: number;
+  readonly recipients?: number;
   readonly mails?: number;
   readonly domains?: number;
   readonly accounts?: number;
@@ -155,22 +185,31 @@ export function parseSettings(
   const peers = (values.peer ?? []).map((name) => oneOf('--peer', name, ['postfix', 'bare', 'dovecot'] as const));
   if (values['without-ringpost'] && peers.length === 0)
     throw new BenchUsageError('--without-ringpost requires --peer.');
+  checkScalingFlags(scenario, values);
   return {
     scenario,
     sessions: numbers('--sessions', values.sessions, 1, 10_000) ?? defaults.sessions,
     sizesKib: numbers('--size', values.size, 1, 51_200) ?? defaults.sizesKib,
     modes: values.mode?.map((name) => oneOf('--mode', name, ['open', 'one-per-connection'] as const)) ?? defaults.modes,
     peers: [...new Set(peers)],
-    rounds: number('--rounds', values.rounds, 1, 1000),
+    rounds: number('--rounds', values.rounds ?? String(defaults.rounds ?? 5), 1, 1000),
     seconds: number('--seconds', values.seconds ?? String(defaults.seconds ?? 4), 0.1, 3600),
     warmupSeconds: number('--warmup', values.warmup, 0, 3600),
-    recipients: number('--recipients', values.recipients, 1, 100_000),
+    recipients: number('--recipients', values.recipients ?? String(defaults.recipients ?? 100), 1, 100_000),
     pick: oneOf('--pick', values.pick, ['round-robin', 'uniform'] as const),
     messages: number('--messages', values.messages ?? String(defaults.messages ?? 1_000_000), 1, 100_000_000),
     accounts: number('--accounts', values.accounts ?? String(defaults.accounts ?? 100_000), 1, 1_000_000),
     connections: number('--connections', values.connections ?? String(defaults.connections ?? 10_000), 1, 19_000),
     groups: number('--groups', values.groups, 1, 16_384),
     nodes: nodesOf(scenario, values.nodes, defaults.nodes),
+    cpuShare: cpuShareOf(values['cpu-share'] ?? 'auto'),
+    warmupMessages: Math.ceil(number('--warmup-messages', values['warmup-messages'], 0, 10_000_000)),
+    compare: values.compare ?? '',
+    target: listOf(values.target),
+    to: values.to ?? [],
+    toFile: values['to-file'] ?? '',
+    from: values.from ?? '',
+    metrics: listOf(values.metrics),
     mails: number('--mails', values.mails ?? String(defaults.mails ?? 10_000), 1, 10_000_000),
     domains: number('--domains', values.domains ?? String(defaults.domains ?? 10), 1, 1_000_000),
     deadMails: number('--dead-mails', values['dead-mails'], 0, 10_000_000),
@@ -198,6 +237,23 @@ function parse(args: readonly string[]) {
   }
 }
 
+/** Rejects flags that would have no effect, so that a report never seems to describe a cluster that was not measured. */
+function checkScalingFlags(scenario: string, values: Readonly<Record<string, unknown>>): void {
+  const reject = (names: readonly string[], problem: string): void => {
+    const given = names.find((name) => values[name] !== undefined);
+    if (given !== undefined) throw new BenchUsageError(`--${given} ${problem}.`);
+  };
+  if (scenario !== 'cluster-scaling') reject(['compare', 'target'], 'applies only to the scenario cluster-scaling');
+  if (values['compare'] === '') reject(['compare'], 'needs a directory');
+  if (values['target'] === undefined) reject(['to', 'to-file', 'from', 'metrics'], 'requires --target');
+  else reject(['compare', 'nodes', 'cpu-share', 'recipients', 'set'], 'does not apply to a running cluster (--target)');
+}
+
+/** The items of a flag that can be repeated and can hold a comma-separated list. */
+function listOf(texts: readonly string[] = []): string[] {
+  return texts.flatMap((text) => text.split(',')).map((item) => item.trim());
+}
+
 function number(flag: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max)) {
@@ -217,6 +273,18 @@ function nodesOf(scenario: string, text: string | undefined, byDefault?: readonl
   const [half] = counts.filter((count) => !Number.isInteger(count));
   if (half !== undefined) throw new BenchUsageError(`--nodes must be an integer, not ${half}.`);
   return counts;
+}
+
+/** The kernel's smallest quota is 1 ms, which is this share of the period of 20 ms. */
+export const cpuShareMin = 0.05;
+
+function cpuShareOf(text: string): Settings['cpuShare'] {
+  if (text === 'auto' || text === 'off') return text;
+  const cores = Number(text);
+  if (cores >= cpuShareMin && cores <= 1024) return cores;
+  throw new BenchUsageError(
+    `--cpu-share must be auto, off or a number of cores from ${cpuShareMin} to 1024, not "${text}".`,
+  );
 }
 
 function oneOf<const T extends readonly string[]>(flag: string, text: string, choices: T): T[number] {

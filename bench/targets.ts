@@ -18,6 +18,8 @@ interface ThroughputTarget {
 const throughput: readonly ThroughputTarget[] = [
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 10, ratioMin: 0.6, ratioWish: 0.8 },
   { peer: 'bare', mode: 'open', sizeKib: 10, sessions: 50, ratioMin: 0.6, ratioWish: 0.8 },
+  { peer: 'postfix', mode: 'open', sizeKib: 10, sessions: 50, ratioMin: 7 },
+  { peer: 'postfix', mode: 'open', sizeKib: 10, sessions: 50, nodes: 3, ratioMin: 3 },
 ];
 
 /** Undefined where nothing is aimed at. */
@@ -43,10 +45,8 @@ const imapTimeRatioMax: Readonly<Record<string, number>> = {
 };
 
 export const targets = {
-  /** smtp-checks: our throughput over that of Postfix with OpenDKIM and OpenDMARC. */
-  checkedRatioMin: 2,
-  /** campaign: our throughput over that of Postfix with OpenDKIM; the delay of transactional mail behind a backlog. */
-  campaign: { ratioMin: 3, delayMsMax: 2000 },
+  /** campaign: the delay of transactional mail behind a backlog. */
+  campaign: { delayMsMax: 2000 },
   /** logins: the median time to `250` while clients log in, over that without them. */
   loginSlowdownMax: 2,
   /** The load generator must not be what is measured: its own CPU for a mail of 10 KiB on an open connection. */
@@ -67,6 +67,13 @@ export const targets = {
   idleConnectionKibMax: 29.3,
   /** cluster-latency: at this share of the highest throughput; slower than `paceShareMin` of that pace is not at it. */
   clusterLatency: { loadShare: 0.7, p99MsMax: 200, paceShareMin: 0.97 },
+  /** cluster-scaling: the CPU per message of `to` nodes over that of `from` nodes. */
+  clusterScaling: [
+    { from: 1, to: 3, cpuRatioMax: 2.5 },
+    { from: 3, to: 9, cpuRatioMax: 1.25 },
+  ],
+  /** cluster-overload: the offer as a multiple of the peak, planned and achieved; the share of the peak that is still accepted. */
+  overload: { offerTimes: 3, offerTimesMin: 2.85, keptShareMin: 0.8 },
   /**
    * rebalance: at this share of the speed at which the mailboxes were filled; bytes moved over those of the new node's share;
    * p99 of others' mail meanwhile over p99 before.

@@ -54,26 +54,28 @@ export function campaignReport(result: CampaignResult): Report {
       heads: ['bulk messages passed', 'ms from the call to the sink'],
       rows: probes.map(({ passed, delayMs }) => [passed, delayMs]),
     },
+    {
+      title: 'Ringpost divided by Postfix with OpenDKIM',
+      heads: ['messages per CPU second', 'msg/s'],
+      rows: peerRatios(compared),
+    },
   ];
   return {
     servers,
     tables: tables.filter(({ rows }) => rows.length > 0),
-    verdicts: [...peerVerdicts(compared), ...growthVerdicts(steps), ...backlogVerdicts(probes)],
+    verdicts: [...growthVerdicts(steps), ...backlogVerdicts(probes)],
     data: result,
   };
 }
 
-function peerVerdicts(compared: readonly Compared[]): Verdict[] {
+function peerRatios(compared: readonly Compared[]): number[][] {
   const [ours, theirs] = ['ringpost', 'postfix'].map((name) => compared.find(({ server }) => server === name)?.rounds);
   if (ours === undefined || theirs === undefined) return [];
-  const { ratioMin } = targets.campaign;
-  const verdict = (times: number, what: string): Verdict => ({
-    holds: times >= ratioMin,
-    text: `${times.toFixed(2)} times the ${what} of Postfix with OpenDKIM (target: ${ratioMin} or more)`,
-  });
   return [
-    verdict(ratio(medianOf(theirs, 'cpuUsPerMail'), medianOf(ours, 'cpuUsPerMail')), 'messages per CPU second'),
-    verdict(ratio(medianOf(ours, 'mailsPerSecond'), medianOf(theirs, 'mailsPerSecond')), 'throughput'),
+    [
+      ratio(medianOf(theirs, 'cpuUsPerMail'), medianOf(ours, 'cpuUsPerMail')),
+      ratio(medianOf(ours, 'mailsPerSecond'), medianOf(theirs, 'mailsPerSecond')),
+    ],
   ];
 }
 

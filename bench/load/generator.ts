@@ -10,11 +10,18 @@ import { MessageTemplate } from '../../drill/harness/message.ts';
 import { type Accepted, LoadSession, type Recipient, type SessionMode, type SessionPlan } from './session.ts';
 import { type LoadKey, signedMessage } from './signed-message.ts';
 
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface LoadOptions {
   readonly host: string;
   readonly port: number;
   /** Those of all nodes of a cluster: sessions go to one after another, and `port` to nobody. */
   readonly ports?: readonly number[];
+  /** Like `ports`, for nodes on different hosts. */
+  readonly endpoints?: readonly Endpoint[];
   readonly sessions: number;
   readonly sizeBytes: number;
   readonly mode: SessionMode;
@@ -68,7 +75,16 @@ const failuresMax = 100;
 const failureTextsMax = 5;
 /** No mail accepted for so long: the server is taken for dead. */
 const silenceMsMax = 30_000;
-const defaultSender = 'sender@load.example';
+export const defaultSender = 'sender@load.example';
+
+export function recipientOf(address: string): Recipient {
+  return { path: `<${address}>`, command: Buffer.from(`RCPT TO:<${address}>\r\n`) };
+}
+
+/** The current time for a Date field (RFC 5322 §3.3). */
+export function dateTextOf(clock: Clock): string {
+  return new Date(clock.nowMs()).toUTCString().replace('GMT', '+0000');
+}
 
 export function runLoad(options: LoadOptions, clock: Clock = systemClock): Promise<LoadResult> {
   return new Promise((resolve) => {
@@ -109,21 +125,19 @@ class LoadRun implements SessionPlan {
     this.#options = options;
     this.#clock = clock;
     this.#done = done;
-    this.#recipients = options.recipients.map((address) => ({
-      path: `<${address}>`,
-      command: Buffer.from(`RCPT TO:<${address}>\r\n`),
-    }));
+    this.#recipients = options.recipients.map(recipientOf);
   }
 
   start(): void {
-    const { port, ports = [port], sessions, sizeBytes, mode, mails, warmupSeconds } = this.#options;
+    const { host, port, ports = [port], sessions, sizeBytes, mode, mails, warmupSeconds } = this.#options;
     const { sender = defaultSender, dkim } = this.#options;
+    const { endpoints = ports.map((each) => ({ host, port: each })) } = this.#options;
     const addressBytesMax = this.#recipients.reduce((most, { path }) => Math.max(most, path.length - 2), 0);
-    const dateText = new Date(this.#clock.nowMs()).toUTCString().replace('GMT', '+0000');
+    const dateText = dateTextOf(this.#clock);
     for (let i = 0; i < sessions; i++) {
       const template = new MessageTemplate(sizeBytes, i, sender, addressBytesMax, dateText);
       const message = dkim === undefined ? template : signedMessage(template, dkim);
-      const target = { ...this.#options, port: ports[i % ports.length] as number };
+      const target = { ...this.#options, ...endpoints[i % endpoints.length] };
       this.#sessions.push(new LoadSession(target, mode, sender, message, this));
     }
     this.#living = sessions;

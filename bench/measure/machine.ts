@@ -1,6 +1,8 @@
 /** What a number was measured on: without this beside it, it means nothing. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { arch, cpus, loadavg, release, totalmem } from 'node:os';
+import { join } from 'node:path';
+import { repositoryRoot } from '../../drill/harness/child.ts';
 
 export interface Machine {
   readonly cpu: string;
@@ -41,7 +43,7 @@ export function describeMachine(dataRoot: string): Machine {
   };
 }
 
-export function ringpostVersion(): string {
-  const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+export function ringpostVersion(checkout = repositoryRoot): string {
+  const text = readFileSync(join(checkout, 'package.json'), 'utf8');
   return (JSON.parse(text) as { version: string }).version;
 }

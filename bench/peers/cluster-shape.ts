@@ -74,6 +74,16 @@ export function isSpread(leaders: readonly ShardLeader[], nodes: readonly string
   return leaders.length > 0 && led === leaders.length && Math.max(...leads) - Math.min(...leads) <= unevenMax;
 }
 
+/** Merges the views of all nodes. A node knows the term only of the shards that it has a replica of, so the highest term wins. */
+export function newestLeaders(views: readonly (readonly ShardLeader[])[]): ShardLeader[] {
+  const newest = new Map<number, ShardLeader>();
+  for (const view of views.flat()) {
+    const known = newest.get(view.shard);
+    if (known === undefined || (view.term ?? -1) > (known.term ?? -1)) newest.set(view.shard, view);
+  }
+  return [...newest.values()];
+}
+
 /** Shards that had an election, or another leader, in between. */
 export function changedLeaders(before: readonly ShardLeader[], after: readonly ShardLeader[]): number {
   const known = new Map(before.map((row) => [row.shard, row]));

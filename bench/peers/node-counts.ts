@@ -15,10 +15,15 @@ export interface NodeCounts {
 }
 
 const scrapeMsMax = 10_000;
+/** A node under a CPU quota can miss its own deadline for a scrape, and answers 503. */
+const scrapeAttemptsMax = 10;
 
 /** @throws {Error} when it does not answer */
 export async function nodeCounts(name: string, httpPort: number): Promise<NodeCounts> {
-  const answer = await httpGet(httpPort, '/metrics', scrapeMsMax);
+  let answer = await httpGet(httpPort, '/metrics', scrapeMsMax);
+  for (let attempt = 1; answer?.status !== 200 && attempt < scrapeAttemptsMax; attempt++) {
+    answer = await httpGet(httpPort, '/metrics', scrapeMsMax);
+  }
   if (answer?.status !== 200) throw new Error(`Cannot read the metrics of ${name}: ${answer?.status ?? 'no response'}`);
   return countsIn(answer.text);
 }

@@ -30,6 +30,23 @@ export async function importAccounts(socketPath: string, from: number, count: nu
   }
 }
 
+export interface ListedMailbox {
+  readonly address: string;
+  readonly mailboxId: string;
+}
+
+export async function listMailboxes(socketPath: string): Promise<ListedMailbox[]> {
+  const listed: ListedMailbox[] = [];
+  let after: unknown = null;
+  do {
+    const text = await adminCall(socketPath, 'account-list', { domain: benchDomain, after, limit: importBatch });
+    const page = JSON.parse(text) as { readonly accounts: readonly ListedMailbox[]; readonly next: unknown };
+    listed.push(...page.accounts);
+    after = page.next;
+  } while (after !== null);
+  return listed;
+}
+
 /** What is read of the answer. */
 interface ImportAnswer {
   readonly failed: readonly { readonly address: string; readonly error: { readonly text: string } }[];

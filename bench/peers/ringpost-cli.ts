@@ -7,11 +7,19 @@ import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
 const runMsMax = 60_000;
 const outputBytesMax = 64 * 1024 * 1024;
 
-export const ringpostProgram = join(repositoryRoot, 'bin/ringpost.mjs');
+export function programOf(checkout = repositoryRoot): string {
+  return join(checkout, 'bin/ringpost.mjs');
+}
+
+export const ringpostProgram = programOf();
 
 /** @returns what it printed @throws {Error} with what it said on stderr, when it does not end with 0 */
-export async function ringpostCli(words: readonly string[], timeoutMs = runMsMax): Promise<string> {
+export async function ringpostCli(
+  words: readonly string[],
+  timeoutMs = runMsMax,
+  program = ringpostProgram,
+): Promise<string> {
   const options = { cwd: repositoryRoot, timeout: timeoutMs, maxBuffer: outputBytesMax };
-  const { stdout } = await promisify(execFile)(nodeProgram(), [ringpostProgram, ...words], options);
+  const { stdout } = await promisify(execFile)(nodeProgram(), [program, ...words], options);
   return stdout;
 }

@@ -6,6 +6,8 @@
  * empty directory.
  */
 import { join } from 'node:path';
+import { mailboxes } from '../../actors/mailbox/protocol.ts';
+import { shardOf } from '../../runtime/actor/shard.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { type ClusterFacts, factsOf } from '../../cluster/admin/status/facts.ts';
 import type { ClusterReport } from '../../cluster/admin/status/report.ts';
@@ -13,11 +15,12 @@ import { ringpostVersion } from '../measure/machine.ts';
 import { pause, until } from '../../drill/harness/wait.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/child.ts';
-import { isSpread, leadsOf, missingOf, type ShardLeader } from './cluster-shape.ts';
+import type { MailboxPlace } from '../scaling/roles.ts';
+import { isSpread, leadsOf, missingOf, newestLeaders, type ShardLeader } from './cluster-shape.ts';
 import { nodeCounts } from './node-counts.ts';
 import { isReady } from './ringpost.ts';
-import { addDomain, importAccounts } from './ringpost-accounts.ts';
-import { ringpostCli, ringpostProgram } from './ringpost-cli.ts';
+import { addDomain, importAccounts, listMailboxes } from './ringpost-accounts.ts';
+import { programOf, ringpostCli } from './ringpost-cli.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
 const startMsMax = 60_000;
@@ -42,7 +45,7 @@ export async function startRingpostCluster(options: StartOptions, nodeCount: num
   const nodes: BenchClusterMember[] = [];
   try {
     for (let number = 1; number <= nodeCount; number++) {
-      const node = await BenchClusterMember.place(options.dataDir, `n${number}`);
+      const node = await BenchClusterMember.place(options, `n${number}`);
       nodes.push(node);
       const [first] = nodes;
       if (first === node) await node.init();
@@ -54,7 +57,7 @@ export async function startRingpostCluster(options: StartOptions, nodeCount: num
     const startMs = systemClock.monotonicMs() - startedMs;
     await addDomain(first.socketPath);
     await importAccounts(first.socketPath, 0, options.accounts);
-    return runningServer(nodes, options.dataDir, options.sets, startMs);
+    return runningServer(nodes, options, startMs);
   } catch (error) {
     // What was started of it ends with it; why it did not come up is what counts.
     await Promise.allSettled(nodes.map((node) => node.kill()));
@@ -62,17 +65,12 @@ export async function startRingpostCluster(options: StartOptions, nodeCount: num
   }
 }
 
-function runningServer(
-  nodes: BenchClusterMember[],
-  dataDir: string,
-  sets: readonly string[],
-  startMs: number,
-): RunningServer {
+function runningServer(nodes: BenchClusterMember[], options: StartOptions, startMs: number): RunningServer {
   const [first] = nodes as [BenchClusterMember];
   const pids = nodes.map(({ pid }) => pid);
   return {
     name: 'ringpost',
-    version: `${ringpostVersion()} on ${nodes.length} nodes`,
+    version: `${ringpostVersion(options.checkout)} on ${nodes.length} nodes`,
     smtpPort: first.smtpPort,
     rootPids: pids,
     startMs,
@@ -81,14 +79,15 @@ function runningServer(
       smtpPort: node.smtpPort,
       counts: () => nodeCounts(node.name, node.httpPort),
     })),
-    leaders: () => leadersOf(first),
+    leaders: async () => newestLeaders(await Promise.all(nodes.map(leadersOf))),
+    mailboxes: () => mailboxPlaces(first),
     grow: async () => {
-      const node = await BenchClusterMember.place(dataDir, `n${nodes.length + 1}`);
+      const node = await BenchClusterMember.place(options, `n${nodes.length + 1}`);
       await node.join(first);
       // From here on whoever ends the others ends it.
       nodes.push(node);
-      await node.start(sets);
-      return { server: runningServer(nodes, dataDir, sets, startMs), whole: () => untilWhole(first, nodes) };
+      await node.start(options.sets);
+      return { server: runningServer(nodes, options, startMs), whole: () => untilWhole(first, nodes) };
     },
     settle: () => settleByCpu(pids, settleOptions),
     stop: () => all(nodes.map((node) => node.stop())),
@@ -132,6 +131,14 @@ async function leadersOf(node: BenchClusterMember): Promise<readonly ShardLeader
   return (await node.facts()).shards;
 }
 
+async function mailboxPlaces(node: BenchClusterMember): Promise<MailboxPlace[]> {
+  const { shards } = await node.facts();
+  return (await listMailboxes(node.socketPath)).map(({ address, mailboxId }) => {
+    const shard = shards[shardOf(mailboxes.kind, mailboxId, shards.length)];
+    return { address, leader: shard?.leader ?? '', replicas: shard?.desired ?? [] };
+  });
+}
+
 class BenchClusterMember {
   readonly name: string;
   readonly dataDir: string;
@@ -139,20 +146,26 @@ class BenchClusterMember {
   readonly httpPort: number;
   readonly #meshPort: number;
   readonly #logPath: string;
+  readonly #program: string;
   #child: Child | undefined;
 
-  private constructor(root: string, name: string, [smtp, http, mesh]: readonly [number, number, number]) {
+  private constructor(
+    { dataDir: root, checkout }: StartOptions,
+    name: string,
+    [smtp, http, mesh]: readonly [number, number, number],
+  ) {
     this.name = name;
     this.dataDir = join(root, name);
     this.smtpPort = smtp;
     this.httpPort = http;
     this.#meshPort = mesh;
+    this.#program = programOf(checkout);
     this.#logPath = join(root, `${name}.log`);
   }
 
   /** Where it will be; nothing is made yet. */
-  static async place(root: string, name: string): Promise<BenchClusterMember> {
-    return new BenchClusterMember(root, name, [await freePort(), await freePort(), await freePort()]);
+  static async place(options: StartOptions, name: string): Promise<BenchClusterMember> {
+    return new BenchClusterMember(options, name, [await freePort(), await freePort(), await freePort()]);
   }
 
   get socketPath(): string {
@@ -164,16 +177,16 @@ class BenchClusterMember {
   }
 
   async init(): Promise<void> {
-    await ringpostCli(['init', ...this.#words()]);
+    await this.#run(['init', ...this.#words()]);
   }
 
   async join(member: BenchClusterMember): Promise<void> {
-    const token = await ringpostCli(['token', 'create', '--data', member.dataDir]);
-    await ringpostCli(['join', `127.0.0.1:${member.#meshPort}`, '--token', token.trim(), ...this.#words()]);
+    const token = await this.#run(['token', 'create', '--data', member.dataDir]);
+    await this.#run(['join', `127.0.0.1:${member.#meshPort}`, '--token', token.trim(), ...this.#words()]);
   }
 
   async start(sets: readonly string[]): Promise<void> {
-    const args = [ringpostProgram, 'start', '--data', this.dataDir, ...sets.flatMap((set) => ['--set', set])];
+    const args = [this.#program, 'start', '--data', this.dataDir, ...sets.flatMap((set) => ['--set', set])];
     this.#child = new Child(nodeProgram(), args, this.#logPath);
     await this.#child.ready(`${this.name} is ready`, () => isReady(this.httpPort), startMsMax);
   }
@@ -189,6 +202,10 @@ class BenchClusterMember {
 
   async kill(): Promise<void> {
     await this.#child?.kill();
+  }
+
+  #run(words: readonly string[]): Promise<string> {
+    return ringpostCli(words, startMsMax, this.#program);
   }
 
   #words(): string[] {

@@ -7,7 +7,7 @@ import { Child, freePort, nodeProgram, settleByCpu } from '../../drill/harness/c
 import { httpGet } from './http-get.ts';
 import { nodeCounts } from './node-counts.ts';
 import { importAccounts, setPassword } from './ringpost-accounts.ts';
-import { ringpostProgram } from './ringpost-cli.ts';
+import { programOf } from './ringpost-cli.ts';
 import { prepareOutbound, ringpostOutbound } from './ringpost-outbound.ts';
 import type { RunningServer, StartOptions } from './server.ts';
 
@@ -23,7 +23,7 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
   const socketPath = join(nodeDir, 'admin.sock');
   const isNew = !existsSync(nodeDir);
   const args = [
-    ringpostProgram,
+    programOf(options.checkout),
     'quickstart',
     benchAddress(0),
     ...['--data', nodeDir],
@@ -42,7 +42,7 @@ export async function startRingpost(options: StartOptions): Promise<RunningServe
   if (isNew && outbound !== undefined) await prepareOutbound(socketPath, outbound);
   return {
     name: 'ringpost',
-    version: ringpostVersion(),
+    version: ringpostVersion(options.checkout),
     smtpPort,
     socketPath,
     httpPort,

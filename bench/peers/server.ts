@@ -1,5 +1,6 @@
 /** What every server under load, ours or a peer's, gives to a scenario. */
 
+import type { MailboxPlace } from '../scaling/roles.ts';
 import type { ShardLeader } from './cluster-shape.ts';
 import type { NodeCounts } from './node-counts.ts';
 import type { Outbound, OutboundOptions } from './outbound.ts';
@@ -15,6 +16,8 @@ export interface StartOptions {
   readonly sets: readonly string[];
   /** Ringpost shall be a cluster of so many nodes; left out: a lone one. */
   readonly nodes?: number;
+  /** The source tree whose Ringpost runs; left out: this one. */
+  readonly checkout?: string;
   /** It shall also send mail out; `bare` cannot. */
   readonly outbound?: OutboundOptions;
   /** Its first account shall also be read over IMAP; Postfix and `bare` cannot. */
@@ -47,6 +50,8 @@ export interface RunningServer {
   readonly nodes?: readonly ServerNode[];
   /** There when it is a cluster: who leads which shard. */
   leaders?(): Promise<readonly ShardLeader[]>;
+  /** There when it is a cluster: the nodes that hold the mailbox of each account. */
+  mailboxes?(): Promise<readonly MailboxPlace[]>;
   /** There when it is a cluster: one more node joins. Settles when that runs; this server's end is the end of it, too. */
   grow?(): Promise<GrownServer>;
   /** Waits until what the accepted mails left to do is done, e.g. an outbound queue is empty. Returns how long. */

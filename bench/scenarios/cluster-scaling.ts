@@ -1,80 +1,42 @@
 /**
- * `cluster-scaling`: the same load on clusters of different sizes, all on this machine.
+ * `cluster-scaling`: what a message costs clusters of different sizes on this machine, or a running cluster with `--target`.
  *
- * One after another and not in alternating rounds: nodes at rest beside the loaded ones would cost what is to be measured.
- * So rows compare only on a machine that stays as it is, which `spread %` and `others %` tell.
+ * Every node gets the same CPU quota, sessions and warm-up at every size. Sizes run one after another, because idle nodes would
+ * use the CPU that the largest cluster needs.
  */
-import { spread } from '../measure/medians.ts';
-import type { Cell } from '../measure/table.ts';
-import type { Report } from '../report.ts';
-import type { Settings } from '../settings.ts';
-import { clusterLoad, warmUp } from './cluster-load.ts';
-import { clusterVerdicts, formatCopies, nodeCells, nodeHeads } from './node-costs.ts';
-import { medianRound, type Round, runRound } from './round.ts';
+import { availableParallelism } from 'node:os';
+import { checkCpuQuota } from '../measure/cpu-quota.ts';
+import { checkoutsOf } from '../scaling/checkouts.ts';
+import { type MeasuredCluster, measureSize } from '../scaling/measure.ts';
+import { scalingReport } from '../scaling/report.ts';
+import { summaryOf } from '../scaling/summary.ts';
+import { loadTarget } from '../scaling/target.ts';
+import { cpuShareOf } from './cluster-load.ts';
 import type { Scenario } from './scenario.ts';
-import { serverLabel, withServer } from './servers.ts';
 
-export interface MeasuredCluster {
-  readonly nodes: number;
-  readonly label: string;
-  /** Until all shards had all their copies; of a lone node until it served. */
-  readonly startMs: number;
-  readonly rounds: readonly Round[];
-}
+/** The share of the machine for the loaded nodes. The rest is for the generator, the kernel and the idle cluster of `--compare`. */
+const machineShare = 0.75;
 
 export const clusterScaling: Scenario = {
-  what: 'throughput, latency and CPU of a node for --nodes 1,3,5 on this machine',
-  defaults: { sessions: [50], sizesKib: [10], modes: ['open'], nodes: [1, 3, 5] },
+  what: 'CPU per message and projected capacity of --nodes 1,3,6,9 with equal CPU shares, or of a running --target',
+  defaults: {
+    ...{ sessions: [50], sizesKib: [10], modes: ['open'], nodes: [1, 3, 6, 9] },
+    // Enough recipients for every node to lead about as many mailboxes.
+    ...{ rounds: 3, seconds: 8, recipients: 1000 },
+  },
   async run(settings, progress) {
+    if (settings.target.length > 0) return loadTarget(settings, progress);
+    const checkouts = checkoutsOf(settings.compare);
+    const cpuShare = cpuShareOf(settings, (availableParallelism() * machineShare) / Math.max(...settings.nodes));
+    await checkCpuQuota(cpuShare);
     const measured: MeasuredCluster[] = [];
     for (const nodes of settings.nodes) {
-      progress(`${nodes} ${nodes === 1 ? 'node' : 'nodes'}`);
-      measured.push(await measure({ ...settings, nodes: [nodes] }, nodes));
+      const say = (text: string): void => progress(`${nodes} ${nodes === 1 ? 'node' : 'nodes'}: ${text}`);
+      for (const cluster of await measureSize({ ...settings, nodes: [nodes] }, checkouts, cpuShare, say)) {
+        say(`${cluster.version} uses ${summaryOf(cluster).cpuUsPerMail.toFixed(0)} µs of CPU per message`);
+        measured.push(cluster);
+      }
     }
     return scalingReport(measured);
   },
 };
-
-function measure(settings: Settings, nodes: number): Promise<MeasuredCluster> {
-  return withServer(settings, 'ringpost', settings.recipients, async (server) => {
-    await warmUp(settings, server);
-    const rounds: Round[] = [];
-    while (rounds.length < settings.rounds) rounds.push(await runRound(server, clusterLoad(settings)));
-    return { nodes, label: serverLabel(server), startMs: server.startMs, rounds };
-  });
-}
-
-export function scalingReport(measured: readonly MeasuredCluster[]): Report {
-  return {
-    servers: measured.map(({ label }) => label),
-    tables: [
-      {
-        title: 'medians of the rounds (max: of all rounds); CPU and memory of all nodes together',
-        heads: [
-          ...['nodes', 'msg/s', 'spread %', 'p50 ms', 'p99 ms', 'max ms', 'cpu µs/msg', 'load cpu µs/msg'],
-          ...['RssAnon MiB', 'copies', 'elections', 'others %', 'replicated after s'],
-        ],
-        rows: measured.map(row),
-      },
-      {
-        title: 'per node (CPU time of the node per message that the cluster accepted)',
-        heads: ['of', ...nodeHeads],
-        rows: measured.flatMap(({ nodes, rounds }) => medianRound(rounds).nodes.map((n) => [nodes, ...nodeCells(n)])),
-      },
-    ],
-    verdicts: measured.flatMap(({ nodes, rounds }) => {
-      const { copies, elections } = medianRound(rounds);
-      return nodes === 1 ? [] : clusterVerdicts(`${nodes} nodes`, copies, elections);
-    }),
-    data: measured,
-  };
-}
-
-function row({ nodes, startMs, rounds }: MeasuredCluster): Cell[] {
-  const median = medianRound(rounds);
-  return [
-    ...[nodes, median.mailsPerSecond, spread(rounds.map((r) => r.mailsPerSecond)) * 100],
-    ...[median.p50Ms, median.p99Ms, median.maxMs, median.serverCpuUsPerMail, median.loadCpuUsPerMail],
-    ...[median.rssAnonMib, formatCopies(median.copies), median.elections, median.othersShare * 100, startMs / 1000],
-  ];
-}

@@ -16,6 +16,8 @@ export interface NodeRound {
   /** Shards, after the round; NaN of a lone node. */
   readonly leads: number;
   readonly cpuUsPerMail: number;
+  /** The part of `cpuUsPerMail` that its core thread used. */
+  readonly coreUsPerMail: number;
   readonly rssAnonMib: number;
   /** Taken by its own edge. */
   readonly mails: number;
@@ -38,11 +40,15 @@ export async function lookAtNodes({
   return { counts: await Promise.all(nodes.map((node) => node.counts())), leaders: (await leaders?.()) ?? [] };
 }
 
+export interface NodeCost extends ProcessCost {
+  readonly coreCpuMs: number;
+}
+
 /** Of each process, in the order of the nodes: before the load, right after it, and settled. */
 export interface RoundCosts {
-  readonly before: readonly ProcessCost[];
-  readonly loaded: readonly ProcessCost[];
-  readonly after: readonly ProcessCost[];
+  readonly before: readonly NodeCost[];
+  readonly loaded: readonly NodeCost[];
+  readonly after: readonly NodeCost[];
 }
 
 /** @param mails of all nodes */
@@ -59,6 +65,7 @@ export function nodeRounds(
       name,
       leads: last.leaders.length === 0 ? Number.NaN : leadsOf(last.leaders, name),
       cpuUsPerMail: (((after[at]?.cpuMs ?? 0) - (before[at]?.cpuMs ?? 0)) * 1000) / mails,
+      coreUsPerMail: (((after[at]?.coreCpuMs ?? 0) - (before[at]?.coreCpuMs ?? 0)) * 1000) / mails,
       rssAnonMib: (loaded[at]?.rssAnonBytes ?? 0) / 2 ** 20,
       mails: since((counts) => counts.mails),
       entriesPerCommit: ratio(
@@ -83,6 +90,7 @@ export function medianNodes(rounds: readonly (readonly NodeRound[])[]): NodeRoun
       name,
       leads: of((node) => node.leads),
       cpuUsPerMail: of((node) => node.cpuUsPerMail),
+      coreUsPerMail: of((node) => node.coreUsPerMail),
       rssAnonMib: of((node) => node.rssAnonMib),
       mails: of((node) => node.mails),
       entriesPerCommit: of((node) => node.entriesPerCommit),

@@ -49,7 +49,7 @@ export interface Round {
 /** @throws {Error} when a mail was not accepted, or accepted and not stored */
 export async function runRound(server: RunningServer, load: Omit<LoadOptions, 'host' | 'port'>): Promise<Round> {
   const storedBefore = server.storedMails?.() ?? 0;
-  const ports = server.nodes?.map(({ smtpPort }) => smtpPort) ?? [server.smtpPort];
+  const ports = load.ports ?? server.nodes?.map(({ smtpPort }) => smtpPort) ?? [server.smtpPort];
   const firstLook = await lookAtNodes(server);
   const before = costsOf(server);
   const machineBefore = machineCpuMs();

@@ -5,6 +5,7 @@ import { backup } from './backup.ts';
 import { campaign } from './campaign.ts';
 import { clusterIdle } from './cluster-idle.ts';
 import { clusterLatency } from './cluster-latency.ts';
+import { clusterOverload } from './cluster-overload.ts';
 import { clusterScaling } from './cluster-scaling.ts';
 import { idleConnections, imapIdle } from './idle-connections.ts';
 import { idleGroups } from './idle-groups.ts';
@@ -13,6 +14,7 @@ import { imapLarge } from './imap-large.ts';
 import { logins } from './logins.ts';
 import { logShipping } from './log-shipping.ts';
 import { mailboxScale } from './mailbox-scale.ts';
+import { messageWork } from './message-work.ts';
 import { objectStorage } from './object-storage.ts';
 import { queueScale } from './queue-scale.ts';
 import { rebalance } from './rebalance.ts';
@@ -43,7 +45,9 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['idle-groups', idleGroups],
   ['cluster-latency', clusterLatency],
   ['cluster-scaling', clusterScaling],
+  ['cluster-overload', clusterOverload],
   ['cluster-idle', clusterIdle],
+  ['message-work', messageWork],
   ['round-trips', roundTrips],
   ['rebalance', rebalance],
   ['backup', backup],

@@ -4,11 +4,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type ProcessCost, processTreeCost, totalCost } from '../../drill/harness/processes.ts';
+import { coreThreadCpuMs } from '../measure/core-thread.ts';
 import { servers } from '../peers/peers.ts';
 import type { RunningServer, ServerName, StartOptions } from '../peers/server.ts';
 import type { Settings } from '../settings.ts';
+import type { NodeCost } from './node-costs.ts';
 
-type Further = Pick<StartOptions, 'outbound' | 'hasImap' | 'postfixSettings'>;
+type Further = Pick<StartOptions, 'outbound' | 'hasImap' | 'postfixSettings' | 'checkout'>;
 
 /** A new, empty directory for one server. */
 export function makeDataDir(settings: Settings, name: ServerName): string {
@@ -20,8 +22,8 @@ export function removeDataDir(settings: Settings, directory: string): void {
 }
 
 /** Of each of its processes; with their descendants, in the order of `nodes`. */
-export function costsOf(server: RunningServer): readonly ProcessCost[] {
-  return server.rootPids.map(processTreeCost);
+export function costsOf(server: RunningServer): readonly NodeCost[] {
+  return server.rootPids.map((pid) => ({ ...processTreeCost(pid), coreCpuMs: coreThreadCpuMs(pid) }));
 }
 
 export function costOf(server: RunningServer): ProcessCost {

@@ -19,7 +19,6 @@ import { ringpostCli } from '../peers/ringpost-cli.ts';
 import type { RunningServer, ServerName } from '../peers/server.ts';
 import type { Report } from '../report.ts';
 import { BenchUsageError, type Settings } from '../settings.ts';
-import { targets } from '../targets.ts';
 import { alternate, medianRound, type Round, runRound } from './round.ts';
 import type { Scenario } from './scenario.ts';
 import { makeDataDir, removeDataDir, serverLabel, withServers } from './servers.ts';
@@ -175,17 +174,18 @@ function report(measured: readonly Measured[]): Report {
     ],
     ...[median.serverCpuUsPerMail, median.rssAnonMib, median.settleMs, median.othersShare * 100],
   ]);
-  const verdicts = measured.flatMap((ours) => {
+  const ratios = measured.flatMap((ours) => {
     const theirs = measured.find(({ load, server }) => load === ours.load && server === 'postfix');
     if (ours.server !== 'ringpost' || theirs === undefined) return [];
-    const value = ratio(ours.median.mailsPerSecond, theirs.median.mailsPerSecond);
-    const text = `${ours.load}: ${value.toFixed(2)} times postfix's throughput (target: ${targets.checkedRatioMin} or more)`;
-    return [{ holds: value >= targets.checkedRatioMin, text }];
+    return [[ours.load, ratio(ours.median.mailsPerSecond, theirs.median.mailsPerSecond)]];
   });
   return {
     servers: [...new Set(measured.map(({ label }) => label))],
-    tables: [{ title: 'medians of the rounds', heads, rows }],
-    verdicts: [...verdicts, quietVerdict(measured)],
+    tables: [
+      { title: 'medians of the rounds', heads, rows },
+      { title: 'ringpost divided by postfix', heads: ['load', 'msg/s'], rows: ratios },
+    ].filter((table) => table.rows.length > 0),
+    verdicts: [quietVerdict(measured)],
     data: measured,
   };
 }

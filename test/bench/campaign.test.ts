@@ -35,12 +35,12 @@ void test('campaign: a duplicate, a message to a suppressed address, a missing s
   assert.match(tally.fault ?? '', /unexpected bounced/);
 });
 
-void test('campaign: the verdicts cover CPU and throughput against Postfix, growth, and the delay behind a backlog', () => {
+void test('campaign: growth and the delay behind a backlog have verdicts, and the ratio to Postfix is only shown', () => {
   const cost = (cpuUsPerMail: number, mailsPerSecond = 100) => ({
     ...{ recipients: 10, rssAnonMib: 1, othersShare: 0, repeatedEvents: 0 },
     ...{ cpuUsPerMail, mailsPerSecond },
   });
-  const holds = (ours: ReturnType<typeof cost>, delayMs: number, passed: number): boolean[] =>
+  const reportOf = (ours: ReturnType<typeof cost>, delayMs: number, passed: number) =>
     campaignReport({
       servers: [],
       compared: [
@@ -49,8 +49,11 @@ void test('campaign: the verdicts cover CPU and throughput against Postfix, grow
       ],
       steps: [cost(1_000), ours],
       probes: [{ delayMs, passed }],
-    }).verdicts.map((verdict) => verdict.holds);
-  assert.deepEqual(holds(cost(1_000, 200), 2_000, 1), [true, false, true, true]);
-  assert.deepEqual(holds(cost(1_300, 300), 2_001, 1), [false, true, false, false]);
+    });
+  const holds = (...args: Parameters<typeof reportOf>): boolean[] =>
+    reportOf(...args).verdicts.map((verdict) => verdict.holds);
+  assert.deepEqual(reportOf(cost(1_000, 200), 10, 1).tables.at(-1)?.rows, [[3, 2]]);
+  assert.deepEqual(holds(cost(1_000, 200), 2_000, 1), [true, true]);
+  assert.deepEqual(holds(cost(1_300, 300), 2_001, 1), [false, false]);
   assert.equal(holds(cost(1_000), 10, 0).at(-1), false);
 });

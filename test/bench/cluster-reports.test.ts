@@ -5,7 +5,8 @@ import { throughputTarget } from '../../bench/targets.ts';
 import type { Report } from '../../bench/report.ts';
 import { type IdleNode, idleReport } from '../../bench/scenarios/cluster-idle.ts';
 import { latencyReport } from '../../bench/scenarios/cluster-latency.ts';
-import { scalingReport } from '../../bench/scenarios/cluster-scaling.ts';
+import type { MeasuredCluster } from '../../bench/scaling/measure.ts';
+import { scalingReport } from '../../bench/scaling/report.ts';
 import type { NodeRound } from '../../bench/scenarios/node-costs.ts';
 import { rebalanceReport } from '../../bench/scenarios/rebalance.ts';
 import type { Round } from '../../bench/scenarios/round.ts';
@@ -17,6 +18,7 @@ const node = (name: string): NodeRound => ({
   name,
   leads: 85,
   cpuUsPerMail: 400,
+  coreUsPerMail: 250,
   rssAnonMib: 120,
   mails: 300,
   entriesPerCommit: 7,
@@ -75,22 +77,40 @@ void test('latency: the median p99 of the paced rounds decides, the maximum is t
   assert.deepEqual(report.tables[0]?.rows[1]?.slice(1, 5), [700, 20, 250, 900]);
 });
 
-void test('scaling: a row a cluster and a row a node; a lone node has no majority to answer for', () => {
-  const lone = { nodes: 1, label: 'ringpost 1', startMs: 900, rounds: [round({ copies: {}, nodes: [node('n1')] })] };
-  const three = {
-    nodes: 3,
-    label: 'ringpost 1 of 3 nodes',
-    startMs: 9_000,
-    rounds: [round(), round({ elections: 2 })],
+function cluster(nodes: number, cpuUs: number, changes: Partial<MeasuredCluster> = {}): MeasuredCluster {
+  const each = Array.from({ length: nodes }, (_, at) => node(`n${at + 1}`));
+  return {
+    ...{ nodes, label: 'ringpost 1', version: 'new', isBaseline: false, startMs: 900, cpuShare: 0.16, idleCores: 0.02 },
+    ...{ rounds: [round({ serverCpuUsPerMail: cpuUs, nodes: each })], roleSamples: [], ...changes },
   };
-  const report = scalingReport([lone, three]);
+}
+
+const rowsOf = ({ tables }: Report, title: RegExp) => tables.find((table) => title.test(table.title))?.rows;
+
+void test('scaling: a row per cluster and per node; only a cluster has verdicts on replicas and elections', () => {
+  const report = scalingReport([cluster(1, 500), cluster(3, 1_200, { rounds: [round(), round({ elections: 2 })] })]);
   mustBeWhole(report);
   assert.deepEqual(
     report.tables.map(({ rows }) => rows.length),
-    [2, 4],
+    [2, 4, 2, 2],
   );
-  assert.deepEqual(held(report), [true, false]);
+  assert.deepEqual(held(report), [true, false, true, true]);
   assert.match(report.verdicts[1]?.text ?? '', /^3 nodes: 2 elections/);
+  assert.deepEqual(
+    rowsOf(report, /^CPU per message, with a CPU quota of 0.16/)?.[1],
+    [3, 1_200, 400, 7, 750, 1_000, 2, 0, 5, 1_140],
+  );
+  assert.deepEqual(rowsOf(report, /^PROJECTION/)?.[1], [3, 2_500, 4_000, 14.4, 1]);
+});
+
+void test('scaling: the growth targets judge this checkout, and the ratio divides it by the baseline', () => {
+  const old = { version: 'old', isBaseline: true };
+  const reportOf = (one: number, nine: number): Report =>
+    scalingReport([one, 1_000, nine].flatMap((cpuUs, at) => [cluster(3 ** at, 2_000, old), cluster(3 ** at, cpuUs)]));
+  mustBeWhole(reportOf(400, 1_250));
+  assert.deepEqual(held(reportOf(400, 1_250)).slice(-3, -1), [true, true]);
+  assert.deepEqual(held(reportOf(399, 1_251)).slice(-3, -1), [false, false]);
+  assert.deepEqual(rowsOf(reportOf(400, 1_250), /^new divided by old/)?.[1], [3, 0.5, 1, 1, 1]);
 });
 
 const idle = (changes: Partial<IdleNode> = {}): IdleNode => ({
@@ -161,12 +181,15 @@ void test('rebalance: a new node takes a quarter of three copies; more bytes tha
   assert.match(of(7_500_000, 30).verdicts[0]?.text ?? '', /^bytes moved: 1\.00 times/);
 });
 
-void test('targets: only a single node against the bare server has a throughput target', () => {
+void test('targets: a throughput target applies to one peer and one cluster size', () => {
   const load = { mode: 'open', sizeKib: 10, sessions: 50 } as const;
   const ratioOf = (nodes?: number) =>
     throughputTarget('bare', nodes === undefined ? load : { ...load, nodes })?.ratioMin;
   assert.deepEqual([ratioOf(), ratioOf(1), ratioOf(3), ratioOf(5)], [0.6, 0.6, undefined, undefined]);
-  assert.equal(throughputTarget('postfix', load), undefined);
+  assert.deepEqual(
+    [1, 3, 5].map((nodes) => throughputTarget('postfix', { ...load, nodes })?.ratioMin),
+    [7, 3, undefined],
+  );
 });
 
 void test('scenarios: those about a cluster have three nodes or more by themselves, and smtp-in has one', () => {
@@ -175,7 +198,7 @@ void test('scenarios: those about a cluster have three nodes or more by themselv
     [1],
     [3],
     [3],
-    [1, 3, 5],
+    [1, 3, 6, 9],
     undefined,
   ]);
 });

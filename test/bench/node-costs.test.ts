@@ -15,7 +15,12 @@ import {
   sumCopies,
 } from '../../bench/scenarios/node-costs.ts';
 
-const cost = (cpuMs: number, mib: number) => ({ cpuMs, rssAnonBytes: mib * 2 ** 20, processCount: 1 });
+const cost = (cpuMs: number, mib: number) => ({
+  cpuMs,
+  coreCpuMs: cpuMs / 2,
+  rssAnonBytes: mib * 2 ** 20,
+  processCount: 1,
+});
 const counts = (mails: number, commits: number, entries: number, kib: number) => ({
   mails,
   commits,
@@ -41,6 +46,7 @@ void test("nodes: a node's CPU is that until it has settled, for each mail of th
     name: 'n1',
     leads: 1,
     cpuUsPerMail: 500,
+    coreUsPerMail: 250,
     rssAnonMib: 120,
     mails: 600,
     entriesPerCommit: 8,
@@ -50,6 +56,7 @@ void test("nodes: a node's CPU is that until it has settled, for each mail of th
     name: 'n2',
     leads: 2,
     cpuUsPerMail: 250,
+    coreUsPerMail: 125,
     rssAnonMib: 110,
     mails: 400,
     entriesPerCommit: 2,

@@ -1,0 +1,126 @@
+/**
+ * An equal CPU quota for each of some processes, so that nodes on one machine behave like small machines of their own.
+ *
+ * Each process gets a child of this process's cgroup (v1 or v2). The children are removed at the end, also after an interrupt.
+ */
+import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+
+/** Short, so that a throttled node waits far less than any timeout of the cluster. */
+const periodUs = 20_000;
+
+/** The cgroup of this process in the hierarchy that has the CPU controller. */
+export interface CpuCgroup {
+  readonly version: 1 | 2;
+  readonly directory: string;
+}
+
+/** Parses /proc/self/cgroup and /proc/self/mountinfo. Returns null if no such hierarchy is mounted. */
+export function findCpuCgroup(cgroups: string, mountInfo: string): CpuCgroup | null {
+  const hasCpu = (list = ''): boolean => list.split(',').includes('cpu');
+  const memberships = cgroups.split('\n').map((line) => /^\d+:([^:]*):(.*)$/.exec(line) ?? []);
+  const v1Path = memberships.find(([, controllers]) => hasCpu(controllers))?.[2];
+  const path = v1Path ?? memberships.find(([, controllers]) => controllers === '')?.[2];
+  if (path === undefined) return null;
+  for (const line of mountInfo.split('\n')) {
+    const [mount = '', fileSystem = ''] = line.split(' - ');
+    const [, , , root = '', mountPoint = ''] = mount.split(' ');
+    const [type, , options] = fileSystem.split(' ');
+    const isMatch = v1Path === undefined ? type === 'cgroup2' : type === 'cgroup' && hasCpu(options);
+    // In a container, the root of the mount can be the container's own cgroup.
+    if (isMatch) return { version: v1Path === undefined ? 2 : 1, directory: join(mountPoint, relative(root, path)) };
+  }
+  return null;
+}
+
+/** The control files that limit a cgroup to `cores`, with their contents, in the order of writing. */
+export function quotaFiles(version: 1 | 2, cores: number): [name: string, text: string][] {
+  const quotaUs = Math.round(cores * periodUs);
+  if (version === 2) return [['cpu.max', `${quotaUs} ${periodUs}`]];
+  return [
+    ['cpu.cfs_period_us', String(periodUs)],
+    ['cpu.cfs_quota_us', String(quotaUs)],
+  ];
+}
+
+let created = 0;
+
+/**
+ * Runs `use` while each of `pids` is limited to `cores`. With null, nothing is limited.
+ * @throws {Error} if cgroups cannot be created
+ */
+export async function withCpuQuota<T>(
+  pids: readonly number[],
+  cores: number | null,
+  use: () => Promise<T>,
+): Promise<T> {
+  if (cores === null) return use();
+  const undo: (() => void)[] = [];
+  const release = (): void => {
+    for (const step of undo.splice(0).reverse()) step();
+  };
+  // Runs before the handler that kills the nodes: a dying process can neither be moved nor let its cgroup be removed.
+  process.prependOnceListener('exit', release);
+  try {
+    limit(pids, cores, undo);
+    return await use();
+  } finally {
+    process.off('exit', release);
+    release();
+  }
+}
+
+/** Fails at once if a later `withCpuQuota` would, so that no cluster is formed in vain. */
+export function checkCpuQuota(cores: number | null): Promise<void> {
+  return withCpuQuota([process.pid], cores, () => Promise.resolve());
+}
+
+function limit(pids: readonly number[], cores: number, undo: (() => void)[]): void {
+  try {
+    const own = findCpuCgroup(readFileSync('/proc/self/cgroup', 'utf8'), readFileSync('/proc/self/mountinfo', 'utf8'));
+    if (own === null) throw new Error('no cgroup file system with the CPU controller is mounted');
+    for (const pid of pids) {
+      const directory = join(own.directory, `ringpost-bench-${process.pid}-${++created}`);
+      mkdirSync(directory);
+      undo.push(() => remove(directory, own.directory));
+      if (own.version === 2) enableController(directory, own.directory, undo);
+      for (const [name, text] of quotaFiles(own.version, cores)) writeFileSync(join(directory, name), text);
+      writeFileSync(join(directory, 'cgroup.procs'), String(pid));
+    }
+  } catch (error) {
+    throw new Error(
+      `Cannot give each node a CPU quota: ${error instanceof Error ? error.message : String(error)}. Fix: run as root or under ` +
+        '"systemd-run --user --scope -p Delegate=yes", or measure without a quota with --cpu-share off.',
+      { cause: error },
+    );
+  }
+}
+
+/** In cgroup v2, a cgroup that has processes can pass the CPU controller only to threaded children. */
+function enableController(directory: string, parent: string, undo: (() => void)[]): void {
+  writeFileSync(join(directory, 'cgroup.type'), 'threaded');
+  if (existsSync(join(directory, 'cpu.max'))) return;
+  const control = join(parent, 'cgroup.subtree_control');
+  writeFileSync(control, '+cpu');
+  undo.push(() => warnOnFailure(`restore ${control}`, () => writeFileSync(control, '-cpu')));
+}
+
+function remove(directory: string, parent: string): void {
+  warnOnFailure(`remove the cgroup ${directory}`, () => {
+    // A threaded cgroup lists only threads. Writing the id of any thread to cgroup.procs moves its whole process.
+    const list = ['cgroup.threads', 'cgroup.procs'].map((name) => join(directory, name)).find(existsSync) as string;
+    for (const id of readFileSync(list, 'utf8').match(/\d+/g) ?? []) {
+      if (existsSync(`/proc/${id}`)) writeFileSync(join(parent, 'cgroup.procs'), id);
+    }
+    rmdirSync(directory);
+  });
+}
+
+/** A failed cleanup must not discard a measurement or hide the error that ended it. */
+function warnOnFailure(what: string, step: () => void): void {
+  try {
+    step();
+  } catch (error) {
+    process.stderr.write(`bench: cannot ${what}: ${error instanceof Error ? error.message : String(error)}\n`);
+  }
+}

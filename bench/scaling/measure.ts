@@ -1,0 +1,145 @@
+/**
+ * Measures one cluster size, of this checkout and optionally of another one.
+ *
+ * Both clusters run at the same time and are loaded in alternating rounds, so that a change in the machine's speed affects both.
+ */
+import { processTreeCost, totalCost } from '../../drill/harness/processes.ts';
+import { pause } from '../../drill/harness/wait.ts';
+import { withCpuQuota } from '../measure/cpu-quota.ts';
+import type { RunningServer } from '../peers/server.ts';
+import { clusterLoad, warmUpByCount } from '../scenarios/cluster-load.ts';
+import { alternate, type Round, runRound } from '../scenarios/round.ts';
+import { serverLabel, withServer } from '../scenarios/servers.ts';
+import type { Settings } from '../settings.ts';
+import { type MailboxPlace, placeRound, type RoleSample, rotations, sharesOf } from './roles.ts';
+
+/** A source tree of Ringpost. */
+export interface Checkout {
+  readonly directory: string;
+  /** Its name in the report. */
+  readonly version: string;
+  /** True for the checkout of `--compare`. */
+  readonly isBaseline: boolean;
+}
+
+export interface MeasuredCluster extends Omit<Checkout, 'directory'> {
+  readonly nodes: number;
+  readonly label: string;
+  /** Until all shards were fully replicated; for a single node, until it was ready. */
+  readonly startMs: number;
+  /** The CPU quota of each node, in cores; null without one. */
+  readonly cpuShare: number | null;
+  /** Cores that each node uses without load. */
+  readonly idleCores: number;
+  /** Rounds with sessions on all nodes and recipients on all shards. */
+  readonly rounds: readonly Round[];
+  /** Empty for fewer than three nodes. */
+  readonly roleSamples: readonly RoleSample[];
+}
+
+interface Cluster {
+  readonly checkout: Checkout;
+  readonly server: RunningServer;
+}
+
+type Progress = (text: string) => void;
+
+/** The wait after each round. Work that a node defers, such as a checkpoint, must count for the round that caused it. */
+export const tailMs = 1_500;
+const idleMs = 3_000;
+
+/** @param settings `nodes` has the one size to measure, and `sessions` the sessions per node */
+export function measureSize(
+  settings: Settings,
+  checkouts: readonly Checkout[],
+  cpuShare: number | null,
+  progress: Progress,
+): Promise<MeasuredCluster[]> {
+  const start = (running: readonly Cluster[]): Promise<MeasuredCluster[]> => {
+    const checkout = checkouts[running.length];
+    if (checkout === undefined) return measure(settings, running, cpuShare, progress);
+    progress(`starting ${checkout.version}`);
+    const use = (server: RunningServer): Promise<MeasuredCluster[]> => start([...running, { checkout, server }]);
+    return withServer(settings, 'ringpost', settings.recipients, use, { checkout: checkout.directory });
+  };
+  return start([]);
+}
+
+async function measure(
+  settings: Settings,
+  clusters: readonly Cluster[],
+  cpuShare: number | null,
+  progress: Progress,
+): Promise<MeasuredCluster[]> {
+  const [nodes = 1] = settings.nodes;
+  const load = clusterLoad(settings);
+  const sessions = load.sessions * nodes;
+  const servers = clusters.map(({ server }) => withTail(server));
+  await warmUpByCount(settings, servers, sessions, progress);
+  const inTurns = <T>(
+    what: string,
+    count: number,
+    run: (server: RunningServer, round: number) => Promise<T>,
+  ): Promise<T[][]> =>
+    alternate(
+      count,
+      clusters.map(({ checkout }, at) => {
+        let round = 0;
+        return (): Promise<T> => {
+          progress(`${checkout.version}: ${what} ${round + 1} of ${count}`);
+          return run(servers[at] as RunningServer, round++);
+        };
+      }),
+    );
+  const places = new Map<RunningServer, readonly MailboxPlace[]>();
+  for (const server of nodes < rotations ? [] : servers) places.set(server, (await server.mailboxes?.()) ?? []);
+  const pids = servers.flatMap(({ rootPids }) => rootPids);
+  return withCpuQuota(pids, cpuShare, async () => {
+    const rounds = await inTurns('round', settings.rounds, (server) => runRound(server, { ...load, sessions }));
+    const samples = await inTurns('placed round', places.size === 0 ? 0 : rotations, (server, rotation) =>
+      placedRound(settings, server, places.get(server) ?? [], rotation),
+    );
+    const idleCores = await Promise.all(servers.map(idleCoresOf));
+    return clusters.map(({ checkout: { version, isBaseline }, server }, at) => ({
+      ...{ version, isBaseline, nodes, label: serverLabel(server), startMs: server.startMs, cpuShare },
+      ...{ idleCores: idleCores[at] as number, rounds: rounds[at] ?? [], roleSamples: samples[at]?.flat() ?? [] },
+    }));
+  });
+}
+
+function withTail(server: RunningServer): RunningServer {
+  return { ...server, settle: () => pause(tailMs).then(async () => tailMs + (await server.settle())) };
+}
+
+/** Returns no samples if the roles are not known, because no recipient fits or a leader changed. */
+async function placedRound(
+  settings: Settings,
+  server: RunningServer,
+  places: readonly MailboxPlace[],
+  rotation: number,
+): Promise<RoleSample[]> {
+  const { nodes = [] } = server;
+  const names = nodes.map(({ name }) => name);
+  const { edges, recipients } = placeRound(names, places, rotation);
+  if (recipients.length === 0) return [];
+  const load = clusterLoad(settings);
+  const round = await runRound(server, {
+    ...load,
+    ...{ pick: 'round-robin', seconds: load.seconds / 2, sessions: load.sessions * edges.length },
+    ports: nodes.filter(({ name }) => edges.includes(name)).map(({ smtpPort }) => smtpPort),
+    recipients: recipients.map(({ address }) => address),
+  });
+  if (round.elections > 0) return [];
+  return round.nodes.map(({ name, mails, cpuUsPerMail, coreUsPerMail }) => ({
+    shares: sharesOf(name, mails, recipients, round.mails),
+    cpuUsPerMail,
+    coreUsPerMail,
+  }));
+}
+
+async function idleCoresOf({ rootPids }: RunningServer): Promise<number> {
+  const cpuMs = (): number => totalCost(rootPids.map(processTreeCost)).cpuMs;
+  const before = cpuMs();
+  await pause(idleMs);
+  return (cpuMs() - before) / idleMs / rootPids.length;
+}

@@ -1,0 +1,192 @@
+/**
+ * `cluster-overload`: what a cluster does when it is offered three times its peak rate.
+ *
+ * The peak is the best closed-loop rate over the session counts. Those rounds are as long as the offer, because a short round leaves
+ * its checkpoints for later. Each node has a CPU quota, so that the generator can make the offer without taking CPU from the nodes.
+ */
+import { availableParallelism } from 'node:os';
+import { systemClock } from '../../runtime/base/clock.ts';
+import type { OpenLoopResult } from '../load/open-loop.ts';
+import { spawnOpenLoop } from '../load/spawn.ts';
+import { checkCpuQuota, withCpuQuota } from '../measure/cpu-quota.ts';
+import { changedLeaders } from '../peers/cluster-shape.ts';
+import type { RunningServer } from '../peers/server.ts';
+import type { Report, ReportTable, Verdict } from '../report.ts';
+import type { Settings } from '../settings.ts';
+import { targets } from '../targets.ts';
+import { clusterLoad, cpuShareOf, formatShare, warmUpByCount } from './cluster-load.ts';
+import { type Round, runRound } from './round.ts';
+import type { Scenario } from './scenario.ts';
+import { costOf, serverLabel, withServer } from './servers.ts';
+
+export interface ClosedLoopRound {
+  readonly sessions: number;
+  readonly round: Round;
+}
+
+export interface Overload {
+  /** Cores of each node; null without a quota. */
+  readonly cpuShare: number | null;
+  readonly closedLoop: readonly ClosedLoopRound[];
+  readonly peakPerSecond: number;
+  readonly seconds: number;
+  readonly offer: OpenLoopResult;
+  readonly elections: number;
+  /** The highest RssAnon of all nodes together during the offer. */
+  readonly rssAnonMibMax: number;
+}
+
+/** A cluster that sheds nothing holds a session for each waiting message. A low peak keeps their number within `--connections`. */
+const cpuShareMax = 0.25;
+const peakWarmupSeconds = 2;
+/** Longer than the 30 s after which a node answers a pending commit with 451. */
+const drainSeconds = 40;
+const memoryEveryMs = 500;
+
+export const clusterOverload: Scenario = {
+  what: 'throughput, refusals and elections of a cluster that is offered three times its peak rate',
+  defaults: { sessions: [50, 150, 450], sizesKib: [10], modes: ['open'], seconds: 30, connections: 18_000, nodes: [3] },
+  async run(settings, progress) {
+    const [nodes = 3] = settings.nodes;
+    const cpuShare = cpuShareOf(settings, Math.min(cpuShareMax, availableParallelism() / 2 / nodes));
+    await checkCpuQuota(cpuShare);
+    progress(`forming a cluster of ${nodes} nodes`);
+    return withServer(settings, 'ringpost', settings.recipients, async (server) => {
+      await warmUpByCount(settings, [server], 50 * nodes, progress);
+      const measured = await withCpuQuota(server.rootPids, cpuShare, () => measure(settings, server, progress));
+      return overloadReport(server, { cpuShare, ...measured });
+    });
+  },
+};
+
+async function measure(
+  settings: Settings,
+  server: RunningServer,
+  progress: (text: string) => void,
+): Promise<Omit<Overload, 'cpuShare'>> {
+  const load = clusterLoad(settings);
+  const closedLoop: ClosedLoopRound[] = [];
+  for (const sessions of settings.sessions) {
+    progress(`peak rate with ${sessions} sessions`);
+    closedLoop.push({
+      sessions,
+      round: await runRound(server, { ...load, warmupSeconds: peakWarmupSeconds, sessions }),
+    });
+  }
+  const peakPerSecond = Math.max(...closedLoop.map(({ round }) => round.mailsPerSecond));
+  const perSecond = peakPerSecond * targets.overload.offerTimes;
+  const { seconds, sizeBytes, recipients } = load;
+  progress(`offering ${perSecond.toFixed(0)} msg/s for ${seconds} s, then waiting up to ${drainSeconds} s for replies`);
+  const ports = server.nodes?.map(({ smtpPort }) => smtpPort) ?? [server.smtpPort];
+  const leadersBefore = (await server.leaders?.()) ?? [];
+  const [offer, rssAnonMibMax] = await withPeakMemory(
+    server,
+    spawnOpenLoop({
+      ports,
+      perSecond,
+      seconds,
+      sizeBytes,
+      recipients,
+      drainSeconds,
+      sessionsMax: settings.connections,
+    }),
+  );
+  const permanent = offer.refusals.find(({ reply }) => !reply.startsWith('4'));
+  if (permanent !== undefined) throw new Error(`A message was rejected at ${permanent.step}: ${permanent.example}`);
+  const elections = changedLeaders(leadersBefore, (await server.leaders?.()) ?? []);
+  return { closedLoop, peakPerSecond, seconds, offer, elections, rssAnonMibMax };
+}
+
+async function withPeakMemory<T>(server: RunningServer, work: Promise<T>): Promise<[result: T, mib: number]> {
+  let bytes = 0;
+  let cancel = (): void => {};
+  const sample = (): void => {
+    bytes = Math.max(bytes, costOf(server).rssAnonBytes);
+    cancel = systemClock.after(memoryEveryMs, sample);
+  };
+  sample();
+  const result = await work.finally(() => cancel());
+  return [result, bytes / 2 ** 20];
+}
+
+export function overloadReport(server: Pick<RunningServer, 'name' | 'version'>, overload: Overload): Report {
+  const { cpuShare, closedLoop, peakPerSecond, seconds, offer, elections, rssAnonMibMax } = overload;
+  const offered = offer.offered / seconds;
+  const accepted = offer.acceptedBySecond.reduce((sum, count) => sum + count, 0) / seconds;
+  const [times, kept] = [offered / peakPerSecond, accepted / peakPerSecond];
+  return {
+    servers: [serverLabel(server)],
+    tables: [
+      {
+        title: `closed loop, ${formatShare(cpuShare)}`,
+        heads: ['sessions', 'msg/s', 'p50 ms', 'p99 ms', 'cpu µs/msg', 'RssAnon MiB', 'elections', 'others %'],
+        rows: closedLoop.map(({ sessions, round }) => [
+          ...[sessions, round.mailsPerSecond, round.p50Ms, round.p99Ms, round.serverCpuUsPerMail],
+          ...[round.rssAnonMib, round.elections, round.othersShare * 100],
+        ]),
+      },
+      {
+        title: `open loop for ${seconds} s (accepted in each second: ${offer.acceptedBySecond.join(' ')})`,
+        heads: [
+          ...['peak msg/s', 'offered msg/s', 'accepted msg/s', '% of peak', 'elections'],
+          ...['max RssAnon MiB', 'max sessions', 'load cores'],
+        ],
+        rows: [
+          [peakPerSecond, offered, accepted, kept * 100, elections, rssAnonMibMax, offer.sessionsPeak, offer.loadCores],
+        ],
+      },
+      ...outcomeTables(offer),
+    ],
+    verdicts: verdicts(times, kept, elections),
+    data: overload,
+  };
+}
+
+const stepNames: Readonly<Record<string, string>> = { greeting: 'greeting', dot: 'end of data' };
+
+function outcomeTables(offer: OpenLoopResult): ReportTable[] {
+  const latencies = [
+    ['250', offer.acceptLatency],
+    ['refused', offer.refusalLatency],
+  ] as const;
+  const others = [
+    ['disconnected', offer.disconnected],
+    ['unanswered', offer.unanswered],
+    ['not offered', offer.notOffered],
+  ] as const;
+  const none = Number.NaN;
+  const tables: ReportTable[] = [
+    {
+      title: 'outcomes, with the replies after the offer (times from when the message was due)',
+      heads: ['outcome', 'messages', 'p50 ms', 'p99 ms', 'max ms'],
+      rows: [
+        ...latencies.map(([name, { count, p50Ms, p99Ms, maxMs }]) =>
+          count === 0 ? [name, 0, none, none, none] : [name, count, p50Ms, p99Ms, maxMs],
+        ),
+        ...others.map(([name, count]) => [name, count, none, none, none]),
+      ],
+    },
+    {
+      title: 'refusals',
+      heads: ['reply', 'step', 'messages', 'example'],
+      rows: offer.refusals.map(({ reply, step, count, example }) => [
+        ...[reply, stepNames[step] ?? step.toUpperCase(), count, example],
+      ]),
+    },
+  ];
+  return tables.filter(({ rows }) => rows.length > 0);
+}
+
+function verdicts(times: number, kept: number, elections: number): Verdict[] {
+  const { offerTimesMin, keptShareMin } = targets.overload;
+  const isOffered = times >= offerTimesMin;
+  const fix = isOffered ? '' : '. Fix: lower --cpu-share or --seconds, or raise --connections';
+  return [
+    { holds: isOffered, text: `offered ${times.toFixed(2)} times the peak (target: ${offerTimesMin} or more)${fix}` },
+    {
+      holds: kept >= keptShareMin,
+      text: `accepted ${(kept * 100).toFixed(0)} % of the peak under overload (target: ${keptShareMin * 100} % or more)`,
+    },
+    { holds: elections === 0, text: `${elections} elections or leader transfers under overload (target: 0)` },
+  ];
+}
