@@ -70,9 +70,14 @@ const nodeShows = (page: Page, node: string, text: string): Promise<void> =>
     .getByText(text, { exact: true })
     .waitFor();
 
-async function signOut(page: Page): Promise<void> {
+async function signOut({ page, errors }: Tab): Promise<void> {
+  const earlierErrors = errors.length;
   await click(page, 'Sign out');
   await heading(page, 'Sign in to the console');
+  // A request that the last page had under way is refused once the session has ended. Loading the page again ends those requests.
+  await page.reload();
+  await heading(page, 'Sign in to the console');
+  errors.push(...errors.splice(earlierErrors).filter((error) => !error.includes('status of 401')));
 }
 
 async function signsInWithTotp(world: World): Promise<void> {
@@ -89,7 +94,7 @@ async function signsInWithTotp(world: World): Promise<void> {
   await heading(page, 'Save your recovery codes');
   await checkPage(world, 'recovery-codes');
   const [recoveryCode = ''] = await saveRecoveryCodes(page);
-  await signOut(page);
+  await signOut(world);
 
   const enterCode = async (node: string, code: string): Promise<void> => {
     await page.goto(consoleOn(node));
@@ -100,7 +105,7 @@ async function signsInWithTotp(world: World): Promise<void> {
   const code = totpCode(secret, 1);
   await enterCode('n2', code);
   await heading(page, 'Overview');
-  await signOut(page);
+  await signOut(world);
 
   await enterCode('n3', code);
   await page.getByRole('alert').waitFor();
@@ -129,7 +134,7 @@ async function signsInWithPasskey(world: World): Promise<void> {
   await page.getByLabel('Name of the passkey').fill('Work laptop');
   await click(page, 'Create passkey');
   await page.getByText('Passkey for localhost').waitFor();
-  await signOut(page);
+  await signOut(world);
   await page.goto(consoleOn('n1', '/security'));
   await click(page, 'Use a passkey');
   await page.getByRole('table', { name: 'Sessions' }).getByText('passkey', { exact: true }).waitFor();
@@ -185,7 +190,7 @@ async function signsInWithLink({ browser, cluster }: World): Promise<number> {
   const outside = resources.filter(({ name }) => new URL(name).origin !== new URL(url).origin);
   assert.deepEqual(outside, []);
   await checkPage(tab, 'overview-empty');
-  await signOut(tab.page);
+  await signOut(tab);
   await tab.page.goto(url);
   await tab.page.getByRole('alert').waitFor();
   await tab.page.context().close();
@@ -219,8 +224,15 @@ async function retriesDeferredMessage(world: World): Promise<void> {
   expectDone(await cluster.node('n2').cli(words, 'Hello\n'), 'send');
   await open(page, 'Where is my mail?');
   await page.getByLabel('Recipient', { exact: true }).fill(bob);
-  await click(page, 'Search');
-  await page.getByRole('link', { name: 'Timeline' }).first().click();
+  // The search reads the mail log, which is written in batches, and the page does not repeat it.
+  const timeline = page.getByRole('link', { name: 'Timeline' }).first();
+  const search = async (): Promise<boolean> => {
+    await click(page, 'Search');
+    await page.locator('.loading').first().waitFor({ state: 'detached' });
+    return timeline.isVisible();
+  };
+  await until('the search finds the message', search, 60_000, 250);
+  await timeline.click();
   await page.getByText('Delivery to far.example deferred').waitFor();
   await assertMarkupIsText(page);
   await checkPage(world, 'timeline');
@@ -303,7 +315,8 @@ void test('the console of three nodes', requiresTool('chromium', 'oathtool'), as
   // Each step builds on the one before, so the first failure ends the test.
   for (const [name, step] of Object.entries(steps)) {
     await step().catch(async (cause: unknown) => {
-      throw new Error(`Failed: ${name}. The page shows:\n${await world.page.locator('body').innerText()}`, { cause });
+      const text = await world.page.locator('body').innerText();
+      throw new Error(`Failed: ${name}: ${String(cause)}\nThe page shows:\n${text}`, { cause });
     });
     t.diagnostic(name);
   }

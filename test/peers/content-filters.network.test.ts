@@ -14,7 +14,7 @@ import { startFakeDns } from '../support/fake-dns.ts';
 import { ImapClient } from '../support/imap-client.ts';
 import { atEnd, nodeFor, requiresMount } from '../support/process-place.ts';
 import { controllerPassword, type Daemon, ports, startClamd, startOpendkim, startRspamd } from './content-filters.ts';
-import { virusMarker } from './content-filters.ts';
+import { rspamdStatfiles, virusMarker } from './content-filters.ts';
 import { enterOwnNetwork } from './own-network.ts';
 
 enterOwnNetwork();
@@ -115,11 +115,8 @@ async function checkLearning(node: RingpostNode): Promise<void> {
   await set(node, { 'rspamd.controllerUrl': `127.0.0.1:${ports.controller}`, 'rspamd.password': 'wrong' });
   assert.match(await doctor(node), /HTTP 40[13].*rspamd does not learn/);
   await set(node, { 'rspamd.password': controllerPassword });
-  const hasLearned = (symbol: string) => async (): Promise<boolean> => {
-    const response = await fetch(`http://127.0.0.1:${ports.controller}/stat`, { headers: { Password: 'read-only' } });
-    const { statfiles } = (await response.json()) as { statfiles: { symbol: string; revision: number }[] };
-    return statfiles.some((file) => file.symbol === symbol && file.revision === 1);
-  };
+  const hasLearned = (symbol: string) => async (): Promise<boolean> =>
+    (await rspamdStatfiles()).some((file) => file.symbol === symbol && file.revision === 1);
   const { uid } = await deliver(
     node,
     message('', 'Cheap watches and wonderful pills are waiting for every lucky winner'),

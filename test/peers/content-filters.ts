@@ -6,6 +6,7 @@ import type { TestContext } from 'node:test';
 import { answersTcp } from '../../bench/peers/bare.ts';
 import { Child } from '../../drill/harness/child.ts';
 import { findTool, type Tool } from '../../drill/harness/tools.ts';
+import { until } from '../../drill/harness/wait.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
 
 /** The ports are fixed, because the test has a network namespace of its own. */
@@ -75,7 +76,25 @@ rspamd_config:register_symbol({ name = 'TEST_RULE', score = 1.5, callback = func
 end })
 `;
 
-export function startRspamd(t: TestContext): Promise<Daemon> {
+/** The Bayes databases that the controller has opened. */
+export async function rspamdStatfiles(): Promise<{ symbol: string; revision: number }[]> {
+  const response = await fetch(`http://127.0.0.1:${ports.controller}/stat`, { headers: { Password: 'read-only' } });
+  return (await response.json()).statfiles ?? [];
+}
+
+/** The workers create the SQLite databases at the same time. One that loses this race cannot learn until it is restarted. */
+export async function startRspamd(t: TestContext): Promise<Daemon> {
+  for (let attempt = 0; attempt < 5; attempt++) {
+    const daemon = await startRspamdOnce(t);
+    if ((await rspamdStatfiles()).length === 2) return daemon;
+    t.diagnostic('restarting rspamd, because its controller could not open the Bayes databases');
+    daemon.signal('SIGKILL');
+    await until('rspamd has stopped', async () => !(await answersTcp(ports.controller)), 60_000);
+  }
+  throw new Error('The controller of rspamd could not open its Bayes databases.');
+}
+
+function startRspamdOnce(t: TestContext): Promise<Daemon> {
   return startDaemon(t, 'rspamd', (directory) => ({
     files: {
       // The full list of top-level domains takes minutes to compile.
