@@ -100,6 +100,8 @@ void test(
     await n1.spawn();
     const answers = async (): Promise<boolean> => (await send(n1, ann).catch(() => '')).startsWith('452');
     await until('the node has started and refuses mail', answers, waitMsMax, 100);
+    // The workers start in parallel, and /readyz cannot be used on a full disk.
+    await until('all workers have started', async () => !(await problemsOf(n1)).includes('nodeNotReady'), waitMsMax);
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
