@@ -90,14 +90,31 @@ void test('under load, the calls of one turn share one message, and small batche
   here.close();
 });
 
-void test('under load, answers wait for the end of the turn, and otherwise for a microtask', async () => {
+/** Returns a port with ten more open calls than it needs to be under load. `posted` has the sizes of its batches. */
+function busyPort() {
   const clock = new FakeClock();
   const posted = [];
   const settles = [];
   const listeners = {};
   const port = { postMessage: (batch) => posted.push(batch.length), on: (event, on) => (listeners[event] = on) };
-  void new BatchPort({ port, clock, peer: 'there', serve: (_item, settle) => settles.push(settle), receive: () => {} });
+  const serve = (_item, settle) => settles.push(settle);
+  const here = new BatchPort({ port, clock, peer: 'there', serve, receive: () => {} });
   listeners.message(Array.from({ length: busyCallsMin + 10 }, (_, at) => [at + 1, 1]));
+  return { here, clock, posted, settles };
+}
+
+void test('under load, an urgent notification does not wait for the end of the turn', async () => {
+  const { here, posted } = busyPort();
+  here.tell([0, 1, 'ordinary']);
+  await Promise.resolve();
+  assert.deepEqual(posted, []);
+  here.tellNow([0, 1, 'urgent']);
+  await Promise.resolve();
+  assert.deepEqual(posted, [2]);
+});
+
+void test('under load, answers wait for the end of the turn, and otherwise for a microtask', async () => {
+  const { clock, posted, settles } = busyPort();
   const answer = async (count) => {
     for (const settle of settles.splice(0, count)) settle({ ok: true, answer: null });
     await Promise.resolve();
