@@ -43,9 +43,16 @@ export function reportJson(machine: Machine, settings: Settings, report: Report)
   return `${JSON.stringify({ machine, settings, ...report }, null, 2)}\n`;
 }
 
+/** The other settings do not apply to a running cluster, and their defaults would misdescribe it. */
+const targetSettings: ReadonlySet<string> = new Set<keyof Settings>([
+  ...(['target', 'to', 'toFile', 'from', 'metrics', 'sessions', 'sizesKib', 'modes', 'pick'] as const),
+  ...(['rounds', 'seconds', 'warmupSeconds', 'warmupMessages'] as const),
+]);
+
 function formatSettings(settings: Settings): string {
   return Object.entries(settings)
     .filter(([name]) => name !== 'scenario' && name !== 'json')
+    .filter(([name]) => settings.target.length === 0 || targetSettings.has(name))
     .map(([name, value]) => `${name}=${Array.isArray(value) ? value.join(',') || '-' : value}`)
     .join(' ');
 }

@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { scalingChart } from '../../bench/chart/scaling-chart.ts';
+import { describeMachine } from '../../bench/measure/machine.ts';
+import { formatReport } from '../../bench/report.ts';
 import { checkoutsOf } from '../../bench/scaling/checkouts.ts';
 import { fitRoles, placeRound, type RoleSample, sharesOf } from '../../bench/scaling/roles.ts';
 import { type TargetCluster, targetOf } from '../../bench/scaling/target-flags.ts';
@@ -80,6 +82,17 @@ void test('--to-file: reads lists and CSV files in UTF-8 and UTF-16, and names a
     assert.deepEqual(read(content), ['a@x.example', 'b@x.example']);
   assert.throws(() => read('a@x.example\nb.x.example\n'), /Line 2 of .*"b.x.example" is not a valid address/);
   assert.throws(() => read(''), /stores real mail/);
+});
+
+void test('--target: the report names only the settings that apply', () => {
+  const header = (...args: string[]): string => {
+    const empty = { servers: [], tables: [], verdicts: [], data: null };
+    return formatReport(describeMachine(tmpdir()), settingsOf('cluster-scaling', ...args), empty);
+  };
+  assert.match(header(), / nodes=1,3,6,9 /);
+  const ofTarget = header('--target', 'n1.example:25', '--to', 'a@x.example');
+  assert.match(ofTarget, / target=n1\.example:25 to=a@x\.example /);
+  assert.doesNotMatch(ofTarget, / (nodes|recipients|cpuShare)=/);
 });
 
 void test('--target: flags that are wrong or would have no effect are rejected', () => {
