@@ -151,15 +151,19 @@ void test('mail moves to a bucket, survives its faults, and comes back', async (
   }
 
   await t.test('verify finds a lost and a corrupt object', async () => {
-    const [lost, corrupt] = (await world.names()) as [string, string];
-    const [lostBytes, intactBytes] = [(await bucket.get(lost))!, (await bucket.get(corrupt))!];
+    // The smallest object gets the bytes of the largest, which is more than a node reads for it.
+    const objects = await Promise.all(
+      (await world.names()).map(async (name) => [name, (await bucket.get(name))!] as const),
+    );
+    objects.sort(([, a], [, b]) => a.length - b.length);
+    const [[corrupt, intactBytes], [lost, lostBytes]] = [objects[0]!, objects.at(-1)!];
     await bucket.delete(lost);
     await bucket.put(corrupt, lostBytes);
     const result = await node.cli(['objects', 'verify', '--progress']);
     equal(result.status, 1);
     ok(
       result.stdout.includes(`Missing: ${lost}`) && result.stdout.includes(`Corrupt: ${corrupt}`),
-      result.stdout.toString(),
+      `${result.stdout.toString()}${result.stderr}`,
     );
     match(result.stderr, /3 objects checked/);
     ok((await hasProblem('objectMissing')) && (await hasProblem('objectCorrupt')));

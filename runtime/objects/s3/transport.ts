@@ -15,6 +15,8 @@ export interface HttpRequest {
   readonly signal?: AbortSignal;
   /** A longer response is a failure. Default: no limit. */
   readonly responseBytesMax?: number;
+  /** Returns the start of a successful response that is too long, instead of failing. The caller must verify the bytes. */
+  readonly truncates?: boolean;
 }
 
 export interface HttpResponse {
@@ -31,16 +33,21 @@ export const httpTransport: Transport = (exchange) =>
     const { method, origin, path, headers, body, idleTimeoutMs, signal, responseBytesMax = Infinity } = exchange;
     const send = origin.startsWith('https:') ? httpsRequest : httpRequest;
     const request = send(origin, { method, path, headers, timeout: idleTimeoutMs }, (response) => {
+      const status = response.statusCode ?? 0;
       const chunks: Buffer[] = [];
       let sizeBytes = 0;
+      const finish = (): void => resolve({ status, headers: response.headers, body: Buffer.concat(chunks) });
       response.on('data', (chunk: Buffer) => {
+        chunks.push(chunk);
         sizeBytes += chunk.length;
-        if (sizeBytes > responseBytesMax) fail(new Error(`the response is longer than ${responseBytesMax} bytes`));
-        else chunks.push(chunk);
+        if (sizeBytes <= responseBytesMax) return;
+        if (exchange.truncates === true && status < 300) finish();
+        else reject(new Error(`the response is longer than ${responseBytesMax} bytes`));
+        request.destroy();
       });
       response.on('error', reject);
       response.on('end', () => {
-        resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
+        finish();
         // A server that refuses an upload may answer early and stop reading.
         if (!request.writableFinished) request.destroy();
       });

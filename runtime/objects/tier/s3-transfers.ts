@@ -6,7 +6,7 @@ import type { ObjectStore } from '../object-store.ts';
 import { errorCodeOf } from '../s3/failures.ts';
 import type { S3Options } from '../s3/options.ts';
 import { s3Store } from '../s3/s3-store.ts';
-import { type HttpResponse, httpTransport, type Transport } from '../s3/transport.ts';
+import { type HttpRequest, type HttpResponse, httpTransport, type Transport } from '../s3/transport.ts';
 import { parseTarget } from '../target.ts';
 import { storeSlow, storeThrottling } from './codes.ts';
 import { directTransfers, type OutlineOf, type RequestSize, type Transfers } from './transfers.ts';
@@ -20,6 +20,9 @@ const isThrottled = (response: HttpResponse): boolean =>
   response.status === 429 ||
   (response.status === 503 && /^(?:SlowDown|RequestLimitExceeded|Throttl)/.test(errorCodeOf(response)));
 
+/** Only a listing has a query. */
+const readsObject = ({ method, path }: HttpRequest): boolean => method === 'GET' && !path.includes('?');
+
 export function s3Transfers(options: S3Options, clock: Clock, outlineOf?: OutlineOf): Transfers {
   function storeAt(url: string, { transferBytes, objectBytes }: RequestSize): ObjectStore {
     const target = parseTarget(url);
@@ -30,7 +33,9 @@ export function s3Transfers(options: S3Options, clock: Clock, outlineOf?: Outlin
       const cancel = clock.after(timeoutMs, () =>
         deadline.abort(storeSlow(url, `a request did not finish within ${Math.round(timeoutMs / 1_000)} seconds`)),
       );
-      const limits = { signal: deadline.signal, responseBytesMax: objectBytes + errorResponseBytes };
+      // An object that is too long is corrupt, which the check of its bytes reports. It is no fault of the store.
+      const truncates = readsObject(request);
+      const limits = { signal: deadline.signal, responseBytesMax: objectBytes + errorResponseBytes, truncates };
       const response = await httpTransport({ ...request, ...limits }).finally(cancel);
       if (isThrottled(response)) throw storeThrottling(url);
       return response;

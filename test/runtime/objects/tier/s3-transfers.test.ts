@@ -3,19 +3,24 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
+import { sealObject } from '../../../../runtime/objects/tier/format.ts';
 import { s3Transfers } from '../../../../runtime/objects/tier/s3-transfers.ts';
+import { bodyHash } from '../../../../runtime/store/body-rows.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
-async function readFrom(t: TestContext, serve: RequestListener, clock = new FakeClock()): Promise<Uint8Array> {
+const body = Buffer.alloc(10);
+const object = { name: 'a', hash: bodyHash(body), sizeBytes: body.length, secret: '' };
+
+async function transfersTo(t: TestContext, serve: RequestListener, clock = new FakeClock()) {
   const server = createServer(serve);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const object = { name: 'a', hash: 'h', sizeBytes: 10, secret: '' };
-  return await s3Transfers({ endpoint, accessKey: 'a', secretKey: 's' }, clock).read('s3://bucket', object, {
-    offset: 0,
-    length: 10,
-  });
+  return s3Transfers({ endpoint, accessKey: 'a', secretKey: 's' }, clock);
+}
+
+async function readFrom(t: TestContext, serve: RequestListener, clock = new FakeClock()): Promise<Uint8Array> {
+  return await (await transfersTo(t, serve, clock)).read('s3://bucket', object, { offset: 0, length: 10 });
 }
 
 void test('the replies of Amazon S3, Google Cloud Storage and MinIO become temporary errors that name the cause', async (t) => {
@@ -44,8 +49,23 @@ void test('a response that never ends, or is far too long, is cut off', async (t
   const clock = new FakeClock();
   const endless = readFrom(t, (_, response) => response.write('x', () => clock.advance(11_000)), clock);
   await rejects(endless, { code: 'objectStoreSlow' });
+  const tooLong = { code: 'objectStoreDown', message: /longer than/ };
+  await rejects(
+    readFrom(t, (_, response) => response.writeHead(500).write(Buffer.alloc(100_000))),
+    tooLong,
+  );
+  const listing = await transfersTo(t, (_, response) => response.write(Buffer.alloc(5_000_000)));
+  await rejects(listing.list('s3://bucket', ''), tooLong);
+});
+
+void test('an object that is far too long is corrupt, and is not read to its end', async (t) => {
+  const sealed = sealObject(object, body);
+  const transfers = await transfersTo(t, (_, response) =>
+    response.write(Buffer.concat([sealed, Buffer.alloc(100_000)])),
+  );
+  await rejects(transfers.download('s3://bucket', object), { code: 'objectCorrupt' });
   await rejects(
     readFrom(t, (_, response) => response.write(Buffer.alloc(100_000))),
-    { code: 'objectStoreDown', message: /longer than/ },
+    { code: 'objectCorrupt' },
   );
 });
