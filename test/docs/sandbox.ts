@@ -173,7 +173,9 @@ export class Sandbox {
       const status = await clusterStatusOf(node.directory);
       if (status === null) return false;
       const { total, served, atGoal } = status.shards;
-      return status.problems.length === 0 && served === total && atGoal === total;
+      // A standby that has just joined has no shards yet, and so no problem.
+      const isStandbyPending = Boolean(status.standby?.nodes.length) && !status.standby?.isComplete;
+      return status.problems.length === 0 && served === total && atGoal === total && !isStandbyPending;
     };
     await until('the cluster has no problems', isSettled, waitMsMax, 250);
   }
