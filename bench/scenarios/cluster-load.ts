@@ -1,6 +1,7 @@
 /** The load that the scenarios about a cluster have in common, and what they wait for before it counts. */
 import { benchAddresses } from '../load/recipients.ts';
 import { mustBeClean, spawnLoad } from '../load/spawn.ts';
+import { checkCpuQuota } from '../measure/cpu-quota.ts';
 import type { RunningServer } from '../peers/server.ts';
 import { cpuShareMin, type Settings } from '../settings.ts';
 import { runRound } from './round.ts';
@@ -59,6 +60,24 @@ export async function warmUpByCount(
 export function cpuShareOf({ cpuShare }: Pick<Settings, 'cpuShare'>, fittingCores: number): number | null {
   if (cpuShare === 'off') return null;
   return cpuShare === 'auto' ? Math.max(cpuShareMin, Math.floor(fittingCores * 100) / 100) : cpuShare;
+}
+
+/** Like `cpuShareOf`, but without permission to set a quota the default becomes none. A quota that was asked for fails instead. */
+export async function usableCpuShare(
+  settings: Pick<Settings, 'cpuShare'>,
+  fittingCores: number,
+  progress: (text: string) => void,
+  check: (cores: number | null) => Promise<void> = checkCpuQuota,
+): Promise<number | null> {
+  const cores = cpuShareOf(settings, fittingCores);
+  try {
+    await check(cores);
+    return cores;
+  } catch (error) {
+    if (settings.cpuShare !== 'auto') throw error;
+    progress(`WARNING: measuring without a CPU quota. ${(error as Error).message}`);
+    return null;
+  }
 }
 
 export function formatShare(cores: number | null): string {

@@ -5,13 +5,12 @@
  * use the CPU that the largest cluster needs.
  */
 import { availableParallelism } from 'node:os';
-import { checkCpuQuota } from '../measure/cpu-quota.ts';
 import { checkoutsOf } from '../scaling/checkouts.ts';
 import { type MeasuredCluster, measureSize } from '../scaling/measure.ts';
 import { scalingReport } from '../scaling/report.ts';
 import { summaryOf } from '../scaling/summary.ts';
 import { loadTarget } from '../scaling/target.ts';
-import { cpuShareOf } from './cluster-load.ts';
+import { usableCpuShare } from './cluster-load.ts';
 import type { Scenario } from './scenario.ts';
 
 /** The share of the machine for the loaded nodes. The rest is for the generator, the kernel and the idle cluster of `--compare`. */
@@ -27,8 +26,8 @@ export const clusterScaling: Scenario = {
   async run(settings, progress) {
     if (settings.target.length > 0) return loadTarget(settings, progress);
     const checkouts = checkoutsOf(settings.compare);
-    const cpuShare = cpuShareOf(settings, (availableParallelism() * machineShare) / Math.max(...settings.nodes));
-    await checkCpuQuota(cpuShare);
+    const fittingCores = (availableParallelism() * machineShare) / Math.max(...settings.nodes);
+    const cpuShare = await usableCpuShare(settings, fittingCores, progress);
     const measured: MeasuredCluster[] = [];
     for (const nodes of settings.nodes) {
       const say = (text: string): void => progress(`${nodes} ${nodes === 1 ? 'node' : 'nodes'}: ${text}`);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findCpuCgroup, quotaFiles } from '../../bench/measure/cpu-quota.ts';
-import { cpuShareOf } from '../../bench/scenarios/cluster-load.ts';
+import { cpuShareOf, usableCpuShare } from '../../bench/scenarios/cluster-load.ts';
 import { parseSettings } from '../../bench/settings.ts';
 
 const unified = '30 24 0:26 / /sys/fs/cgroup/unified rw shared:5 - cgroup2 cgroup2 rw';
@@ -42,4 +42,14 @@ void test('--cpu-share: sets the quota or turns it off; the default is rounded d
   assert.deepEqual([shareOf(['--cpu-share', '2']), shareOf(['--cpu-share', 'off'])], [2, null]);
   for (const text of ['0', '25%', ''])
     assert.throws(() => shareOf(['--cpu-share', text]), /--cpu-share must be auto, off or/);
+});
+
+void test('--cpu-share: without permission, the default is dropped with a warning, and an explicit quota fails', async () => {
+  const said = [];
+  const shareOf = (cpuShare, check) => usableCpuShare({ cpuShare }, 0.5, (text) => said.push(text), check);
+  const denied = () => Promise.reject(new Error('permission denied'));
+  assert.equal(await shareOf('auto', () => Promise.resolve()), 0.5);
+  assert.equal(await shareOf('auto', denied), null);
+  await assert.rejects(shareOf(0.25, denied), /permission denied/);
+  assert.deepEqual(said, ['WARNING: measuring without a CPU quota. permission denied']);
 });
