@@ -4,23 +4,23 @@
  * Queries, notices without bodies and timers always run. Commands that bring a message body never do.
  */
 import type { ActorKind } from '../runtime/actor/actor.ts';
-import { accounts } from './account/protocol.ts';
-import { addresses } from './address/protocol.ts';
-import { auditLogs } from './audit-log/protocol.ts';
-import { deliveryDomains } from './delivery-domain/protocol.ts';
-import { localDomains } from './local-domain/protocol.ts';
-import { mailboxes } from './mailbox/protocol.ts';
-import { objectKeys } from './object-storage/protocol.ts';
-import { clusterOperators } from './operators/protocol.ts';
-import { sesResources } from './ses-resources/protocol.ts';
-import { ipPools } from './pools/protocol.ts';
-import { scheduledMail } from './scheduled-mail/protocol.ts';
-import { senders } from './senders/protocol.ts';
-import { clusterSettings } from './settings/protocol.ts';
-import { sharedDirectory } from './shared-directory/protocol.ts';
-import { signIns } from './sign-in/protocol.ts';
-import { suppressions } from './suppression/protocol.ts';
-import { webhookProgress, webhookRegistry } from './webhooks/protocol.ts';
+import { accounts } from './directory/account/protocol.ts';
+import { addresses } from './directory/address/protocol.ts';
+import { auditLogs } from './operations/audit-log/protocol.ts';
+import { deliveryDomains } from './delivery/delivery-domain/protocol.ts';
+import { localDomains } from './directory/local-domain/protocol.ts';
+import { mailboxes } from './user-data/mailbox/protocol.ts';
+import { objectKeys } from './operations/object-storage/protocol.ts';
+import { clusterOperators } from './directory/operators/protocol.ts';
+import { sesResources } from './tracking/ses-resources/protocol.ts';
+import { ipPools } from './delivery/pools/protocol.ts';
+import { scheduledMail } from './delivery/scheduled-mail/protocol.ts';
+import { senders } from './tracking/senders/protocol.ts';
+import { clusterSettings } from './base/settings/protocol.ts';
+import { sharedDirectory } from './directory/shared-directory/protocol.ts';
+import { signIns } from './directory/sign-in/protocol.ts';
+import { suppressions } from './tracking/suppression/protocol.ts';
+import { webhookProgress, webhookRegistry } from './tracking/webhooks/protocol.ts';
 
 type Rule = NonNullable<ActorKind['runsOnFullDisk']>;
 

@@ -3,11 +3,11 @@
  * them while a region is lost: to start a node, sign in, make a backup and change the level.
  */
 import type { ActorKind } from '../runtime/actor/actor.ts';
-import { auditLogs } from './audit-log/protocol.ts';
-import { backupSchedule } from './backup/protocol.ts';
-import { loginFailures } from './login-failures/protocol.ts';
-import { clusterSettings, type SettingsCommand } from './settings/protocol.ts';
-import { signIns } from './sign-in/protocol.ts';
+import { auditLogs } from './operations/audit-log/protocol.ts';
+import { backupSchedule } from './operations/backup/protocol.ts';
+import { loginFailures } from './directory/login-failures/protocol.ts';
+import { clusterSettings, type SettingsCommand } from './base/settings/protocol.ts';
+import { signIns } from './directory/sign-in/protocol.ts';
 
 type Rule = NonNullable<ActorKind['needsOnlyMajority']>;
 

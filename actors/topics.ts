@@ -3,17 +3,17 @@ import type { Engine } from '../runtime/actor/engine.ts';
 import type { Clock } from '../runtime/base/clock.ts';
 import type { Topic } from '../runtime/node/core-target.ts';
 import { followed } from '../runtime/node/followed.ts';
-import { accounts } from './account/protocol.ts';
-import { addresses } from './address/protocol.ts';
-import { clusterCertificates } from './certificates/protocol.ts';
-import { announceMsMax, deliveryDomains, deliveryDueTopic } from './delivery-domain/protocol.ts';
+import { accounts } from './directory/account/protocol.ts';
+import { addresses } from './directory/address/protocol.ts';
+import { clusterCertificates } from './operations/certificates/protocol.ts';
+import { announceMsMax, deliveryDomains, deliveryDueTopic } from './delivery/delivery-domain/protocol.ts';
 import { accountChangedTopic } from './edge/smtp/known-accounts.ts';
 import { addressChangedTopic, domainChangedTopic } from './edge/smtp/known-addresses.ts';
-import { localDomains } from './local-domain/protocol.ts';
-import { defaultSettings } from './settings/lookup.ts';
-import { clusterSettings, type SettingsAnswers } from './settings/protocol.ts';
-import { lessonsAnnounceMs, lessonsDueTopic, spamLessons } from './spam-lessons/protocol.ts';
-import { type RegistryAnswers, webhookRegistry, webhooksTopic } from './webhooks/protocol.ts';
+import { localDomains } from './directory/local-domain/protocol.ts';
+import { defaultSettings } from './base/settings/lookup.ts';
+import { clusterSettings, type SettingsAnswers } from './base/settings/protocol.ts';
+import { lessonsAnnounceMs, lessonsDueTopic, spamLessons } from './inbound/spam-lessons/protocol.ts';
+import { type RegistryAnswers, webhookRegistry, webhooksTopic } from './tracking/webhooks/protocol.ts';
 
 export interface TopicSources {
   /** Reports changes of the actors that this node leads. */

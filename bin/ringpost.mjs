@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The launcher of the `ringpost` command. It selects the Node binary and the runtime options, then loads `runtime/main.ts`.
+ * The launcher of the `ringpost` command. It selects the Node binary and the runtime options, then loads `app/main.ts`.
  *
  * Ringpost needs Node 24.6 or newer. On an older Node the launcher runs the bundled one (an optional dependency) with the same
  * arguments and standard streams, forwards signals, and ends with the same exit status or signal.
@@ -87,7 +87,7 @@ async function runHere() {
   if (!(isPackaged && command === 'sendmail')) enableCompileCache();
   if (here.includes('/node_modules/')) await import('./strip-types.mjs');
   await import('../runtime/threads/quick-loading.ts');
-  await import('../runtime/main.ts');
+  await import('../app/main.ts');
 }
 
 /** Keeps compiled code for the next run: compiling takes most of the time of a short command. */

@@ -1,7 +1,7 @@
 /** The command table, arranged for the man page and the shell completions. */
 import type { CliRow } from '../runtime/cli/cli-row.ts';
 import { optionsOf } from '../runtime/cli/program.ts';
-import type { CommandTable } from '../runtime/composition/commands.ts';
+import type { CommandTable } from '../app/commands.ts';
 
 export interface Word {
   readonly name: string;

@@ -1,7 +1,7 @@
 /** The files that both the Debian package and the tarball install. */
 import { join } from 'node:path';
 import { systemIo } from '../runtime/cli/io.ts';
-import { allCommands } from '../runtime/composition/commands.ts';
+import { allCommands } from '../app/commands.ts';
 import { installLayout } from '../runtime/config/installation.ts';
 import { positionsOf } from './command-tree.ts';
 import { bashCompletion, fishCompletion, zshCompletion } from './completions.ts';

@@ -1,4 +1,4 @@
-/** The licences that dependencies may have. `test/packaging/licence-policy.test.ts` checks the lock file against them. */
+/** The licences that dependencies may have. `test/tools/packaging/licence-policy.test.ts` checks the lock file against them. */
 import type { LockEntry } from './lock-file.ts';
 
 /** SPDX identifiers of permissive licences, which ask for no more than the notices in the packages' copyright file. */

@@ -6,11 +6,11 @@ import {
   type EndpointContext,
   type EndpointDefinition,
 } from '../../runtime/cli/admin-row.ts';
-import type { Access } from '../access/access.ts';
-import type { Caller } from '../access/caller.ts';
-import type { AlertService } from '../alerts/service.ts';
-import type { KeyPair, KeyPairKind } from '../dkim/key-pair.ts';
-import type { ClientService } from '../edge/client-services.ts';
+import type { Access } from './access/access.ts';
+import type { Caller } from './access/caller.ts';
+import type { AlertService } from '../operations/alerts/service.ts';
+import type { KeyPair, KeyPairKind } from '../directory/dkim/key-pair.ts';
+import type { ClientService } from '../base/config/client-services.ts';
 
 export interface AdminContext extends EndpointContext {
   /** The party that sent the request, with its rights. */

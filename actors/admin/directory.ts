@@ -3,13 +3,13 @@ import { z } from 'zod';
 import type { ActorRef, AnswerTo, Protocol } from '../../runtime/actor/actor.ts';
 import { errorData } from '../../runtime/base/errors.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
-import { accounts } from '../account/protocol.ts';
-import { type AddressTarget, addresses } from '../address/protocol.ts';
-import { type DomainAddress, type DomainPolicy, localDomains } from '../local-domain/protocol.ts';
+import { accounts } from '../directory/account/protocol.ts';
+import { type AddressTarget, addresses } from '../directory/address/protocol.ts';
+import { type DomainAddress, type DomainPolicy, localDomains } from '../directory/local-domain/protocol.ts';
 import { type Address, hasRoute, parseAddress, parseDomain, parseSender } from '../mail/address.ts';
 import { addressRoute } from '../mail/refusals.ts';
-import { remoteAddress } from '../routing/recipient-router.ts';
-import { clusterSettings } from '../settings/protocol.ts';
+import { remoteAddress } from '../delivery/routing/recipient-router.ts';
+import { clusterSettings } from '../base/settings/protocol.ts';
 import { noSuchAccount, noSuchAddress, noSuchDomain, notAMailbox } from './codes.ts';
 import type { AdminContext } from './admin-context.ts';
 

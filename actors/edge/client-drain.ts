@@ -2,7 +2,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { ClientDrainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import type { Edges } from '../../runtime/node/edges.ts';
-import { drainDelayMsOf, type MailConfig } from './config.ts';
+import { drainDelayMsOf, type MailConfig } from '../base/config/config.ts';
 import { readSessions } from './traffic.ts';
 
 interface DrainTimes {

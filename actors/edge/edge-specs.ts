@@ -5,14 +5,14 @@
  *     imap       ports 143, 993, if configured
  *     pop3       ports 110, 995, if configured           managesieve   port 4190, if configured
  */
-import { clientServicesOf } from './client-services.ts';
+import { clientServicesOf } from '../base/config/client-services.ts';
 import type { Listener } from '../../runtime/config/listeners.ts';
 import { dnsServersOf } from '../../runtime/config/host-ports.ts';
 import { adminSocketPath } from '../../runtime/cli/admin-socket.ts';
 import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
-import type { CourierWorkerConfig } from '../courier/worker.ts';
-import { drainDelayMsOf, isOpenToMail, type MailConfig } from './config.ts';
+import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';
+import { drainDelayMsOf, isOpenToMail, type MailConfig } from '../base/config/config.ts';
 import type { HttpListener, HttpRole } from './http/http-edge.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
@@ -51,7 +51,7 @@ export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
     { name: 'http', entry: new URL('http/worker.ts', import.meta.url), config: () => httpWorkerConfig(facts) },
     {
       name: 'courier',
-      entry: new URL('../courier/worker.ts', import.meta.url),
+      entry: new URL('../delivery/courier/worker.ts', import.meta.url),
       config: () => courierWorkerConfig(facts.config),
       finishMsMax: facts.config.shutdown.graceMs,
     },

@@ -1,9 +1,9 @@
 /** Turns the SES options of a message into fields of its submission, for the SES API and for SMTP with an SES key. */
 import type { Principal } from '../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import type { AccountFacts } from '../account/protocol.ts';
+import type { AccountFacts } from '../directory/account/protocol.ts';
 import { type SesOptions, takeSesOptions } from '../mail/ses-headers.ts';
-import type { Submission } from '../routing/submit.ts';
+import type { Submission } from '../delivery/routing/submit.ts';
 import { sendingOptionsFor, streamTag } from './http/ses/resources/sending.ts';
 
 type SesFields = Required<Pick<Submission, 'tracking'>> &

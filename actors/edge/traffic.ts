@@ -1,7 +1,7 @@
 /** The client traffic of a node, as `ringpost status` shows it. */
 import type { Edges } from '../../runtime/node/edges.ts';
 import { flatName } from '../../runtime/observe/flat-counts.ts';
-import type { courierMetrics } from '../courier/metrics.ts';
+import type { courierMetrics } from '../delivery/courier/metrics.ts';
 import type { edgeMetrics } from './metrics.ts';
 
 export interface Traffic {

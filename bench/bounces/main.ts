@@ -8,8 +8,8 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parseReport } from '../../actors/bounce/parse-report.ts';
-import type { ParsedReport, ReportedRecipient } from '../../actors/bounce/report.ts';
+import { parseReport } from '../../actors/mail/bounce/parse-report.ts';
+import type { ParsedReport, ReportedRecipient } from '../../actors/mail/bounce/report.ts';
 import { type ReferenceRecipient, referenceResults } from './sisimai.ts';
 
 interface Sample {

@@ -2,7 +2,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { hmac, signingKeyOf } from '../../actors/account/ses-key.ts';
+import { hmac, signingKeyOf } from '../../actors/directory/account/ses-key.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 
 export interface SesKey {

@@ -3,7 +3,7 @@
  * is made once: it covers the body, which stays the same, and none of the header fields that change.
  */
 import { hash, sign } from 'node:crypto';
-import { relaxedField, relaxedMessage } from '../../actors/dkim/relaxed.ts';
+import { relaxedField, relaxedMessage } from '../../actors/directory/dkim/relaxed.ts';
 import type { LoadMessage } from './session.ts';
 
 export interface LoadKey {

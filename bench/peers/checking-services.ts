@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { chmodSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { txtStrings } from '../../actors/dkim/record.ts';
+import { txtStrings } from '../../actors/directory/dkim/record.ts';
 import { Child } from '../../drill/harness/child.ts';
 import type { LoadKey } from '../load/signed-message.ts';
 import { answersTcp } from './bare.ts';

@@ -6,7 +6,7 @@
  * empty directory.
  */
 import { join } from 'node:path';
-import { mailboxes } from '../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../actors/user-data/mailbox/protocol.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { type ClusterFacts, factsOf } from '../../cluster/admin/status/facts.ts';

@@ -1,7 +1,7 @@
 /** `smtp-checks`: inbound throughput with all built-in checks on, compared with Postfix, OpenDKIM and OpenDMARC. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { samplesMin } from '../../actors/inspect/bayes/sharing.ts';
+import { samplesMin } from '../../actors/inbound/inspect/bayes/sharing.ts';
 import { adminCall } from '../../drill/harness/admin-call.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { benchAddresses } from '../load/recipients.ts';

@@ -4,11 +4,11 @@
  * CORPUS has one message per file, in subdirectories with "spam" or "ham" in their names. Every fifth message, in the order of
  * the paths, is held out. Choose features and constants by the cross-validation lines, which never see those messages.
  */
-import { BayesModel } from '../../actors/inspect/bayes/model.ts';
-import { packTokens } from '../../actors/inspect/bayes/samples.ts';
-import { tokensOf } from '../../actors/inspect/bayes/tokens.ts';
-import type { Label } from '../../actors/spam-lessons/protocol.ts';
-import { operator, samplesPerLabelMax, type StoredSample } from '../../actors/spam-model/protocol.ts';
+import { BayesModel } from '../../actors/inbound/inspect/bayes/model.ts';
+import { packTokens } from '../../actors/inbound/inspect/bayes/samples.ts';
+import { tokensOf } from '../../actors/inbound/inspect/bayes/tokens.ts';
+import type { Label } from '../../actors/inbound/spam-lessons/protocol.ts';
+import { operator, samplesPerLabelMax, type StoredSample } from '../../actors/inbound/spam-model/protocol.ts';
 import { readCorpusFiles } from '../load/corpus-files.ts';
 
 interface Message extends StoredSample {

@@ -3,8 +3,8 @@
  *
  * The domains are assigned to the provider by a setting, because delivery to an MX host needs port 25.
  */
-import { deliveryDomains } from '../../actors/delivery-domain/protocol.ts';
-import { providerKey } from '../../actors/delivery-domain/providers.ts';
+import { deliveryDomains } from '../../actors/delivery/delivery-domain/protocol.ts';
+import { providerKey } from '../../actors/delivery/delivery-domain/providers.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { ProcessCluster } from '../harness/process-cluster.ts';

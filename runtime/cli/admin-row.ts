@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import { badArguments } from './codes.ts';
 
-/** noun.right. The catalogue is `actors/access/permissions.ts`. `run` is for what happens on the machine itself. */
+/** noun.right. The catalogue is `actors/admin/access/permissions.ts`. `run` is for what happens on the machine itself. */
 export type Permission = `${string}.${'read' | 'write' | 'run'}`;
 
 /** What every endpoint may use. A subsystem can extend it. Endpoints get nothing else, so tests can fake each part. */
@@ -40,7 +40,7 @@ export interface AdminRow<Input = unknown, Answer = unknown, Context extends End
   /** Runs the endpoint with the result of `parse`. */
   run(context: Context, parsed: unknown, upload: Uint8Array): Promise<Answer>;
   /**
-   * Calls `parse`, then `run`. It checks no permission: a request from outside goes through `actors/access/invoke.ts`.
+   * Calls `parse`, then `run`. It checks no permission: a request from outside goes through `actors/admin/access/invoke.ts`.
    * @throws {OperationError} `badArguments`, or the errors of the endpoint
    */
   handle(context: Context, args: unknown, upload: Uint8Array): Promise<Answer>;

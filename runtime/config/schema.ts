@@ -1,7 +1,7 @@
 /**
  * The form in which a subsystem declares its configuration keys: values that belong to one node, such as paths, listeners and limits.
  *
- * Each subsystem has a `config.ts`, and `runtime/composition/config.ts` collects them. The file, the environment, `--set` and
+ * Each subsystem has a `config.ts`, and `app/config.ts` collects them. The file, the environment, `--set` and
  * `ringpost config describe` then know every key.
  */
 import { z } from 'zod';

@@ -1,6 +1,6 @@
 /**
  * Carries the bulletins of the built-in alerts between the HTTP workers of all nodes. It needs no quorum and no commit.
- * A bulletin is JSON text that only `actors/alerts/` reads; `cluster/` stores and forwards it.
+ * A bulletin is JSON text that only `actors/operations/alerts/` reads; `cluster/` stores and forwards it.
  */
 import { coreMethod } from '../threads/core-method.ts';
 

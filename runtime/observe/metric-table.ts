@@ -1,7 +1,7 @@
 /**
  * The form in which a subsystem declares its metrics, and the counters and histograms of a running node.
  *
- * Each subsystem has its table in a `metrics.ts`, and `runtime/composition/metrics.ts` collects them. Names and labels are public:
+ * Each subsystem has its table in a `metrics.ts`, and `app/metrics.ts` collects them. Names and labels are public:
  * dashboards and alerts depend on them.
  */
 import { invariant } from '../base/invariant.ts';

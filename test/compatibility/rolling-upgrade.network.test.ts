@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import { nodeProgram } from '../../drill/harness/child.ts';
-import { mailboxes } from '../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../actors/user-data/mailbox/protocol.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import type { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';

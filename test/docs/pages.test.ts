@@ -32,7 +32,7 @@ void test('docs: relative links lead to a file and a heading that exist', () => 
 });
 
 void test('docs: repository paths in backticks exist', () => {
-  const repositoryPath = /^(?:\.ci|actors|bench|bin|cluster|docs|drill|runtime|test)\/[\w./-]*$/;
+  const repositoryPath = /^(?:\.ci|actors|app|bench|bin|cluster|docs|drill|runtime|test)\/[\w./-]*$/;
   const missing = markdownFiles.flatMap((page) =>
     inlineCodeOf(page)
       .filter(({ text }) => repositoryPath.test(text))

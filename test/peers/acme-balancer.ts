@@ -1,7 +1,7 @@
 /** A load balancer in front of the nodes. It passes each validation to a node that is not running the order. */
 import { connect, createServer, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import type { ChallengeType } from '../../actors/certificates/protocol.ts';
+import type { ChallengeType } from '../../actors/operations/certificates/protocol.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import type { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import { steadyPort } from '../../drill/harness/process-ports.ts';

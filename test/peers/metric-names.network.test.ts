@@ -8,7 +8,7 @@ import { SmtpClient } from '../../drill/harness/smtp-client.ts';
 import { deliver } from '../../drill/harness/smtp-delivery.ts';
 import { findTool, requiresTool } from '../../drill/harness/tools.ts';
 import { until } from '../../drill/harness/wait.ts';
-import { metrics } from '../../runtime/composition/metrics.ts';
+import { metrics } from '../../app/metrics.ts';
 import { describeMetrics } from '../../runtime/observe/metrics.ts';
 import { startRemote } from '../support/courier-remote.ts';
 import { ann, atEnd, nodeFor, ownedBy } from '../support/process-place.ts';

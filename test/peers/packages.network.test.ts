@@ -230,7 +230,7 @@ void test('packages', { ...tools, ...requiresMount(), concurrency: true }, async
   chmodSync(shared, 0o755);
   await writeCertificate(join(shared, 'mx1'), 'mx1.example.org');
   copyFileSync(join(import.meta.dirname, 'container/complete.zsh'), join(shared, 'complete.zsh'));
-  copyFileSync(join(root, 'test/bin/web-files.ts'), join(shared, 'web-files.mts'));
+  copyFileSync(join(root, 'test/process/bin/web-files.ts'), join(shared, 'web-files.mts'));
   await Promise.all([
     t.test('lintian and shellcheck find no errors', () => lint(shared)),
     t.test('the Debian package', (inner) => testDebianPackage(inner, shared)),

@@ -6,9 +6,9 @@ import { requiresTool } from '../../drill/harness/tools.ts';
 const checks = [
   'check config --syntax-only packaging/monitoring/prometheus.yml',
   'check rules --lint-fatal packaging/monitoring/ringpost.rules.yml',
-  'test rules test/packaging/monitoring/cluster.yml',
-  'test rules test/packaging/monitoring/mail.yml',
-  'test rules test/packaging/monitoring/node.yml',
+  'test rules test/tools/packaging/monitoring/cluster.yml',
+  'test rules test/tools/packaging/monitoring/mail.yml',
+  'test rules test/tools/packaging/monitoring/node.yml',
 ];
 
 for (const line of checks) {

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createTransport } from 'nodemailer';
-import { spamLessons } from '../../actors/spam-lessons/protocol.ts';
+import { spamLessons } from '../../actors/inbound/spam-lessons/protocol.ts';
 import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';

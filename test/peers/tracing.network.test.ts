@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test, type TestContext } from 'node:test';
-import { deliveryDomains } from '../../actors/delivery-domain/protocol.ts';
+import { deliveryDomains } from '../../actors/delivery/delivery-domain/protocol.ts';
 import { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';

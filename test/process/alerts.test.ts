@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
-import type { AlertsOverview } from '../../actors/alerts/overview.ts';
+import type { AlertsOverview } from '../../actors/operations/alerts/overview.ts';
 import { startCluster } from '../../drill/harness/process-cluster.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import type { RingpostNode } from '../../drill/harness/process-node.ts';

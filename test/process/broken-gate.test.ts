@@ -24,7 +24,7 @@ const drillMsMax = 300_000;
 
 /** A copy of the sources with the gate open. */
 function brokenProgram(directory: string): string {
-  const sources = ['runtime', 'actors', 'cluster', 'package.json'].filter((name) =>
+  const sources = ['app', 'runtime', 'actors', 'cluster', 'package.json'].filter((name) =>
     existsSync(join(repositoryRoot, name)),
   );
   for (const name of sources) {
@@ -35,7 +35,7 @@ function brokenProgram(directory: string): string {
   const source = readFileSync(path, 'utf8');
   ok(source.includes(gateDecision), `${path} decides otherwise now: adapt this test`);
   writeFileSync(path, source.replace(gateDecision, openForAnswers));
-  return join(directory, 'runtime/main.ts');
+  return join(directory, 'app/main.ts');
 }
 
 void test('the drill detects a build that answers before its write', onlyInLongRun, async (t) => {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { until } from '../../drill/harness/wait.ts';
 import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
-import { layoutOf, type TrialNode } from '../../cluster/admin/local-cluster/layout.ts';
+import { layoutOf, type TrialNode } from '../../app/local-cluster/layout.ts';
 import { programPath } from '../../drill/harness/process-node.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
@@ -38,13 +38,7 @@ interface RunningTrial {
 }
 
 async function startTrial(t: TestContext, directory: string, offset: number): Promise<RunningTrial> {
-  const words = [
-    join(repositoryRoot, 'cluster/admin/local-cluster/main.ts'),
-    '--data',
-    directory,
-    '--offset',
-    String(offset),
-  ];
+  const words = [join(repositoryRoot, 'app/local-cluster/main.ts'), '--data', directory, '--offset', String(offset)];
   const child = spawn(nodeProgram(), words, { cwd: repositoryRoot, stdio: ['ignore', 'pipe', 'pipe'] });
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (part: string) => {

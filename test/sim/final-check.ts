@@ -5,8 +5,8 @@ import {
   deliveryDomains,
   type InDoubtEntry,
   type QueueItem,
-} from '../../actors/delivery-domain/protocol.ts';
-import { mailboxes, type Message } from '../../actors/mailbox/protocol.ts';
+} from '../../actors/delivery/delivery-domain/protocol.ts';
+import { mailboxes, type Message } from '../../actors/user-data/mailbox/protocol.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { Edge } from './clients/edge.ts';
 import { readMailbox } from './clients/imap-client.ts';

@@ -15,8 +15,8 @@ import {
   type RecipientResult,
   type Report,
   type Work,
-} from '../../actors/delivery-domain/protocol.ts';
-import type { SigningKey } from '../../actors/local-domain/protocol.ts';
+} from '../../actors/delivery/delivery-domain/protocol.ts';
+import type { SigningKey } from '../../actors/directory/local-domain/protocol.ts';
 import type { RemoteRecipient } from '../../actors/mail/outgoing.ts';
 
 export interface TestMail extends Partial<Omit<Job, 'body' | 'recipients'>> {

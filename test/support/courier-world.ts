@@ -1,8 +1,8 @@
 /** A courier between a fake core and scripted servers, all on loopback, gone at the end of the test. */
 import type { TestContext } from 'node:test';
-import { type CourierHandle, type CourierOptions, startCourier } from '../../actors/courier/courier.ts';
-import { type CourierLimits, courierLimits } from '../../actors/courier/limits.ts';
-import type { ReportMail } from '../../actors/courier/report-client.ts';
+import { type CourierHandle, type CourierOptions, startCourier } from '../../actors/delivery/courier/courier.ts';
+import { type CourierLimits, courierLimits } from '../../actors/delivery/courier/limits.ts';
+import type { ReportMail } from '../../actors/delivery/courier/report-client.ts';
 import { type Clock, systemClock } from '../../runtime/base/clock.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import { openLogger } from '../../runtime/observe/logger.ts';

@@ -1,14 +1,14 @@
 /** The IMAP edge on the real engine and the real actors, over a real socket on loopback: all but the threads. */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { hashPassword } from '../../actors/account/password.ts';
-import { accounts } from '../../actors/account/protocol.ts';
-import { addresses } from '../../actors/address/protocol.ts';
+import { hashPassword } from '../../actors/directory/account/password.ts';
+import { accounts } from '../../actors/directory/account/protocol.ts';
+import { addresses } from '../../actors/directory/address/protocol.ts';
 import { accountChangedTopic } from '../../actors/edge/smtp/known-accounts.ts';
 import { Mirrors } from '../../actors/edge/imap/mirror/mirrors.ts';
 import { type ImapEdgeOptions, type RunningImapEdge, startImapEdge } from '../../actors/edge/imap/server.ts';
 import { headerFacts } from '../../actors/mail/header-facts.ts';
-import { mailboxes, updatesTopicOf } from '../../actors/mailbox/protocol.ts';
+import { mailboxes, updatesTopicOf } from '../../actors/user-data/mailbox/protocol.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { systemRandom } from '../../runtime/base/random.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';

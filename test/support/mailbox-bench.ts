@@ -1,7 +1,7 @@
 /** A mailbox on a bench, with the words that stories about mailboxes need. */
-import { mailbox } from '../../actors/mailbox/mailbox.ts';
-import type { Folder, FolderId, MailboxProtocol, Message, Uid } from '../../actors/mailbox/protocol.ts';
-import type { FeedRow, MessageRow } from '../../actors/mailbox/rows.ts';
+import { mailbox } from '../../actors/user-data/mailbox/mailbox.ts';
+import type { Folder, FolderId, MailboxProtocol, Message, Uid } from '../../actors/user-data/mailbox/protocol.ts';
+import type { FeedRow, MessageRow } from '../../actors/user-data/mailbox/rows.ts';
 import { ActorBench, type BenchOptions } from './actor-bench.ts';
 import { sampleMail, sampleRecipient } from './mail-samples.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { Mirrors } from '../../actors/edge/imap/mirror/mirrors.ts';
 import type { SelectedFolder } from '../../actors/edge/imap/mirror/selected-folder.ts';
-import type { MailboxQuery, ModSeq, Uid } from '../../actors/mailbox/protocol.ts';
+import type { MailboxQuery, ModSeq, Uid } from '../../actors/user-data/mailbox/protocol.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { FakeClock } from './fake-clock.ts';
 import { MailboxBench } from './mailbox-bench.ts';

@@ -1,5 +1,5 @@
 /** A delivery domain on a bench, with a courier that says what came of each mail. */
-import { deliveryDomain } from '../../actors/delivery-domain/delivery-domain.ts';
+import { deliveryDomain } from '../../actors/delivery/delivery-domain/delivery-domain.ts';
 import type {
   AttemptResult,
   DeliveryDomainProtocol,
@@ -8,7 +8,7 @@ import type {
   QueueItem,
   RecipientResult,
   Work,
-} from '../../actors/delivery-domain/protocol.ts';
+} from '../../actors/delivery/delivery-domain/protocol.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../../actors/mail/outgoing.ts';
 import { ActorBench } from './actor-bench.ts';
 import { sampleMail } from './mail-samples.ts';

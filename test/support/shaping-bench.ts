@@ -1,5 +1,5 @@
 /** Shaped queues on a bench: mail with a sender and a stream, and loans with a priority. */
-import type { DeliveryPolicy, Priority, Work } from '../../actors/delivery-domain/protocol.ts';
+import type { DeliveryPolicy, Priority, Work } from '../../actors/delivery/delivery-domain/protocol.ts';
 import type { OutgoingMessage } from '../../actors/mail/outgoing.ts';
 import { QueueBench, resultOf, sampleOutgoing } from './queue-bench.ts';
 

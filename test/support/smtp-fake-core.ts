@@ -3,12 +3,12 @@ import type { ActorRef, AskOptions } from '../../runtime/actor/actor.ts';
 import { refused } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
 import { accountChangedTopic } from '../../actors/edge/smtp/known-accounts.ts';
-import type { AccountFacts, Credential, Scope } from '../../actors/account/protocol.ts';
-import type { AddressTarget } from '../../actors/address/protocol.ts';
-import type { DomainPolicy } from '../../actors/local-domain/protocol.ts';
+import type { AccountFacts, Credential, Scope } from '../../actors/directory/account/protocol.ts';
+import type { AddressTarget } from '../../actors/directory/address/protocol.ts';
+import type { DomainPolicy } from '../../actors/directory/local-domain/protocol.ts';
 import type { IncomingMessage, Recipient } from '../../actors/mail/message.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../../actors/mail/outgoing.ts';
-import type { RemoteShare } from '../../actors/spool/protocol.ts';
+import type { RemoteShare } from '../../actors/delivery/spool/protocol.ts';
 
 export interface StoredMail {
   readonly message: IncomingMessage;

@@ -1,4 +1,4 @@
-/** Reads the text conversations of `test/wire/`; their form is told in `test/wire/smtp.test.ts`. */
+/** Reads the text conversations of `test/actors/edge/wire/`; their form is told in `test/actors/edge/wire/smtp.test.ts`. */
 
 export type Step =
   | { readonly kind: 'client'; readonly bytes: Buffer }

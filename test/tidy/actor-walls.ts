@@ -11,13 +11,13 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['audit', 'writes audit records, in the thread that handles the request'],
   ['oidc', 'the OpenID Connect client, which runs in the thread that handles a login'],
   ['edge', 'the protocol servers'],
-  ['access', 'the roles, and the check in front of every admin endpoint'],
+  ['config', 'the configuration keys of the listeners and the courier'],
+  ['client', 'reads and writes the event log and the suppression list for other areas'],
   ['admin', 'the admin API and CLI commands'],
   ['alerts', 'the built-in alerts and the canary, which run in the HTTP thread'],
   ['inspect', 'the checks of inbound mail, which run in the SMTP threads'],
   ['dns', 'the resolver of the courier and the inbound checks'],
   ['reports', 'the writing and parsing of DMARC and TLS reports, which runs in worker threads'],
-  ['bounce', 'pure functions that classify failure replies and parse bounces and complaints'],
   ['return-path', 'the signed return path: the courier signs it, and the SMTP threads record its reports'],
   ['courier', 'the outbound SMTP client'],
   ['dkim', 'DKIM signing, which runs in the submitting thread'],
@@ -26,33 +26,36 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Tables that collect what the actors and edges declare. */
-const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts', 'actors/live-settings.ts'];
+const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts', 'actors/base/live-settings.ts'];
 
 /** What stands in front of the actors and asks them; no actor and no vocabulary may know it. */
-const doorsteps = ['edge', 'access', 'admin', 'courier', 'alerts', 'audit'];
+const doorsteps = ['edge', 'admin', 'courier', 'alerts', 'audit'];
 
 /** Beside its protocol: files of an actor that an edge or another doorstep may import, with the reason. */
 const openToEdges: ReadonlyMap<string, string> = new Map([
-  ['actors/account/password.ts', 'hashing takes longer than a turn, so the caller does it'],
-  ['actors/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
-  ['actors/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
-  ['actors/delivery-domain/providers.ts', 'the courier looks up which provider runs the MX hosts of a domain'],
-  ['actors/delivery-domain/slowdown.ts', 'the courier tells a site about throttling replies'],
-  ['actors/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
-  ['actors/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
-  ['actors/mailbox/sharing.ts', 'a grant changes two mailboxes, in the same order for IMAP and the admin API'],
-  ['actors/settings/lookup.ts', 'the audit log must know which settings are secret'],
-  ['actors/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
-  ['actors/webhooks/codes.ts', 'the admin API refuses a hidden webhook like an unknown one'],
-  ['actors/webhooks/manage.ts', 'changes of a webhook that involve both of its actors and the event log'],
-  ['actors/webhooks/test-event.ts', 'the admin API sends a test event itself'],
-  ['actors/account/authenticate.ts', 'password authentication for all listeners'],
-  ['actors/account/authenticate-token.ts', 'API token authentication'],
-  ['actors/account/app-password.ts', 'the text format of an app password'],
-  ['actors/account/ses-key.ts', 'the text format of an SES access key, and its lookup'],
-  ['actors/account/token.ts', 'the text format of a token'],
-  ['actors/account/throttled-login.ts', 'operators sign in under the same limits as accounts'],
-  ['actors/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],
+  ['actors/directory/account/password.ts', 'hashing takes longer than a turn, so the caller does it'],
+  ['actors/delivery/delivery-domain/lanes.ts', 'the names of the sub-queues of a domain'],
+  ['actors/delivery/delivery-domain/policy.ts', 'the delivery settings that the courier passes to the queue'],
+  ['actors/delivery/delivery-domain/providers.ts', 'the courier looks up which provider runs the MX hosts of a domain'],
+  ['actors/delivery/delivery-domain/slowdown.ts', 'the courier tells a site about throttling replies'],
+  ['actors/user-data/mailbox/folder-names.ts', 'undelete and restore check and compare folder names as a mailbox does'],
+  ['actors/user-data/mailbox/rows.ts', 'a backup holds the rows of a mailbox, with no actor to query'],
+  [
+    'actors/user-data/mailbox/sharing.ts',
+    'a grant changes two mailboxes, in the same order for IMAP and the admin API',
+  ],
+  ['actors/base/settings/lookup.ts', 'the audit log must know which settings are secret'],
+  ['actors/base/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
+  ['actors/tracking/webhooks/codes.ts', 'the admin API refuses a hidden webhook like an unknown one'],
+  ['actors/tracking/webhooks/manage.ts', 'changes of a webhook that involve both of its actors and the event log'],
+  ['actors/tracking/webhooks/test-event.ts', 'the admin API sends a test event itself'],
+  ['actors/directory/account/authenticate.ts', 'password authentication for all listeners'],
+  ['actors/directory/account/authenticate-token.ts', 'API token authentication'],
+  ['actors/directory/account/app-password.ts', 'the text format of an app password'],
+  ['actors/directory/account/ses-key.ts', 'the text format of an SES access key, and its lookup'],
+  ['actors/directory/account/token.ts', 'the text format of a token'],
+  ['actors/directory/account/throttled-login.ts', 'operators sign in under the same limits as accounts'],
+  ['actors/directory/account/login-throttle.ts', 'each thread that handles logins has its own throttle'],
 ]);
 
 export const actorWalls: Rule = {
@@ -73,16 +76,16 @@ function brokenWall(from: string, to: string): string | null {
   const [here, there] = [actorsFolder(from), actorsFolder(to)];
   if (there === null || here === there) return null;
   if (here !== null && doorsteps.includes(there) && !doorsteps.includes(here)) {
-    return `actors/${here} imports ${to}: an actor must not depend on its callers`;
+    return `${here} imports ${to}: an actor must not depend on its callers`;
   }
   if (here === 'mail') return `actors/mail imports ${to}: shared code must not depend on actors`;
+  const protocol = `${to.split('/', 3).join('/')}/protocol.ts`;
   const isOpen =
-    notAnActor.has(there) ||
-    to === `actors/${there}/protocol.ts` ||
-    (here !== null && doorsteps.includes(here) && openToEdges.has(to));
-  return isOpen ? null : `imports ${to}: only actors/${there}/protocol.ts is public`;
+    notAnActor.has(there) || to === protocol || (here !== null && doorsteps.includes(here) && openToEdges.has(to));
+  return isOpen ? null : `imports ${to}: only ${protocol} is public`;
 }
 
+/** Returns the folder inside its area, or the area itself if it holds no actors. */
 function actorsFolder(path: string): string | null {
-  return /^actors\/([^/]+)\//.exec(path)?.[1] ?? null;
+  return (/^actors\/(mail|admin|edge)\//.exec(path) ?? /^actors\/[^/]+\/([^/]+)\//.exec(path))?.[1] ?? null;
 }

@@ -11,19 +11,19 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   runtime: [],
   actors: ['runtime'],
   cluster: ['runtime'],
-  bin: ['runtime'],
+  app: ['runtime', 'actors', 'cluster'],
+  bin: ['runtime', 'app'],
   web: [],
   drill: ['runtime', 'actors', 'cluster'],
   bench: ['runtime', 'actors', 'cluster', 'drill'],
 };
 
 /** The composition root is the only code that may import from all three top-level folders. */
-export const isCompositionRoot = (path: string): boolean =>
-  path === 'runtime/main.ts' || path.startsWith('runtime/composition/');
+export const isCompositionRoot = (path: string): boolean => path.startsWith('app/');
 
 export const importDirections: Rule = {
   claim: 'imports between top-level folders go one way, and runtime/base imports no other folder',
-  fix: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in runtime/main.ts',
+  fix: 'move the shared code to the lower folder, or declare an interface in runtime/ and wire it in app/',
   find(repository) {
     return codeFiles(repository).flatMap((file) =>
       importsOf(file).flatMap(({ target, line, isTypeOnly }): Finding[] => {
@@ -44,6 +44,5 @@ function wrongDirection(from: string, to: string): string | null {
     return `imports ${to}, the composition root`;
   }
   if (fromFolder === toFolder) return null;
-  if (isCompositionRoot(from) && (toFolder === 'actors' || toFolder === 'cluster')) return null;
   return mayImport[fromFolder]?.includes(toFolder) ? null : `${fromFolder}/ imports ${to}`;
 }

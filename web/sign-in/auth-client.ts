@@ -1,5 +1,5 @@
 /** Typed requests to `/auth/<realm>/`, including the browser's part of the passkey ceremonies. */
-import type { AuthGets, AuthPosts, Enrolled, Realm, SignedIn } from '../../actors/edge/http/auth/shapes.ts';
+import type { AuthGets, AuthPosts, Enrolled, Realm, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { request } from '../common/api.ts';
 
 export function authGet<Name extends keyof AuthGets>(realm: Realm, name: Name): Promise<AuthGets[Name]> {

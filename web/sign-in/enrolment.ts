@@ -2,7 +2,7 @@
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { encode } from 'uqr';
-import type { Enrolled, Realm, SignedIn } from '../../actors/edge/http/auth/shapes.ts';
+import type { Enrolled, Realm, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { Button, Copyable, copyText } from '../common/button.ts';
 import { Dialog, FormDialog, showDialog } from '../common/dialog.ts';
 import { TextField } from '../common/form.ts';

@@ -1,6 +1,6 @@
 /** Starts an app behind the sign-in pages, and returns to them when the session ends. */
 import { type ComponentType, Fragment, h, render, type VNode } from 'preact';
-import type { Realm, SessionState, SignedIn } from '../../actors/edge/http/auth/shapes.ts';
+import type { Realm, SessionState, SignedIn } from '../../actors/admin/sign-in/shapes.ts';
 import { ApiError, setCredentials } from '../common/api.ts';
 import { Dialog, showDialog } from '../common/dialog.ts';
 import { ErrorNotice } from '../common/states.ts';

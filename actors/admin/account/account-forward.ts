@@ -5,10 +5,10 @@
  * changed last, because `account list` shows its copy: an interrupted change is not listed, and repeating it finishes it.
  */
 import { refused } from '../../../runtime/base/errors.ts';
-import { accounts } from '../../account/protocol.ts';
-import { type AccountForward, addresses, onwardTargets } from '../../address/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
 import { type Address, parseSender } from '../../mail/address.ts';
-import { AddressLookup } from '../../routing/lookup.ts';
+import { AddressLookup } from '../../delivery/routing/lookup.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { aliasLoop, noSuchAddress } from '../codes.ts';
 import { accountOf, ask, type Holder, namedTarget, query } from '../directory.ts';

@@ -14,18 +14,18 @@
  * list or the address holds the ids. A disabled account that lost its address looks like an interrupted removal, and a new owner of
  * the address must not get the old owner's mail, so the operator must decide with `--keep-mail`.
  */
-import { type Credential, accounts, renameUnfinished, hasOwnCost } from '../../account/protocol.ts';
-import { type AccountForward, addresses, onwardTargets } from '../../address/protocol.ts';
-import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
+import { type Credential, accounts, renameUnfinished, hasOwnCost } from '../../directory/account/protocol.ts';
+import { type AccountForward, addresses, onwardTargets } from '../../directory/address/protocol.ts';
+import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
-import { FeatureCheck } from '../../feature-check.ts';
-import { accessControlFeature } from '../../operators/protocol.ts';
-import { dropSuppressionList } from '../../routing/suppression-list.ts';
-import { removeWebhooksOf } from '../../webhooks/manage.ts';
-import { senders } from '../../senders/protocol.ts';
-import { sesResources } from '../../ses-resources/protocol.ts';
-import { signInOf } from '../../sign-in/protocol.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { accessControlFeature } from '../../directory/operators/protocol.ts';
+import { dropSuppressionList } from '../../tracking/client/suppression-list.ts';
+import { removeWebhooksOf } from '../../tracking/webhooks/manage.ts';
+import { senders } from '../../tracking/senders/protocol.ts';
+import { sesResources } from '../../tracking/ses-resources/protocol.ts';
+import { signInOf } from '../../directory/sign-in/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { accountExists, addressTaken, noSuchAccount, notAccountAddress, removalUnfinished } from '../codes.ts';
 import { ask, query, domainPolicy, allDomains, findEntry, targetOf } from '../directory.ts';

@@ -7,12 +7,12 @@
 import { domainToASCII, domainToUnicode } from 'node:url';
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { holds } from '../../access/roles.ts';
-import { byAccount, seesAddress } from '../../access/scope.ts';
-import { accounts } from '../../account/protocol.ts';
-import { type DomainAddress, localDomains } from '../../local-domain/protocol.ts';
+import { holds } from '../access/roles.ts';
+import { byAccount, seesAddress } from '../access/scope.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { type DomainAddress, localDomains } from '../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { type ListedAddress, listedAddress } from '../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, domainsOf, type ListPage, listArgs, query } from '../directory.ts';

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { accounts, sendAsMax } from '../../account/protocol.ts';
+import { accounts, sendAsMax } from '../../directory/account/protocol.ts';
 import { parseAddress, parseDomain } from '../../mail/address.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, requireDomain } from '../directory.ts';

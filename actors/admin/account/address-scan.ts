@@ -1,6 +1,6 @@
 /** Finds what refers to an account by reading all addresses of the server. Such changes are rare, so no index is kept for them. */
-import type { AddressTarget } from '../../address/protocol.ts';
-import type { DomainAddress } from '../../local-domain/protocol.ts';
+import type { AddressTarget } from '../../directory/address/protocol.ts';
+import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { domainEntries, allDomains, targetOf } from '../directory.ts';

@@ -4,11 +4,11 @@
  * The primary address of an account is managed by `../account/account-lifecycle.ts`.
  */
 import { z } from 'zod';
-import { accounts } from '../../account/protocol.ts';
-import { addresses, type AddressTarget, mailboxBehind } from '../../address/protocol.ts';
-import { localDomains } from '../../local-domain/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { addresses, type AddressTarget, mailboxBehind } from '../../directory/address/protocol.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { addressOfAccount, aliasLoop, primaryAddressNotRemovable, noSuchAddress } from '../codes.ts';
 import {

@@ -3,9 +3,9 @@
  *
  * Existing addresses, forwards and catch-alls are never replaced. Steps are ordered so that a target exists before its aliases.
  */
-import type { DomainPolicy } from '../../local-domain/protocol.ts';
+import type { DomainPolicy } from '../../directory/local-domain/protocol.ts';
 import { formatAddress, parseSender, splitDetail } from '../../mail/address.ts';
-import { routeLimits } from '../../routing/recipient-router.ts';
+import { routeLimits } from '../../delivery/routing/recipient-router.ts';
 import type { LineProblem } from '../postfix-table.ts';
 import { type ListedAddress, targetsMax } from './address-admin.ts';
 import type { AliasEntry } from './alias-file.ts';

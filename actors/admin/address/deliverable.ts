@@ -1,5 +1,5 @@
 /** Checks the local target of an alias, a catch-all or a postmaster before it is stored. */
-import type { DomainPolicy } from '../../local-domain/protocol.ts';
+import type { DomainPolicy } from '../../directory/local-domain/protocol.ts';
 import { type Address, formatAddress, parseAddress, splitDetail } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { targetOf } from '../directory.ts';

@@ -2,10 +2,10 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
-import { silenceMsMax } from '../../alerts/ledger.ts';
-import { alertNamed, overviewOf, type ShownAlert, silence } from '../../alerts/overview.ts';
-import { ruleList } from '../../alerts/rules.ts';
-import type { AlertService } from '../../alerts/service.ts';
+import { silenceMsMax } from '../../operations/alerts/ledger.ts';
+import { alertNamed, overviewOf, type ShownAlert, silence } from '../../operations/alerts/overview.ts';
+import { ruleList } from '../../operations/alerts/rules.ts';
+import type { AlertService } from '../../operations/alerts/service.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 
 function serviceOf({ alerts }: AdminContext): AlertService {

@@ -4,9 +4,9 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
-import { alertTestFailed } from '../../alerts/codes.ts';
-import { silenceMsMax } from '../../alerts/ledger.ts';
-import type { AlertsOverview, ShownAlert } from '../../alerts/overview.ts';
+import { alertTestFailed } from '../../operations/alerts/codes.ts';
+import { silenceMsMax } from '../../operations/alerts/ledger.ts';
+import type { AlertsOverview, ShownAlert } from '../../operations/alerts/overview.ts';
 import { alertsList, alertsSilence, alertsTest } from './alerts-admin.ts';
 
 const nameOf = ({ alert, node }: { readonly alert: string; readonly node: string | null }): string =>

@@ -1,10 +1,10 @@
 /** The endpoint that reads the audit log. */
 import { z } from 'zod';
-import { type AuditRecord, auditLog, auditOutcomes } from '../../audit-log/protocol.ts';
+import { type AuditRecord, auditLog, auditOutcomes } from '../../operations/audit-log/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { DomainView } from '../../access/domain-view.ts';
-import { holds } from '../../access/roles.ts';
-import { withoutFolderNames } from '../../audit/redact.ts';
+import { DomainView } from '../access/domain-view.ts';
+import { holds } from '../access/roles.ts';
+import { withoutFolderNames } from '../../operations/audit/redact.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';

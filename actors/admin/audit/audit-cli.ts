@@ -3,7 +3,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { type AuditRecord, auditOutcomes } from '../../audit-log/protocol.ts';
+import { type AuditRecord, auditOutcomes } from '../../operations/audit-log/protocol.ts';
 import { periodOptions, readChoice, readPeriod, safeJson } from '../logs/search-options.ts';
 import { auditLimitDefault, auditLimitMax, auditSearch } from './audit-admin.ts';
 

@@ -6,7 +6,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import { parseKeepPolicy } from '../../backup/protocol.ts';
+import { parseKeepPolicy } from '../../operations/backup/protocol.ts';
 import { openTarget } from './target-options.ts';
 
 const example = '--keep daily=7,weekly=4,monthly=12';

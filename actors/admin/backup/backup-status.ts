@@ -1,8 +1,8 @@
 /** The endpoint behind the backup page of the console: the state of the schedule, and the latest runs. */
 import { z } from 'zod';
 import { backupPort } from '../../../runtime/node/backup-port.ts';
-import { clusterWide } from '../../access/access.ts';
-import { backupSchedule } from '../../backup/protocol.ts';
+import { clusterWide } from '../access/access.ts';
+import { backupSchedule } from '../../operations/backup/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ifUnknown, query } from '../directory.ts';
 

@@ -1,7 +1,7 @@
 /** The admin API endpoints for ACME certificates. They never return a private key. */
 import { z } from 'zod';
 import { type CertificateRow, certificatesPort } from '../../../runtime/node/certificates-port.ts';
-import { clusterCertificates } from '../../certificates/protocol.ts';
+import { clusterCertificates } from '../../operations/certificates/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';

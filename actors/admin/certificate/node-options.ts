@@ -1,6 +1,6 @@
 /** Derives the options of the ACME service from the configuration of a node. */
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
-import type { ChallengeType, NodeOffer } from '../../certificates/protocol.ts';
+import type { ChallengeType, NodeOffer } from '../../operations/certificates/protocol.ts';
 
 type Listeners = { readonly listen: readonly { readonly tls: string }[] };
 

@@ -4,7 +4,7 @@
  * A missing name or type gives an empty list; any other failure is `dnsUnreachable`. A lookup ends within about `timeoutMs` times
  * `tries`. Nothing is cached, so an operator sees a changed record at once.
  */
-import { type AskNameServers, nameServers, type Resolver } from '../../dns/name-servers.ts';
+import { type AskNameServers, nameServers, type Resolver } from '../../base/dns/name-servers.ts';
 import { badDnsServers, dnsUnreachable } from '../codes.ts';
 import type { RecordType } from './dns-records.ts';
 

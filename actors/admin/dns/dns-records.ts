@@ -2,11 +2,11 @@
  * Computes the DNS records that a domain needs to receive mail and to authenticate its own. Pure; `dns-check.ts` looks them up.
  */
 import { isIPv4, isIPv6 } from 'node:net';
-import { dkimRecordName, dkimRecordText, txtStrings } from '../../dkim/record.ts';
+import { dkimRecordName, dkimRecordText, txtStrings } from '../../directory/dkim/record.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import type { PublicHost } from '../../../runtime/node/cluster-port.ts';
-import { type ClientService, localHost } from '../../edge/client-services.ts';
-import type { DkimKeyFacts, DkimKeyState } from '../../local-domain/protocol.ts';
+import { type ClientService, localHost } from '../../base/config/client-services.ts';
+import type { DkimKeyFacts, DkimKeyState } from '../../directory/local-domain/protocol.ts';
 
 export type RecordType = 'A' | 'AAAA' | 'CNAME' | 'MX' | 'TXT' | 'SRV' | 'PTR';
 export type RecordPurpose =

@@ -1,6 +1,6 @@
 /** The reverse names (PTR) that a sending host needs. Pure. */
 import { isIP } from 'node:net';
-import { reverseName } from '../../dns/reverse-name.ts';
+import { reverseName } from '../../base/dns/reverse-name.ts';
 import type { DnsRecord } from './dns-records.ts';
 
 /** The PTR records that the given addresses of a host need. */

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { readAcmeCopy } from '../../../runtime/lifecycle/acme-certificates.ts';
 import { certificateFileProblems, certificateUseOf } from '../../../runtime/lifecycle/certificate-problems.ts';
-import { clientListeners } from '../../edge/config.ts';
+import { clientListeners } from '../../base/config/config.ts';
 import { localAddress } from './check-listeners.ts';
 import { type CheckContext, type CheckResult, type Finding, problem, type RunningNode } from './check.ts';
 import { skipped, statusFindings, warning } from './check.ts';

@@ -1,6 +1,6 @@
 /** The check `dnsbl`: asks each list of `spam.dnsbl` for its test entries (RFC 5782 §5), through the node's resolvers. */
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
-import { dnsListsOf, hiddenKey, judgeAnswer, queryName } from '../../inspect/client/dns-list.ts';
+import { dnsListsOf, hiddenKey, judgeAnswer, queryName } from '../../inbound/inspect/client/dns-list.ts';
 import type { Lookup } from '../dns/dns-lookup.ts';
 import { type CheckContext, type CheckResult, type Finding, problem, skipped, warning } from './check.ts';
 

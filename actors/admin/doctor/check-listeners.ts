@@ -4,7 +4,7 @@ import { formatHostPort, type HostPort } from '../../../runtime/config/host-port
 import type { Listener } from '../../../runtime/config/listeners.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { addressTaken } from '../../../runtime/node/codes.ts';
-import { clientListeners, isOpenToMail } from '../../edge/config.ts';
+import { clientListeners, isOpenToMail } from '../../base/config/config.ts';
 import { type CheckContext, type CheckResult, type DoctorConfig, type Finding, problem, warning } from './check.ts';
 
 /** Returns the address at which this machine reaches a listener. */

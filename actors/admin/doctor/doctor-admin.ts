@@ -1,7 +1,7 @@
 /** The facts that `ringpost doctor` needs from a running node. */
 import { z } from 'zod';
-import { visibleSetting } from '../../access/visible-setting.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
+import { visibleSetting } from '../access/visible-setting.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { domainsOf, query } from '../directory.ts';
 
@@ -43,8 +43,8 @@ export const doctorFilters = adminRow({
   args: z.strictObject({}),
   async run(context) {
     const [{ probeFilters }, { readPassword }, settings] = await Promise.all([
-      import('../../inspect/scanners/probes.ts'),
-      import('../../inspect/rspamd/rspamd-client.ts'),
+      import('../../inbound/inspect/scanners/probes.ts'),
+      import('../../inbound/inspect/rspamd/rspamd-client.ts'),
       query(context, clusterSettings, { kind: 'all' }),
     ]);
     return probeFilters((key) => settings[key]?.value ?? '', await readPassword(context.core), context.clock);

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
-import { type DomainRelay, localDomains } from '../../local-domain/protocol.ts';
+import { type DomainRelay, localDomains } from '../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { query, requireDomain } from '../directory.ts';
@@ -31,7 +31,7 @@ export const domainShow = adminRow({
 });
 
 async function relayStatusOf(context: AdminContext, domain: string, relay: DomainRelay) {
-  const { CalloutClient } = await import('../../courier/callout.ts');
+  const { CalloutClient } = await import('../../delivery/courier/callout.ts');
   const client = new CalloutClient(context);
   const [probe, counts, queued, accounts] = await Promise.all([
     client.ask({ domain, relayHost: relay.to, address: client.inventedAddress(domain) }),

@@ -6,7 +6,7 @@ import { badFile, wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readLines, sourceName } from '../../../runtime/cli/lines.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
-import { localDomains, relayListPageMax } from '../../local-domain/protocol.ts';
+import { localDomains, relayListPageMax } from '../../directory/local-domain/protocol.ts';
 import { formatAddress, parseAddress, parseDomain } from '../../mail/address.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query, requireDomain } from '../directory.ts';

@@ -3,8 +3,13 @@ import { z } from 'zod';
 import type { OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
-import { deliveryDomains } from '../../delivery-domain/protocol.ts';
-import { type DomainPolicy, type DomainRelay, localDomains, relayVerifications } from '../../local-domain/protocol.ts';
+import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
+import {
+  type DomainPolicy,
+  type DomainRelay,
+  localDomains,
+  relayVerifications,
+} from '../../directory/local-domain/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { queuesOf } from '../queue/queue-pages.ts';

@@ -3,8 +3,8 @@
  *
  * Every address that delivers directly to such an account's mailbox carries the mark (`relayAs`), so routing needs no further query.
  */
-import { addresses, mailboxBehind } from '../../address/protocol.ts';
-import type { DomainAddress } from '../../local-domain/protocol.ts';
+import { addresses, mailboxBehind } from '../../directory/address/protocol.ts';
+import type { DomainAddress } from '../../directory/local-domain/protocol.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, domainEntries, domainPolicy, allDomains, query, targetOf } from '../directory.ts';

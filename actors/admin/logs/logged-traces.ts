@@ -2,7 +2,7 @@
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { LogRecord } from '../../../runtime/observe/logs/record.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { mailEventNames } from '../../mail-log/fields.ts';
+import { mailEventNames } from '../../operations/mail-log/fields.ts';
 import type { MessageTrace } from '../status/trace.ts';
 import { findLines } from './cluster-search.ts';
 

@@ -7,7 +7,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import type { Column } from '../../../runtime/cli/table.ts';
 import type { FieldCondition } from '../../../runtime/observe/logs/api.ts';
 import type { LogRecord } from '../../../runtime/observe/logs/record.ts';
-import { mailEventNames } from '../../mail-log/fields.ts';
+import { mailEventNames } from '../../operations/mail-log/fields.ts';
 import { adminRow } from '../admin-context.ts';
 import type { MissingNode } from './cluster-search.ts';
 import {

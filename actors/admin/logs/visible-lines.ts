@@ -2,7 +2,7 @@
 import { domainToUnicode } from 'node:url';
 import { logLinesMax } from '../../../runtime/observe/logs/api.ts';
 import { LineMatcher } from '../../../runtime/observe/logs/matcher.ts';
-import { EventView, ownerFields } from '../../access/visible-events.ts';
+import { EventView, ownerFields } from '../access/visible-events.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { type FoundLines, findLines } from './cluster-search.ts';
 

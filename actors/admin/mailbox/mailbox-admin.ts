@@ -1,6 +1,6 @@
 /** The admin API endpoints that read mailboxes and set quotas. Bulk import and export are in `mailbox-transfer.ts`. */
 import { z } from 'zod';
-import { type Folder, mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
+import { type Folder, mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { noSuchFolder, noSuchMessage } from '../codes.ts';
 import { ask, mailboxOf, query } from '../directory.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';

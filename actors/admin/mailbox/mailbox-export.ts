@@ -3,7 +3,7 @@ import { type OperationError, refused, tryLater } from '../../../runtime/base/er
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
-import type { Folder } from '../../mailbox/protocol.ts';
+import type { Folder } from '../../user-data/mailbox/protocol.ts';
 import { noSuchFolder, severalFolders } from '../codes.ts';
 import { decodeFrames, type Frame } from './message-frames.ts';
 import { isDirectoryTarget, openTarget } from './mail-files/mail-target.ts';

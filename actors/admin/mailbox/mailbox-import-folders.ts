@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { ask, mailboxOf, query } from '../directory.ts';
 import { notMail } from './mail-files/skipped.ts';
 import type { ImportReport } from './mailbox-import-report.ts';

@@ -1,12 +1,12 @@
 /** Lets an import keep the UIDs and the UIDVALIDITY of the `dovecot-uidlist` of each Maildir folder. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
-import type { SourceUids } from '../../mailbox/protocol.ts';
+import type { SourceUids } from '../../user-data/mailbox/protocol.ts';
 import type { UidList } from './mail-files/dovecot-uidlist.ts';
 import { notMail } from './mail-files/skipped.ts';
 import { mailboxImportFolders } from './mailbox-import-folders.ts';
 import type { ImportReport } from './mailbox-import-report.ts';
-import { foldName } from '../../mailbox/folder-names.ts';
+import { foldName } from '../../user-data/mailbox/folder-names.ts';
 import { adoptUidNext, adoptUids, syncState } from './sync/sync-admin.ts';
 
 /** Dovecot keeps its MODSEQs in its binary index. Clients have seen them, so those here must begin above any likely value. */

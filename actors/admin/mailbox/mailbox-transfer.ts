@@ -10,7 +10,7 @@ import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import type { IncomingMessage } from '../../mail/message.ts';
 import { packedStructureOf } from '../../mail/mime/packed.ts';
-import { mailboxes, type Message, messagesBehind } from '../../mailbox/protocol.ts';
+import { mailboxes, type Message, messagesBehind } from '../../user-data/mailbox/protocol.ts';
 import { mailboxOf, query } from '../directory.ts';
 import { decodeFrames, encodeFrameHead, type Frame } from './message-frames.ts';
 import { messageBytes, requireFolder } from './mailbox-admin.ts';

@@ -5,7 +5,7 @@ import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { objectsPort, type ObjectStepRequest, type ShardTotals } from '../../../runtime/node/objects-port.ts';
-import { clusterWide } from '../../access/access.ts';
+import { clusterWide } from '../access/access.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ifUnknown } from '../directory.ts';
 

@@ -1,9 +1,9 @@
 /** The endpoints that add, list, change and remove operators. */
 import { z } from 'zod';
-import { clusterWide } from '../../access/access.ts';
+import { clusterWide } from '../access/access.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { clusterOperators, type Operator, type OperatorChanges } from '../../operators/protocol.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
+import { clusterOperators, type Operator, type OperatorChanges } from '../../directory/operators/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
 import { readablePassword } from '../account/account-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';

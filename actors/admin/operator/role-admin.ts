@@ -1,9 +1,9 @@
 /** The endpoints for custom roles, and the catalogue of permissions that they are made of. */
 import { z } from 'zod';
-import { clusterWide } from '../../access/access.ts';
-import { knownPermissions, type PermissionFacts, permissionCatalogue } from '../../access/permissions.ts';
-import { builtInRoles, covers, rightsOf } from '../../access/roles.ts';
-import { type CustomRole, clusterOperators } from '../../operators/protocol.ts';
+import { clusterWide } from '../access/access.ts';
+import { knownPermissions, type PermissionFacts, permissionCatalogue } from '../access/permissions.ts';
+import { builtInRoles, covers, rightsOf } from '../access/roles.ts';
+import { type CustomRole, clusterOperators } from '../../directory/operators/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
 import { beyondOwnRights, builtInRole, unknownRole } from './codes.ts';

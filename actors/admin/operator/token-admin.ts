@@ -1,15 +1,15 @@
 /** The endpoints that create, list and revoke operator tokens. Only the hash of a token's secret is stored. */
 import { z } from 'zod';
-import { clusterWide } from '../../access/access.ts';
-import { isKnownPermission } from '../../access/permissions.ts';
-import { holds, rightsOf } from '../../access/roles.ts';
-import { hashTokenSecret, newTokenSecret } from '../../account/token.ts';
+import { clusterWide } from '../access/access.ts';
+import { isKnownPermission } from '../access/permissions.ts';
+import { holds, rightsOf } from '../access/roles.ts';
+import { hashTokenSecret, newTokenSecret } from '../../directory/account/token.ts';
 import {
   clusterOperators,
   formatOperatorToken,
   type OperatorAccess,
   type OperatorToken,
-} from '../../operators/protocol.ts';
+} from '../../directory/operators/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { scopeNotHeld, tokenMustExpire, tokenOutlivesCaller } from './codes.ts';

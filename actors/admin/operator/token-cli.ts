@@ -4,7 +4,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import { parseOperatorToken } from '../../operators/protocol.ts';
+import { parseOperatorToken } from '../../directory/operators/protocol.ts';
 import { listOption, nameArgument } from './operator-cli.ts';
 import { operatorTokenCreate, operatorTokenList, operatorTokenRevoke, tokenDaysDefault } from './token-admin.ts';
 

@@ -1,7 +1,7 @@
 /** `ringpost whoami`: the caller's identity and rights. The console uses it to hide what the operator may not do. */
 import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import type { Caller } from '../../access/caller.ts';
+import type { Caller } from '../access/caller.ts';
 import { adminRow } from '../admin-context.ts';
 
 export interface Identity extends Caller {
@@ -19,7 +19,7 @@ export const whoami = adminRow({
   access: { scope: 'filtered', isUnmasked: true },
   async run({ caller, hostname, rows = [] }): Promise<Identity> {
     // Imported here, because the command line loads this file too and does not need the access rules.
-    const { mayCall } = await import('../../access/authorise.ts');
+    const { mayCall } = await import('../access/authorise.ts');
     const endpoints = rows.filter((row) => mayCall(row, caller)).map(({ name }) => name);
     return { ...caller, hostname, endpoints };
   },

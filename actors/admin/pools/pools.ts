@@ -5,7 +5,7 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { type Input, wholeNumber } from '../../../runtime/cli/input.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
-import { clusterWide } from '../../access/access.ts';
+import { clusterWide } from '../access/access.ts';
 import {
   type Alternative,
   ipPools,
@@ -13,7 +13,7 @@ import {
   type PoolAddress,
   poolNamePattern,
   standardWarmUp,
-} from '../../pools/protocol.ts';
+} from '../../delivery/pools/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';

@@ -4,8 +4,13 @@
  * The queues are kept by recipient domain and mix the mail of all senders. So a page is filled with the caller's entries however
  * many others lie between them, and its cursor is one of the caller's entries.
  */
-import { DomainView, type QueueRow } from '../../access/domain-view.ts';
-import { deliveryDomains, type QueueItem, type QueueState, type QueueSummary } from '../../delivery-domain/protocol.ts';
+import { DomainView, type QueueRow } from '../access/domain-view.ts';
+import {
+  deliveryDomains,
+  type QueueItem,
+  type QueueState,
+  type QueueSummary,
+} from '../../delivery/delivery-domain/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { type PageReader, type QueueCursor, type QueuePage, readPage, rowsPerPage } from './queue-pages.ts';

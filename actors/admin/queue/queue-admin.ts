@@ -1,13 +1,13 @@
 /** The admin API endpoints that read and pause the outbound queues. `queue-control.ts` changes entries. */
 import { z } from 'zod';
-import { DomainView } from '../../access/domain-view.ts';
-import { domainOf } from '../../delivery-domain/lanes.ts';
+import { DomainView } from '../access/domain-view.ts';
+import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import {
   deliveryDomains,
   type InDoubtEntry,
   type QueueItem,
   type QueueSummary,
-} from '../../delivery-domain/protocol.ts';
+} from '../../delivery/delivery-domain/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { noSuchQueued } from '../codes.ts';
 import { ask, query } from '../directory.ts';

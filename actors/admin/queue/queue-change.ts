@@ -6,8 +6,8 @@
  */
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { DomainView } from '../../access/domain-view.ts';
-import { deliveryDomains } from '../../delivery-domain/protocol.ts';
+import { DomainView } from '../access/domain-view.ts';
+import { deliveryDomains } from '../../delivery/delivery-domain/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';

@@ -4,8 +4,8 @@ import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Column } from '../../../runtime/cli/table.ts';
 import { formatCount, formatDuration, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import { domainOf } from '../../delivery-domain/lanes.ts';
-import { type InDoubtEntry, queueStates } from '../../delivery-domain/protocol.ts';
+import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
+import { type InDoubtEntry, queueStates } from '../../delivery/delivery-domain/protocol.ts';
 import {
   type DomainSummary,
   type ListedItem,

@@ -3,10 +3,15 @@ import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Column } from '../../../runtime/cli/table.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
-import { policyOf } from '../../delivery-domain/policy.ts';
-import { deliveryDomains, type DueCounts, type Priority, type QueueShaping } from '../../delivery-domain/protocol.ts';
-import { type Provider, providerKey, providersOf } from '../../delivery-domain/providers.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
+import { policyOf } from '../../delivery/delivery-domain/policy.ts';
+import {
+  deliveryDomains,
+  type DueCounts,
+  type Priority,
+  type QueueShaping,
+} from '../../delivery/delivery-domain/protocol.ts';
+import { type Provider, providerKey, providersOf } from '../../delivery/delivery-domain/providers.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';

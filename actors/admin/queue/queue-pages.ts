@@ -5,11 +5,11 @@
  */
 import { z } from 'zod';
 import { isKeyText } from '../../../runtime/store/keys.ts';
-import { DomainView } from '../../access/domain-view.ts';
-import { domainOf } from '../../delivery-domain/lanes.ts';
-import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery-domain/protocol.ts';
+import { DomainView } from '../access/domain-view.ts';
+import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
+import { deliveryDomains, type ItemId, type QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { mapBounded } from '../map-bounded.ts';
 import { query } from '../directory.ts';
 import type { InspectedEvent } from '../status/trace.ts';

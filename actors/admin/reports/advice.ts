@@ -1,5 +1,5 @@
 /** Explains the rows of received reports: what failed, and what an operator can do about it. */
-import { type DmarcRow, passesDmarc } from '../../reports/receive/parsed-report.ts';
+import { type DmarcRow, passesDmarc } from '../../delivery/reports/receive/parsed-report.ts';
 
 export type Diagnosis = 'pass' | 'spfOnly' | 'forwarded' | 'brokenSignature' | 'otherDomain' | 'unauthenticated';
 

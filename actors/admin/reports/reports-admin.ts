@@ -1,11 +1,11 @@
 /** The endpoints of `ringpost reports`. */
 import { z } from 'zod';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
-import { type ReportFacts, reportArchives } from '../../report-archive/protocol.ts';
-import { reportTypes } from '../../report-outbox/protocol.ts';
-import { reportsFeature } from '../../reports/context.ts';
-import type { Archived } from '../../reports/receive/archive.ts';
-import type { DmarcRow, TlsRow } from '../../reports/receive/parsed-report.ts';
+import { type ReportFacts, reportArchives } from '../../delivery/report-archive/protocol.ts';
+import { reportTypes } from '../../delivery/report-outbox/protocol.ts';
+import { reportsFeature } from '../../delivery/reports/context.ts';
+import type { Archived } from '../../delivery/reports/receive/archive.ts';
+import type { DmarcRow, TlsRow } from '../../delivery/reports/receive/parsed-report.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { domainsOf, query, settingOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
@@ -79,8 +79,8 @@ export const importReport = adminRow({
   async run(context, _args, upload) {
     await requireFeature(context, reportsFeature);
     const [{ archiveFile }, { reportAttachments }] = await Promise.all([
-      import('../../reports/receive/archive.ts'),
-      import('../../reports/receive/attachments.ts'),
+      import('../../delivery/reports/receive/archive.ts'),
+      import('../../delivery/reports/receive/attachments.ts'),
     ]);
     const keepMs = Number(await settingOf(context, 'reports.keep'));
     const isMessage = /^\uFEFF?(?:From |[\w-]+:)/.test(Buffer.from(upload.subarray(0, 200)).toString());

@@ -5,7 +5,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readWhole } from '../../../runtime/cli/lines.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
-import { reportTypes } from '../../report-outbox/protocol.ts';
+import { reportTypes } from '../../delivery/report-outbox/protocol.ts';
 import { importReport, listReports, showReport, summariseReports } from './reports-admin.ts';
 import { minuteOf, reportText, summaryText } from './reports-text.ts';
 

@@ -1,7 +1,7 @@
 /** The text that `ringpost reports summary` and `ringpost reports show` print. */
 import { type Column, tableLines } from '../../../runtime/cli/table.ts';
 import { formatCount, formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import type { AuthResult, DmarcRow, TlsRow } from '../../reports/receive/parsed-report.ts';
+import type { AuthResult, DmarcRow, TlsRow } from '../../delivery/reports/receive/parsed-report.ts';
 import type { StoredReport } from './reports-admin.ts';
 import type { DmarcSource, DomainSummary, Section, TlsProblem } from './summary.ts';
 

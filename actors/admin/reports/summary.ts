@@ -1,6 +1,6 @@
 /** Adds up the received reports of one domain by source and by cause. */
-import type { ReportFacts } from '../../report-archive/protocol.ts';
-import type { DmarcRow, TlsRow } from '../../reports/receive/parsed-report.ts';
+import type { ReportFacts } from '../../delivery/report-archive/protocol.ts';
+import type { DmarcRow, TlsRow } from '../../delivery/reports/receive/parsed-report.ts';
 import { authenticatedAs, type Diagnosis, diagnose, dmarcAdvice, tlsAdvice } from './advice.ts';
 
 interface Line {

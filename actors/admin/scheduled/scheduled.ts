@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { formatCount, formatTime } from '../../../runtime/cli/units.ts';
-import { clusterWide } from '../../access/access.ts';
-import { cancelScheduled } from '../../routing/cancel-scheduled.ts';
-import { type ScheduledMessage, schedulePartitions } from '../../scheduled-mail/protocol.ts';
+import { clusterWide } from '../access/access.ts';
+import { cancelScheduled } from '../../delivery/routing/cancel-scheduled.ts';
+import { type ScheduledMessage, schedulePartitions } from '../../delivery/scheduled-mail/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ask, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';

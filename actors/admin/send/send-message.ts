@@ -1,12 +1,12 @@
 /** The node's side of `ringpost send`: builds a complete message from the input and submits it. */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import { accounts } from '../../account/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { isHostable, parseSender } from '../../mail/address.ts';
 import { authorsOf } from '../../mail/authors.ts';
 import { completeHeader } from '../../mail/complete-header.ts';
 import { compose } from '../../mail/compose.ts';
 import { readRawMessage } from '../../mail/raw-message.ts';
-import { submit } from '../../routing/submit.ts';
+import { submit } from '../../delivery/routing/submit.ts';
 import { noAuthor } from '../codes.ts';
 import { query, targetOf } from '../directory.ts';
 import type { AdminContext } from '../admin-context.ts';

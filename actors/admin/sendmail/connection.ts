@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { withUserProof } from '../../edge/smtp/local/user-proof.ts';
+import { withUserProof } from './user-proof.ts';
 import { nodeNotReady, sendmailNotPermitted, sendmailUnreachable } from './codes.ts';
 
 export interface NodeReply {

@@ -1,5 +1,5 @@
 /** `mailq`: lists the outbound queues in the format of Postfix with long queue IDs, which monitoring scripts parse. */
-import type { QueueItem } from '../../delivery-domain/protocol.ts';
+import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
 import type { QueueTotals } from '../../edge/smtp/local/queue-listing.ts';
 import { nodeNotReady } from './codes.ts';
 import type { NodeConnection } from './connection.ts';

@@ -8,7 +8,7 @@ import {
   type MapSettingKey,
   parseSetting,
   type SettingsAnswers,
-} from '../../settings/protocol.ts';
+} from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { ask, ifUnknown, query } from '../directory.ts';
 

@@ -1,8 +1,13 @@
 /** The endpoint behind the settings page of the console: every setting with its value, help text and default. */
 import { z } from 'zod';
-import { clusterWide } from '../../access/access.ts';
-import { visibleSetting } from '../../access/visible-setting.ts';
-import { clusterSettings, describeSetting, formatSetting, type SettingDescription } from '../../settings/protocol.ts';
+import { clusterWide } from '../access/access.ts';
+import { visibleSetting } from '../access/visible-setting.ts';
+import {
+  clusterSettings,
+  describeSetting,
+  formatSetting,
+  type SettingDescription,
+} from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { allSettings } from './map-settings.ts';

@@ -5,15 +5,15 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
-import { visibleSetting } from '../../access/visible-setting.ts';
-import { keepDeletedKey } from '../../mailbox/protocol.ts';
+import { visibleSetting } from '../access/visible-setting.ts';
+import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
 import {
   clusterSettings,
   formatSetting,
   isMapSetting,
   settingWarning,
   tidySettingKey,
-} from '../../settings/protocol.ts';
+} from '../../base/settings/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
 import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';

@@ -1,7 +1,7 @@
 /** The steps of `ringpost setup` that change the cluster. Each can be repeated, and then changes nothing. */
 import { z } from 'zod';
 import { parseAddress } from '../../mail/address.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
 import { readablePassword } from '../account/account-admin.ts';
 import { adminRow } from '../admin-context.ts';
 import { emptyPassword } from '../codes.ts';

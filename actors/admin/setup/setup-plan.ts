@@ -13,10 +13,10 @@ import { productionListeners, productionMesh, requireHostname, unsetOf } from '.
 import { certificateFileProblems, certificateUseOf } from '../../../runtime/lifecycle/certificate-problems.ts';
 import { holdsNode } from '../../../runtime/store/data-directory.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
-import type { MailConfig } from '../../edge/config.ts';
+import type { MailConfig } from '../../base/config/config.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
-import type { SeededSetting } from '../../settings/protocol.ts';
-import { newClusterSettings, settingNames, splitSets } from '../../settings/seeds.ts';
+import type { SeededSetting } from '../../base/settings/protocol.ts';
+import { newClusterSettings, settingNames, splitSets } from '../../base/settings/seeds.ts';
 
 /** Enough for people, and little enough that a stolen password does not get the server listed. */
 const sendingLimits = ['sending.recipientsPerHourMax=300', 'sending.recipientsPerDayMax=1000'];

@@ -8,8 +8,8 @@ import { isLoopback, isLoopbackAddress } from '../../../runtime/config/loopback.
 import { productionListeners } from '../../../runtime/config/production.ts';
 import { keySourcesOf } from '../../../runtime/node/config.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
-import { clientListeners, type MailConfig } from '../../edge/config.ts';
-import { formatSetting } from '../../settings/protocol.ts';
+import { clientListeners, type MailConfig } from '../../base/config/config.ts';
+import { formatSetting } from '../../base/settings/protocol.ts';
 import { formatZone } from '../dns/dns.ts';
 import { shellQuoted } from '../quickstart.ts';
 import type { setupAccount, setupSettings } from './setup-admin.ts';

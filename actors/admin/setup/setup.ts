@@ -20,7 +20,7 @@ import { requireNoUnfinishedRestore } from '../../../runtime/store/data-director
 import { unlockDirectory } from '../../../runtime/store/sealing/key-source.ts';
 import type { StoreKey } from '../../../runtime/store/sealing/store-key.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { MailConfig } from '../../edge/config.ts';
+import type { MailConfig } from '../../base/config/config.ts';
 import { givenPassword } from '../account/account-cli.ts';
 import { emptyPassword } from '../codes.ts';
 import { plannedNodeOf } from '../dns/dns.ts';

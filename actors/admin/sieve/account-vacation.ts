@@ -6,7 +6,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readLines } from '../../../runtime/cli/lines.ts';
 import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.ts';
-import type { VacationNotice } from '../../mailbox/protocol.ts';
+import type { VacationNotice } from '../../user-data/mailbox/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { storeOf } from './sieve-admin.ts';
 

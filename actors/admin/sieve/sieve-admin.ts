@@ -2,14 +2,14 @@
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
-import type { ScriptStore } from '../../filter/script-store.ts';
+import type { ScriptStore } from '../../delivery/filter/script-store.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 
 export async function storeOf(context: AdminContext, text: string): Promise<{ address: string; store: ScriptStore }> {
   const { address, mailboxId } = await accountOf(context, text);
-  const { ScriptStore } = await import('../../filter/script-store.ts');
+  const { ScriptStore } = await import('../../delivery/filter/script-store.ts');
   const store = new ScriptStore(context.core, mailboxId, { principal: context.principal });
   return { address: address.normalised, store };
 }
@@ -104,7 +104,7 @@ export const sieveTest = adminRow({
   async run(context, { address: text, message, to, ...rest }) {
     const { address, mailboxId } = await accountOf(context, text);
     await requireFeature(context, 'sieve');
-    const { dryRun } = await import('../../filter/dry-run.ts');
+    const { dryRun } = await import('../../delivery/filter/dry-run.ts');
     const bytes = Buffer.from(message, 'base64');
     return dryRun(context, { ...rest, mailboxId, to: to ?? address.normalised, bytes });
   },

@@ -5,7 +5,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { readWhole, sourceName } from '../../../runtime/cli/lines.ts';
 import { decodeText } from '../../../runtime/cli/text-encoding.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
-import type { TrialResult } from '../../filter/dry-run.ts';
+import type { TrialResult } from '../../delivery/filter/dry-run.ts';
 import { withCrlf } from '../../mail/crlf.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { readMessage } from '../send/send-input.ts';

@@ -1,6 +1,6 @@
 /** Sessions and second factors as their owner and operators see them, without secrets. */
-import type { Factors, ListedSession } from '../../edge/http/auth/shapes.ts';
-import type { FactorFacts, Session } from '../../sign-in/protocol.ts';
+import type { Factors, ListedSession } from './shapes.ts';
+import type { FactorFacts, Session } from '../../directory/sign-in/protocol.ts';
 
 export const listSessions = (sessions: readonly Session[]): ListedSession[] =>
   sessions

@@ -1,10 +1,10 @@
 /** The admin endpoints for one-time links, and for the sessions and second factors of operators and accounts. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
-import { clusterWide, type UserNotice } from '../../access/access.ts';
-import { byAccount } from '../../access/scope.ts';
-import { accounts } from '../../account/protocol.ts';
-import { hashSecret, hasSecondFactor, type Subject, signInOf } from '../../sign-in/protocol.ts';
+import { clusterWide, type UserNotice } from '../access/access.ts';
+import { byAccount } from '../access/scope.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { hashSecret, hasSecondFactor, type Subject, signInOf } from '../../directory/sign-in/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, ask, query, settingOf } from '../directory.ts';
 import { managedOperator, operatorNamed, requireAccessControl } from '../operator/rights.ts';
@@ -79,7 +79,7 @@ const factorsOf = async (context: AdminContext, subject: Subject) =>
   listFactors(await query(context, signInOf(subject), { kind: 'factors' }));
 
 async function notify(context: AdminContext, notice: UserNotice): Promise<void> {
-  const { notifyUsers } = await import('../../access/user-notice.ts');
+  const { notifyUsers } = await import('../access/user-notice.ts');
   await notifyUsers(context, [notice]);
 }
 

@@ -5,7 +5,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { readQuantity } from '../../../runtime/cli/typed-words.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
-import type { Factors } from '../../edge/http/auth/shapes.ts';
+import type { Factors } from './shapes.ts';
 import {
   accountFactorReset,
   accountFactorShow,

@@ -2,11 +2,11 @@
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Caller } from '../../access/caller.ts';
-import { rightsOf } from '../../access/roles.ts';
-import { type AccountFacts, accounts } from '../../account/protocol.ts';
-import { clusterOperators, type Operator } from '../../operators/protocol.ts';
-import { type FactorFacts, hasSecondFactor, type Subject } from '../../sign-in/protocol.ts';
+import type { Caller } from '../access/caller.ts';
+import { rightsOf } from '../access/roles.ts';
+import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
+import { clusterOperators, type Operator } from '../../directory/operators/protocol.ts';
+import { type FactorFacts, hasSecondFactor, type Subject } from '../../directory/sign-in/protocol.ts';
 
 export interface User extends Pick<Caller, 'name' | 'roles' | 'permissions' | 'domains'> {
   readonly subject: Subject;

@@ -1,7 +1,7 @@
 /** Reads messages from files into uploads for the classifier, cut to the length that it reads. */
 import { refused } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
-import { messageBytesMax } from '../../inspect/bayes/tokens.ts';
+import { messageBytesMax } from '../../inbound/inspect/bayes/tokens.ts';
 import { readMail } from '../mailbox/mail-files/mail-source.ts';
 import { encodeFrameHead } from '../mailbox/message-frames.ts';
 

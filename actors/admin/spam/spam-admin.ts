@@ -1,21 +1,21 @@
 /** The admin endpoints of the Bayesian classifier. */
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { accounts } from '../../account/protocol.ts';
-import { ModelCopy } from '../../inspect/bayes/model-copy.ts';
-import { packTokens } from '../../inspect/bayes/samples.ts';
-import type { Classification } from '../../inspect/bayes/scoring.ts';
-import { samplesMin, sharedCounts } from '../../inspect/bayes/sharing.ts';
-import { messageBytesMax, tokensOf } from '../../inspect/bayes/tokens.ts';
-import { mailboxes, messagesBehind } from '../../mailbox/protocol.ts';
-import { type Label, labels, spamLessons } from '../../spam-lessons/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { ModelCopy } from '../../inbound/inspect/bayes/model-copy.ts';
+import { packTokens } from '../../inbound/inspect/bayes/samples.ts';
+import type { Classification } from '../../inbound/inspect/bayes/scoring.ts';
+import { samplesMin, sharedCounts } from '../../inbound/inspect/bayes/sharing.ts';
+import { messageBytesMax, tokensOf } from '../../inbound/inspect/bayes/tokens.ts';
+import { mailboxes, messagesBehind } from '../../user-data/mailbox/protocol.ts';
+import { type Label, labels, spamLessons } from '../../inbound/spam-lessons/protocol.ts';
 import {
   type ModelAnswers,
   type OfferedSample,
   operator,
   samplesPerCommandMax,
   spamModel,
-} from '../../spam-model/protocol.ts';
+} from '../../inbound/spam-model/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask, mailboxOf, query, settingOf } from '../directory.ts';
 import { requireFolder } from '../mailbox/mailbox-admin.ts';

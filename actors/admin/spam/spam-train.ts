@@ -5,8 +5,8 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount } from '../../../runtime/cli/units.ts';
-import { type Label, labels } from '../../spam-lessons/protocol.ts';
-import { samplesPerLabelMax } from '../../spam-model/protocol.ts';
+import { type Label, labels } from '../../inbound/spam-lessons/protocol.ts';
+import { samplesPerLabelMax } from '../../inbound/spam-model/protocol.ts';
 import { fileBatches } from './file-batches.ts';
 import { spamTrain, spamTrainFolder, type TrainingCounts } from './spam-admin.ts';
 

@@ -1,15 +1,15 @@
 /** Runs admin steps on the core thread. Only `quickstart` and `setup` load this file and its cryptography. */
-import { localCaller } from '../../access/caller.ts';
+import { localCaller } from '../access/caller.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import { clientServicesOf } from '../../edge/client-services.ts';
+import { clientServicesOf } from '../../base/config/client-services.ts';
 import { dnsServersOf } from '../../../runtime/config/host-ports.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { hashPassword, requirePasswordHash } from '../../account/password.ts';
-import { makeKeyPair } from '../../dkim/key-pair.ts';
-import { isOpenToMail, type MailConfig } from '../../edge/config.ts';
+import { hashPassword, requirePasswordHash } from '../../directory/account/password.ts';
+import { makeKeyPair } from '../../directory/dkim/key-pair.ts';
+import { isOpenToMail, type MailConfig } from '../../base/config/config.ts';
 import { webOriginOf } from '../../edge/http/auth/web-origin.ts';
 import type { HttpListener } from '../../edge/http/http-edge.ts';
 import { dataOption, type QuickstartOptions, quickstart } from '../quickstart.ts';

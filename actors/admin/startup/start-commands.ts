@@ -11,9 +11,9 @@ import { dropFirstSettings, readFirstSettings } from '../../../runtime/config/fi
 import type { ConfigSchema, ConfigSources, LoadedConfig } from '../../../runtime/config/load.ts';
 import { isNodeFileOwn, keepInNodeFile } from '../../../runtime/config/node-file.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { MailConfig } from '../../edge/config.ts';
+import type { MailConfig } from '../../base/config/config.ts';
 import { parseAddress } from '../../mail/address.ts';
-import { seedSettings, settingNames, type SplitSets, splitSets, splitSetsOfNode } from '../../settings/seeds.ts';
+import { seedSettings, settingNames, type SplitSets, splitSets, splitSetsOfNode } from '../../base/settings/seeds.ts';
 import { quickstartAddresses, quickstartDefaults } from './quickstart-defaults.ts';
 
 export interface ProgramFacts {

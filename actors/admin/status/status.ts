@@ -15,8 +15,8 @@ import {
   shippingApi,
   shippingWarnings,
 } from '../../../runtime/observe/shipping/report.ts';
-import type { ShownAlert } from '../../alerts/overview.ts';
-import { domainOf } from '../../delivery-domain/lanes.ts';
+import type { ShownAlert } from '../../operations/alerts/overview.ts';
+import { domainOf } from '../../delivery/delivery-domain/lanes.ts';
 import { firingAlerts } from '../alerts/alerts-admin.ts';
 import { alertsLine } from '../alerts/alerts-cli.ts';
 import { ifUnknown } from '../directory.ts';

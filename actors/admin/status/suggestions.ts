@@ -1,6 +1,6 @@
 /** Optional changes that `ringpost status` suggests. Unlike problems and warnings, they affect no exit status. */
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { requireFeature } from '../require-feature.ts';
 import type { StatusProblem } from './status.ts';

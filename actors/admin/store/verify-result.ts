@@ -4,7 +4,7 @@ import { keyspace } from '../../../runtime/store/keys.ts';
 import type { ScrubReport } from '../../../runtime/store/scrub/api.ts';
 import type { Damage, Finding, Owner, RepairOutcome } from '../../../runtime/store/scrub/damage.ts';
 import { unrepairedCount } from '../../../runtime/store/scrub/state.ts';
-import { type Folder, mailboxes } from '../../mailbox/protocol.ts';
+import { type Folder, mailboxes } from '../../user-data/mailbox/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { mapBounded } from '../map-bounded.ts';
@@ -96,7 +96,7 @@ async function namesOf(context: AdminContext, mailboxId: string): Promise<Mailbo
 }
 
 function affectedOf({ shard, kind, key, tag }: Owner, names: MailboxNames | undefined): Affected {
-  // `bodyTag` and `keptTag` in `actors/mailbox/rows.ts` write these tags.
+  // `bodyTag` and `keptTag` in `actors/user-data/mailbox/rows.ts` write these tags.
   const place = names === undefined ? null : /^(kept )?(\d+):(\d+)$/.exec(tag ?? '');
   return {
     shard,

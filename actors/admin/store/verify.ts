@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { scrubApi } from '../../../runtime/store/scrub/api.ts';
-import { clusterWide } from '../../access/access.ts';
+import { clusterWide } from '../access/access.ts';
 import { adminRow } from '../admin-context.ts';
 import { fromOptions } from '../backup/target-options.ts';
 

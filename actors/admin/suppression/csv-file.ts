@@ -12,7 +12,7 @@ import {
   suppressedForm,
   type SuppressionReason,
   suppressionReasons,
-} from '../../suppression/protocol.ts';
+} from '../../tracking/suppression/protocol.ts';
 import { type CsvRow, csvRows } from '../csv-rows.ts';
 import { unprotected } from './csv-cells.ts';
 import { parseCsvTime } from './csv-time.ts';

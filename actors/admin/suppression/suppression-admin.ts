@@ -1,15 +1,15 @@
 /** The admin endpoints of the suppression lists. A caller that is limited to domains reaches only the lists of its own accounts. */
 import { z } from 'zod';
 import { refused } from '../../../runtime/base/errors.ts';
-import { clusterWide } from '../../access/access.ts';
-import { accountDomains } from '../../access/scope.ts';
-import { accounts } from '../../account/protocol.ts';
+import { clusterWide } from '../access/access.ts';
+import { accountDomains } from '../access/scope.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import {
   addSuppressions,
   countSuppressions,
   listSuppressions,
   removeSuppressions,
-} from '../../routing/suppression-list.ts';
+} from '../../tracking/client/suppression-list.ts';
 import {
   type NewSuppression,
   suppressedForm,
@@ -17,7 +17,7 @@ import {
   type SuppressionFilter,
   type SuppressionReason,
   suppressionReasons,
-} from '../../suppression/protocol.ts';
+} from '../../tracking/suppression/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { accountOf, query } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';

@@ -4,7 +4,7 @@ import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, formatPlural, formatTime } from '../../../runtime/cli/units.ts';
-import { type SuppressionReason, suppressionReasons } from '../../suppression/protocol.ts';
+import { type SuppressionReason, suppressionReasons } from '../../tracking/suppression/protocol.ts';
 import { parseTimeOption } from '../time-option.ts';
 import { csvLine } from './csv-cells.ts';
 import {

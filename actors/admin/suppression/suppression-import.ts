@@ -5,7 +5,7 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { sourceName } from '../../../runtime/cli/lines.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatCount, safeText } from '../../../runtime/cli/units.ts';
-import type { SuppressionReason } from '../../suppression/protocol.ts';
+import type { SuppressionReason } from '../../tracking/suppression/protocol.ts';
 import { readImportedLines } from '../imported-text.ts';
 import { type ImportedEntry, type ImportedRow, readSuppressions } from './csv-file.ts';
 import { entriesPerCallMax, globalSender, suppressionAdd } from './suppression-admin.ts';

@@ -2,12 +2,12 @@
 import { z } from 'zod';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { badArguments } from '../../../runtime/cli/codes.ts';
-import type { Access } from '../../access/access.ts';
-import { accountDomains, domainOfAddress } from '../../access/scope.ts';
-import { accounts } from '../../account/protocol.ts';
-import { eventTypes } from '../../event-log/protocol.ts';
+import type { Access } from '../access/access.ts';
+import { accountDomains, domainOfAddress } from '../access/scope.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { eventTypes } from '../../tracking/event-log/protocol.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { noSuchWebhook } from '../../webhooks/codes.ts';
+import { noSuchWebhook } from '../../tracking/webhooks/codes.ts';
 import {
   createWebhook,
   removeWebhook,
@@ -15,7 +15,7 @@ import {
   retryWebhook,
   rotateSecret,
   updateWebhook,
-} from '../../webhooks/manage.ts';
+} from '../../tracking/webhooks/manage.ts';
 import {
   domainOfScope,
   type Webhook,
@@ -24,7 +24,7 @@ import {
   webhookProgress,
   webhookRegistry,
   webhooksMax,
-} from '../../webhooks/protocol.ts';
+} from '../../tracking/webhooks/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { noSuchAccount } from '../codes.ts';
 import { accountOf, query, requireDomain } from '../directory.ts';
@@ -225,8 +225,8 @@ export const webhookTest = adminRow({
     );
     if (webhook === undefined) throw noSuchWebhook(args.id);
     const [{ sendTestEvent }, { dnsResolver }] = await Promise.all([
-      import('../../webhooks/test-event.ts'),
-      import('../../dns/resolver.ts'),
+      import('../../tracking/webhooks/test-event.ts'),
+      import('../../base/dns/resolver.ts'),
     ]);
     const type = args.type ?? types[0]!;
     const eventId = await sendTestEvent(webhook, type, { clock, random, resolver: dnsResolver({ servers, clock }) });

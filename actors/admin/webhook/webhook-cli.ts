@@ -4,8 +4,8 @@ import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, safeText } from '../../../runtime/cli/units.ts';
-import { type EventType, eventTypes } from '../../event-log/protocol.ts';
-import { webhookFormats } from '../../webhooks/protocol.ts';
+import { type EventType, eventTypes } from '../../tracking/event-log/protocol.ts';
+import { webhookFormats } from '../../tracking/webhooks/protocol.ts';
 import { parseTimeOption } from '../time-option.ts';
 import {
   overlapMsMax,

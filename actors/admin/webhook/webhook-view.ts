@@ -1,7 +1,7 @@
 /** What a caller may see of a webhook, and the rights that go with a URL which the caller sets. */
-import type { Caller } from '../../access/caller.ts';
-import { holds } from '../../access/roles.ts';
-import { noSuchWebhook } from '../../webhooks/codes.ts';
+import type { Caller } from '../access/caller.ts';
+import { holds } from '../access/roles.ts';
+import { noSuchWebhook } from '../../tracking/webhooks/codes.ts';
 import {
   type Destination,
   domainOfScope,
@@ -9,7 +9,7 @@ import {
   type Webhook,
   webhookProgress,
   webhookRegistry,
-} from '../../webhooks/protocol.ts';
+} from '../../tracking/webhooks/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
 import { query } from '../directory.ts';
 

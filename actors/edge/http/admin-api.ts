@@ -13,8 +13,8 @@ import { answerCall, bodyBytesMaxOf, type ReportBug, statusOf, unknownCommand } 
 import { listenPrivately } from './private-socket.ts';
 import { readBody } from './request-body.ts';
 import { closeServer } from './server-close.ts';
-import { localCaller } from '../../access/caller.ts';
-import { invoke, type NodeContext } from '../../access/invoke.ts';
+import { localCaller } from '../../admin/access/caller.ts';
+import { invoke, type NodeContext } from '../../admin/access/invoke.ts';
 import type { AdminContext } from '../../admin/admin-context.ts';
 import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 

@@ -8,7 +8,7 @@ export type ReportBug = (what: string, error: unknown) => void;
 export interface AdminCall {
   readonly row: AdminRow;
   readonly body: Uint8Array;
-  /** Passes the request to `actors/access/invoke.ts`. */
+  /** Passes the request to `actors/admin/access/invoke.ts`. */
   run(args: unknown, upload: Uint8Array): Promise<unknown>;
   readonly bug: ReportBug;
 }

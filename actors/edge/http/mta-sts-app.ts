@@ -12,10 +12,10 @@ import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Lookup } from '../../admin/dns/dns-lookup.ts';
 import { hostsOf } from '../../admin/dns/dns-records.ts';
-import { ownStsPolicy } from '../../dns/own-sts-policy.ts';
-import { localDomains } from '../../local-domain/protocol.ts';
-import { clusterSettings } from '../../settings/protocol.ts';
-import { domainOrNone } from '../../setting-kinds.ts';
+import { ownStsPolicy } from '../../delivery/own-sts-policy.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { domainOrNone } from '../../base/setting-kinds.ts';
 import { problem } from './http-app.ts';
 
 export interface StsAppContext {

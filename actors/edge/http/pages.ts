@@ -1,13 +1,13 @@
 /** The routes of the HTTP listeners other than probes and metrics: the APIs, sign-in, the web pages and mail client setup. */
 import { Hono } from 'hono';
 import type { Logger } from '../../../runtime/observe/logger.ts';
-import { LoginThrottle } from '../../account/login-throttle.ts';
+import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
-import { mailEventLogOf } from '../../mail-log/edge-log.ts';
-import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
-import { SendLimiter } from '../../routing/send-limiter.ts';
-import { trackedSteps } from '../../routing/tracked-steps.ts';
-import { Tracker } from '../../routing/tracker.ts';
+import { mailEventLogOf } from '../../operations/mail-log/edge-log.ts';
+import { CorrespondentRecorder } from '../../delivery/routing/correspondent-recorder.ts';
+import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
+import { trackedSteps } from '../../delivery/routing/tracked-steps.ts';
+import { Tracker } from '../../delivery/routing/tracker.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
 import type { ReportBug } from './admin-call.ts';

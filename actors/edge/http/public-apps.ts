@@ -10,7 +10,7 @@ import { Hono, type MiddlewareHandler } from 'hono';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { clusterCertificates } from '../../certificates/protocol.ts';
+import { clusterCertificates } from '../../operations/certificates/protocol.ts';
 import { answerAlpnChallenges } from '../listener/alpn-challenge.ts';
 import { LoginLog } from '../listener/login-log.ts';
 import { type HttpEnv, problem, unavailableText } from './http-app.ts';

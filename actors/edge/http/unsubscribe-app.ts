@@ -8,10 +8,10 @@ import { type Context, Hono } from 'hono';
 import { html } from 'hono/html';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { eventLogOf } from '../../event-log/protocol.ts';
-import { addSuppressions } from '../../routing/suppression-list.ts';
-import { readTokenKeys } from '../../routing/unsubscribe-keys.ts';
-import { openToken, type UnsubscribeClaim, unsubscribePath } from '../../routing/unsubscribe-token.ts';
+import { eventLogOf } from '../../tracking/event-log/protocol.ts';
+import { addSuppressions } from '../../tracking/client/suppression-list.ts';
+import { readTokenKeys } from '../../delivery/routing/unsubscribe-keys.ts';
+import { openToken, type UnsubscribeClaim, unsubscribePath } from '../../delivery/routing/unsubscribe-token.ts';
 import type { ReportBug } from './admin-call.ts';
 
 const options = { principal: { kind: 'node', id: 'unsubscribe' }, timeoutMs: 15_000 } as const;

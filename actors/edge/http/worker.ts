@@ -2,8 +2,8 @@
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { threadLogger } from '../../../runtime/observe/logger.ts';
-import type { AlertsConfig } from '../../alerts/service.ts';
-import type { ClientService } from '../client-services.ts';
+import type { AlertsConfig } from '../../operations/alerts/service.ts';
+import type { ClientService } from '../../base/config/client-services.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
 import { startAdminApi } from './admin-api.ts';

@@ -1,7 +1,7 @@
 /** Resolves the message set of a command to ranges of sequence numbers. */
 import { type Dialogue, requireSelection, type Selection } from './dialogue.ts';
 import type { NumberRange } from './mirror/selected-folder.ts';
-import type { Uid } from '../../mailbox/protocol.ts';
+import type { Uid } from '../../user-data/mailbox/protocol.ts';
 import type { SequenceSet } from './syntax/sequence-set.ts';
 
 /** Ascending, none twice; what is nobody's number is left out. */

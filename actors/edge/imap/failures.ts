@@ -1,7 +1,7 @@
 /** Converts errors to `NO [CODE] text` or `BAD text` (RFC 9051 §7.1). */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { Refusal } from './dialogue.ts';
-import { BadCharset, BadMailboxName, BadSyntax } from './syntax/bad-syntax.ts';
+import { BadCharset, BadMailboxName, BadSyntax } from '../../mail/bad-syntax.ts';
 
 const codes: ReadonlyMap<string, string> = new Map([
   ['noSuchFolder', 'NONEXISTENT'],

@@ -2,7 +2,7 @@
  * Formats the flags of messages for one session, and announces each keyword in `* FLAGS` before the client sees it on a message
  * (RFC 9051 §7.3.5).
  */
-import { permittedFlags, type Rights } from '../../mailbox/protocol.ts';
+import { permittedFlags, type Rights } from '../../user-data/mailbox/protocol.ts';
 import type { SelectedFolder } from './mirror/selected-folder.ts';
 import { formatFlags } from './syntax/response.ts';
 

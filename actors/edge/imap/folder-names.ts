@@ -1,5 +1,12 @@
 /** Resolves a folder name from a client to a folder of the user's own or of another mailbox, and checks the rights on it. */
-import { allRights, type Folder, type FolderId, hasAnyRight, mailboxes, type Rights } from '../../mailbox/protocol.ts';
+import {
+  allRights,
+  type Folder,
+  type FolderId,
+  hasAnyRight,
+  mailboxes,
+  type Rights,
+} from '../../user-data/mailbox/protocol.ts';
 import { type Dialogue, Refusal, requireAccount } from './dialogue.ts';
 import { accessTo, parseSharedName, type SharedName } from './sharing/namespace.ts';
 

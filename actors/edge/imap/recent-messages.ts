@@ -5,7 +5,7 @@
  * and the command continues.
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { type FolderId, mailboxes, type Uid } from '../../mailbox/protocol.ts';
+import { type FolderId, mailboxes, type Uid } from '../../user-data/mailbox/protocol.ts';
 import type { Dialogue, Selection } from './dialogue.ts';
 
 /** Short, because a client waits for new mail behind this request. */

@@ -3,7 +3,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { LoginThrottle } from '../../account/login-throttle.ts';
+import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { Admission, type RejectionReason } from '../listener/admission.ts';
 import { ListenerCertificate } from '../listener/certificate.ts';
 import { ClientListener, type ListenerConfig, type ListenerParts } from '../listener/client-listener.ts';

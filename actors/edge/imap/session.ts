@@ -34,7 +34,7 @@ import { updateRecent } from './recent-messages.ts';
 import { confirmRights, confirmRightsOrLeave, rightsAgeMsMax } from './sharing/selection-rights.ts';
 import { countFailure, countIn } from './stats.ts';
 import { ArgumentReader } from './syntax/argument-reader.ts';
-import { BadSyntax } from './syntax/bad-syntax.ts';
+import { BadSyntax } from '../../mail/bad-syntax.ts';
 import { type Command as SentCommand, CommandStream, type Input } from './syntax/command-stream.ts';
 
 export interface SessionFacts {

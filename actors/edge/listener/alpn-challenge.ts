@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { createSecureContext, type Server } from 'node:tls';
 import type { Clock } from '../../../runtime/base/clock.ts';
-import type { KeyAndChain } from '../../certificates/protocol.ts';
+import type { KeyAndChain } from '../../operations/certificates/protocol.ts';
 import { normalServerName } from './certificate.ts';
 import { peekClientHello } from './client-hello.ts';
 import { secured } from './connection.ts';

@@ -5,9 +5,9 @@
  * They do not count against the account: a token cannot be guessed, and an expired one is routine.
  */
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { accountIdOfLogin, type Authentication } from '../../account/authenticate.ts';
-import type { LoginThrottle } from '../../account/login-throttle.ts';
-import { bearerCredentialId, type Credential } from '../../account/protocol.ts';
+import { accountIdOfLogin, type Authentication } from '../../directory/account/authenticate.ts';
+import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
+import { bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
 import type { LoginLog } from './login-log.ts';
 import { type BearerResponse, parseBearer } from './sasl-bearer.ts';
 
@@ -57,7 +57,7 @@ async function throttled(
 }
 
 async function match(core: CoreApi, { clock }: LoginThrottle, bearer: BearerResponse): Promise<Authentication | null> {
-  const { accountOfBearerToken } = await import('../../oidc/bearer.ts');
+  const { accountOfBearerToken } = await import('../../directory/oidc/bearer.ts');
   const opened = await accountOfBearerToken(core, clock, bearer.token);
   if (opened === null) return null;
   const { facts, expiresMs } = opened;

@@ -2,8 +2,8 @@
 import type { ReadOptions } from '../../../runtime/actor/read-recent.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Authentication } from '../../account/authenticate.ts';
-import { accounts, bearerCredentialId, type Credential } from '../../account/protocol.ts';
+import type { Authentication } from '../../directory/account/authenticate.ts';
+import { accounts, bearerCredentialId, type Credential } from '../../directory/account/protocol.ts';
 import { bearerMechanisms } from './sasl-bearer.ts';
 
 /**

@@ -5,8 +5,8 @@
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
-import type { Authentication } from '../../account/authenticate.ts';
-import { parseToken } from '../../account/token.ts';
+import type { Authentication } from '../../directory/account/authenticate.ts';
+import { parseToken } from '../../directory/account/token.ts';
 
 export interface LoginAttempt {
   readonly clientAddress: string;

@@ -1,6 +1,6 @@
 /** The SASL mechanisms OAUTHBEARER (RFC 7628) and XOAUTH2, for all edges: when they are offered, and their messages. */
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { SettingsAnswers } from '../../settings/protocol.ts';
+import type { SettingsAnswers } from '../../base/settings/protocol.ts';
 
 export interface BearerResponse {
   /** The account that the client names. OAUTHBEARER may name none. */

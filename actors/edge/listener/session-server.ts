@@ -2,7 +2,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Authentication } from '../../account/authenticate.ts';
+import type { Authentication } from '../../directory/account/authenticate.ts';
 import { Admission, type AdmissionLimits, type RejectionReason } from './admission.ts';
 import { ListenerCertificate, type ServerTls } from './certificate.ts';
 import { ClientListener, type ListenerConfig } from './client-listener.ts';

@@ -1,5 +1,5 @@
 /** What a ManageSieve command sees of its session. */
-import type { LoginThrottle } from '../../account/login-throttle.ts';
+import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import type { Session, SessionServerOptions } from '../listener/session-server.ts';
 import type { Word } from './request-reader.ts';
 

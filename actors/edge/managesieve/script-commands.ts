@@ -1,9 +1,9 @@
 /** The commands that read and change the scripts of the account that is logged in. */
 import { isUtf8 } from 'node:buffer';
 import { type OperationError, problemOf } from '../../../runtime/base/errors.ts';
-import { checkScript, ScriptStore } from '../../filter/script-store.ts';
+import { checkScript, ScriptStore } from '../../delivery/filter/script-store.ts';
 import { limits } from '../../mail/sieve/limits.ts';
-import { scriptLimits } from '../../mailbox/protocol.ts';
+import { scriptLimits } from '../../user-data/mailbox/protocol.ts';
 import type { Command } from './dialogue.ts';
 import { literal, statusLine, string } from './responses.ts';
 

@@ -1,5 +1,5 @@
 /** The ManageSieve edge (RFC 5804): its limits, and the state that sessions share. */
-import { LoginThrottle } from '../../account/login-throttle.ts';
+import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { type SessionServer, type SessionServerOptions, startSessionServer } from '../listener/session-server.ts';
 import type { ManageSieveEdge } from './dialogue.ts';
 import { statusLine } from './responses.ts';

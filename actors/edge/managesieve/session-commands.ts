@@ -1,5 +1,5 @@
 /** The commands that concern the session. Passwords are accepted only over TLS, and a failed login does not reveal its cause. */
-import { type Authentication, authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../directory/account/authenticate.ts';
 import { extensionTable } from '../../mail/sieve/extension-table.ts';
 import { limits } from '../../mail/sieve/limits.ts';
 import { authenticateBearer } from '../listener/bearer-login.ts';

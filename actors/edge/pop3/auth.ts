@@ -4,7 +4,7 @@
  * Passwords are requested and accepted only over TLS. A failure does not reveal its cause. `account/authenticate.ts` verifies
  * them.
  */
-import { type Authentication, authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../directory/account/authenticate.ts';
 import { authenticateBearer } from '../listener/bearer-login.ts';
 import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain } from '../listener/sasl-plain.ts';

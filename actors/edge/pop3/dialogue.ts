@@ -1,8 +1,8 @@
 /** What a POP3 command sees of its session and of the edge around it. `session.ts` and `server.ts` fill these in. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import type { Authentication } from '../../account/authenticate.ts';
-import type { LoginThrottle } from '../../account/login-throttle.ts';
+import type { Authentication } from '../../directory/account/authenticate.ts';
+import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import type { LoginLog } from '../listener/login-log.ts';
 import type { KnownLists } from './known-lists.ts';
 import type { Maildrop } from './maildrop.ts';

@@ -8,7 +8,7 @@
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { type Folder, mailboxes, type ModSeq, type Uid } from '../../mailbox/protocol.ts';
+import { type Folder, mailboxes, type ModSeq, type Uid } from '../../user-data/mailbox/protocol.ts';
 
 /** Of one question. */
 const pageMax = 200;

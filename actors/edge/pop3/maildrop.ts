@@ -8,7 +8,7 @@
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { mailboxes, type Message } from '../../mailbox/protocol.ts';
+import { mailboxes, type Message } from '../../user-data/mailbox/protocol.ts';
 import type { InboxList, KnownLists } from './known-lists.ts';
 
 /** Of one command of removal. */

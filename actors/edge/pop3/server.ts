@@ -1,5 +1,5 @@
 /** The POP3 edge: its limits, and the state that sessions share. */
-import { LoginThrottle } from '../../account/login-throttle.ts';
+import { LoginThrottle } from '../../directory/account/login-throttle.ts';
 import { type SessionServer, type SessionServerOptions, startSessionServer } from '../listener/session-server.ts';
 import type { Pop3Edge } from './dialogue.ts';
 import { KnownLists } from './known-lists.ts';

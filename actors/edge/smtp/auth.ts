@@ -6,7 +6,7 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { InvariantError } from '../../../runtime/base/invariant.ts';
-import { type Authentication, authenticate } from '../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../directory/account/authenticate.ts';
 import { authenticateBearer } from '../listener/bearer-login.ts';
 import { bearerErrorChallenge, bearerMechanisms } from '../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain, type PlainNames } from '../listener/sasl-plain.ts';

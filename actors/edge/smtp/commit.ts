@@ -7,17 +7,17 @@
  */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
-import { type Assessment, isJunkFor, nothingAssessed } from '../../inspect/assessment.ts';
-import type { InspectedMail } from '../../inspect/inspector.ts';
-import { traceRecordOf } from '../../inspect/trace-record.ts';
+import { type Assessment, isJunkFor, nothingAssessed } from '../../inbound/inspect/assessment.ts';
+import type { InspectedMail } from '../../inbound/inspect/inspector.ts';
+import { traceRecordOf } from '../../inbound/inspect/trace-record.ts';
 import { commitMsFor } from '../listener/commit-time.ts';
 import { isCanaryMailbox } from '../../mail/canary.ts';
 import { headerFacts, type ScannedHeader } from '../../mail/header-facts.ts';
 import { type Envelope, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
-import { type CopiedMail, headerLines, localCopies, remoteShares } from '../../routing/copies.ts';
-import { dispatch, type Parcel } from '../../routing/dispatch.ts';
-import { seenByLine, withoutDeliveredRecipients } from '../../routing/seen-by.ts';
-import { withoutSpamForwards } from '../../routing/spam-forwards.ts';
+import { type CopiedMail, headerLines, localCopies, remoteShares } from '../../delivery/routing/copies.ts';
+import { dispatch, type Parcel } from '../../delivery/routing/dispatch.ts';
+import { seenByLine, withoutDeliveredRecipients } from '../../delivery/routing/seen-by.ts';
+import { withoutSpamForwards } from '../../delivery/routing/spam-forwards.ts';
 import type { BodyCollector, CollectedBody } from './body-collector.ts';
 import type { Dialogue, Transaction } from './dialogue.ts';
 import { isLooping } from './hops.ts';

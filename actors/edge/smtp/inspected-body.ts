@@ -1,7 +1,7 @@
 /** Determines the bytes to store after the inspectors have run, and keeps a changed message within the limits. */
 import { hash } from 'node:crypto';
-import type { Assessment } from '../../inspect/assessment.ts';
-import { withForeignSpamFieldsRenamed } from '../../inspect/foreign-spam-fields.ts';
+import type { Assessment } from '../../inbound/inspect/assessment.ts';
+import { withForeignSpamFieldsRenamed } from '../../inbound/inspect/foreign-spam-fields.ts';
 import type { BodyCollector, CollectedBody } from './body-collector.ts';
 import { type Reply, replies } from './replies.ts';
 

@@ -1,13 +1,13 @@
-/** Connects a session to the inspection pipeline (`actors/inspect/`), and turns its objections into replies. */
+/** Connects a session to the inspection pipeline (`actors/inbound/inspect/`), and turns its objections into replies. */
 import { formatNetwork, parseNetwork } from '../../../runtime/base/ip-networks.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
-import type { Assessment } from '../../inspect/assessment.ts';
-import type { InspectedClient } from '../../inspect/inspector.ts';
-import type { InspectionPipeline } from '../../inspect/pipeline.ts';
-import { traceRecordOf } from '../../inspect/trace-record.ts';
-import type { Refusal } from '../../refusal-log/protocol.ts';
+import type { Assessment } from '../../inbound/inspect/assessment.ts';
+import type { InspectedClient } from '../../inbound/inspect/inspector.ts';
+import type { InspectionPipeline } from '../../inbound/inspect/pipeline.ts';
+import { traceRecordOf } from '../../inbound/inspect/trace-record.ts';
+import type { Refusal } from '../../inbound/refusal-log/protocol.ts';
 import type { Dialogue } from './dialogue.ts';
 import { refusalReply, type Reply } from './replies.ts';
 

@@ -5,7 +5,7 @@
  * are accepted everywhere but on port 25.
  */
 import { clientOf } from '../../../runtime/base/client-network.ts';
-import type { InspectionPipeline } from '../../inspect/pipeline.ts';
+import type { InspectionPipeline } from '../../inbound/inspect/pipeline.ts';
 import { hasNonAsciiLocalPart } from '../../mail/address.ts';
 import type { ScannedHeader } from '../../mail/header-facts.ts';
 import { dsnOfMail } from './dsn-parameters.ts';

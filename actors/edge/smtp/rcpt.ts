@@ -8,16 +8,16 @@ import { OperationError } from '../../../runtime/base/errors.ts';
 import { isLoopback } from '../../../runtime/config/loopback.ts';
 import { type Address, hasRoute } from '../../mail/address.ts';
 import { canaryMailboxOf } from '../../mail/canary.ts';
-import { mailboxes } from '../../mailbox/protocol.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import {
   type InboundRefusal,
   type InboundRoute,
   remoteAddress,
   type RouteRefusal,
-} from '../../routing/recipient-router.ts';
-import { looksSigned } from '../../return-path/address.ts';
-import { looksLikeSrs } from '../../routing/srs-address.ts';
-import { routeSrsBounce } from '../../routing/srs-route.ts';
+} from '../../delivery/routing/recipient-router.ts';
+import { looksSigned } from '../../tracking/return-path/address.ts';
+import { looksLikeSrs } from '../../delivery/routing/srs-address.ts';
+import { routeSrsBounce } from '../../delivery/routing/srs-route.ts';
 import { mayRelay, mayUseRoutes } from './client.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction, Verb } from './dialogue.ts';
 import { type DsnOfRecipient, dsnOfRcpt } from './dsn-parameters.ts';
@@ -89,7 +89,7 @@ export const rcptVerb: Verb = {
   },
 };
 
-/** The mailbox exists only while the node tests itself (`actors/alerts/canary-probe.ts`). */
+/** The mailbox exists only while the node tests itself (`actors/operations/alerts/canary-probe.ts`). */
 async function routeCanary({ core }: Edge, mailboxId: string): Promise<InboundRoute> {
   const principal = { kind: 'node', id: 'canary' } as const;
   const { exists } = await core.query(mailboxes.ref(mailboxId), { kind: 'summary' }, { principal });

@@ -6,7 +6,7 @@
  */
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
-import type { MailEventFields } from '../../mail-log/fields.ts';
+import type { MailEventFields } from '../../operations/mail-log/fields.ts';
 import type { Dialogue, Edge, ListenerRole } from './dialogue.ts';
 import { reversePathOf } from './envelope-address.ts';
 import { parsePathArgument } from './parameters.ts';

@@ -5,7 +5,7 @@
  */
 import type { Copies } from '../../../runtime/actor/request.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
-import type { MailEventFields } from '../../mail-log/fields.ts';
+import type { MailEventFields } from '../../operations/mail-log/fields.ts';
 
 export interface Reply {
   readonly code: number;

@@ -1,8 +1,8 @@
 /** Routes the mail for signed return paths, and has its reports recorded before the message is acknowledged. */
 import { parseSender } from '../../mail/address.ts';
-import { looksSigned } from '../../return-path/address.ts';
-import type { BounceIntake } from '../../return-path/intake.ts';
-import type { InboundRoute } from '../../routing/recipient-router.ts';
+import { looksSigned } from '../../tracking/return-path/address.ts';
+import type { BounceIntake } from '../../tracking/return-path/intake.ts';
+import type { InboundRoute } from '../../delivery/routing/recipient-router.ts';
 import type { Dialogue, Edge, TakenRecipient, Transaction } from './dialogue.ts';
 import type { EnvelopeAddress } from './envelope-address.ts';
 import { type Reply, replies } from './replies.ts';
@@ -16,7 +16,7 @@ const intakes = new WeakMap<Edge, Promise<BounceIntake>>();
 function intakeOf(edge: Edge): Promise<BounceIntake> {
   const intake =
     intakes.get(edge) ??
-    import('../../return-path/intake.ts').then(({ BounceIntake }) => new BounceIntake(edge.core, edge.clock));
+    import('../../tracking/return-path/intake.ts').then(({ BounceIntake }) => new BounceIntake(edge.core, edge.clock));
   intakes.set(edge, intake);
   return intake;
 }

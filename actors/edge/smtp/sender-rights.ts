@@ -1,9 +1,9 @@
 /** Checks that an authenticated account is still enabled and owns its sender addresses (`routing/own-address.ts`). */
 import { readRecent } from '../../../runtime/actor/read-recent.ts';
-import { accounts } from '../../account/protocol.ts';
+import { accounts } from '../../directory/account/protocol.ts';
 import { type Authors, resendersOf } from '../../mail/authors.ts';
-import { foreignAddress } from '../../routing/own-address.ts';
-import { authorsToOwn } from '../../routing/redirect.ts';
+import { foreignAddress } from '../../delivery/routing/own-address.ts';
+import { authorsToOwn } from '../../delivery/routing/redirect.ts';
 import { currentCredential } from '../listener/current-credential.ts';
 import type { Account, Edge } from './dialogue.ts';
 import { refusalReply, type Reply, replies } from './replies.ts';

@@ -9,18 +9,18 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { dnsResolver } from '../../dns/resolver.ts';
-import { InspectionService } from '../../inspect/inspection-service.ts';
-import type { InspectorRow } from '../../inspect/inspector-row.ts';
-import { inspectorTable } from '../../inspect/inspector-table.ts';
-import { LoginThrottle } from '../../account/login-throttle.ts';
-import { signatureLines } from '../../dkim/sign.ts';
-import { RecipientRouter } from '../../routing/recipient-router.ts';
-import type { RelayVerifier } from '../../routing/relay.ts';
-import { CorrespondentRecorder } from '../../routing/correspondent-recorder.ts';
-import { SendLimiter } from '../../routing/send-limiter.ts';
-import { trackedSteps } from '../../routing/tracked-steps.ts';
-import { Tracker } from '../../routing/tracker.ts';
+import { dnsResolver } from '../../base/dns/resolver.ts';
+import { InspectionService } from '../../inbound/inspect/inspection-service.ts';
+import type { InspectorRow } from '../../inbound/inspect/inspector-row.ts';
+import { inspectorTable } from '../../inbound/inspect/inspector-table.ts';
+import { LoginThrottle } from '../../directory/account/login-throttle.ts';
+import { signatureLines } from '../../directory/dkim/sign.ts';
+import { RecipientRouter } from '../../delivery/routing/recipient-router.ts';
+import type { RelayVerifier } from '../../delivery/routing/relay.ts';
+import { CorrespondentRecorder } from '../../delivery/routing/correspondent-recorder.ts';
+import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
+import { trackedSteps } from '../../delivery/routing/tracked-steps.ts';
+import { Tracker } from '../../delivery/routing/tracker.ts';
 import { Admission } from '../listener/admission.ts';
 import { type DrainOptions, followDrain } from '../listener/follow-drain.ts';
 import { LoginLog } from '../listener/login-log.ts';
@@ -204,7 +204,7 @@ function lazyVerifier({ core, clock, random, hostname, log, dnsServers = [] }: S
   let loading: Promise<RelayVerifier> | undefined;
   return {
     async verify(recipient, client) {
-      loading ??= import('../../courier/relay-verifier.ts').then(
+      loading ??= import('../../delivery/courier/relay-verifier.ts').then(
         ({ CalloutVerifier }) => new CalloutVerifier({ core, clock, random, hostname, log, dnsServers }),
       );
       return (await loading).verify(recipient, client);

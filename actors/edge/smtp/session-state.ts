@@ -1,6 +1,6 @@
 /** What a session knows about its client: identity, greeting, TLS and the open transaction. `session.ts` adds the command loop. */
 import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
-import type { InspectionPipeline } from '../../inspect/pipeline.ts';
+import type { InspectionPipeline } from '../../inbound/inspect/pipeline.ts';
 import type { Client, Peer } from './client.ts';
 import type { Account, Edge, ListenerRole, TlsFacts, Transaction } from './dialogue.ts';
 import { SMTPConnection, type SMTPConnectionOptions } from './library.ts';

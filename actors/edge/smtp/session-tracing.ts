@@ -6,7 +6,7 @@
  */
 import type { Span } from '../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
-import type { CheckObserver, CheckResult } from '../../inspect/pipeline.ts';
+import type { CheckObserver, CheckResult } from '../../inbound/inspect/pipeline.ts';
 import type { Dialogue } from './dialogue.ts';
 import type { Reply } from './replies.ts';
 

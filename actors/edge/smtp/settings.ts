@@ -7,7 +7,7 @@ import {
   separator,
   type SettingKind,
   type SettingTable,
-} from '../../setting-kinds.ts';
+} from '../../base/setting-kinds.ts';
 
 const lineEndChoice = choice('normalise', 'refuse');
 const bareLineEnds: SettingKind = {

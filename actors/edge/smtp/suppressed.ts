@@ -1,8 +1,8 @@
 /** Tells an SMTP client about suppressed recipients. */
-import type { RoutedRecipient } from '../../routing/copies.ts';
-import type { Submitted } from '../../routing/submit.ts';
-import { stoppingEntries, suppressedOf } from '../../routing/suppression-step.ts';
-import { suppressedFormOrNull } from '../../suppression/protocol.ts';
+import type { RoutedRecipient } from '../../delivery/routing/copies.ts';
+import type { Submitted } from '../../delivery/routing/submit.ts';
+import { stoppingEntries, suppressedOf } from '../../delivery/routing/suppression-step.ts';
+import { suppressedFormOrNull } from '../../tracking/suppression/protocol.ts';
 import type { Client } from './client.ts';
 import type { Dialogue } from './dialogue.ts';
 import { acceptedReply, refusalReply, type Reply } from './replies.ts';

@@ -1,7 +1,7 @@
 /**
  * `ringpost drill`: breaks a sandbox cluster of this very program under load, and counts what became of the mail.
  *
- * Leaves to others: the drill, a program of its own (`test/drill/`), which a package carries for this.
+ * Leaves to others: the drill, a program of its own (`test/tools/drill/`), which a package carries for this.
  */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';

@@ -23,35 +23,35 @@ export const feature = {
   fullDiskPause: 'fullDiskPause',
   /** Leaders keep a consistent view for a backup (`runtime/actor/cut/`). An older leader would change rows under it. */
   backupCut: 'backupCut',
-  /** Mailboxes keep deleted mail (`actors/mailbox/retention.ts`). Older leaders would never release its bodies. */
+  /** Mailboxes keep deleted mail (`actors/user-data/mailbox/retention.ts`). Older leaders would never release its bodies. */
   keepDeleted: 'keepDeleted',
-  /** The cluster obtains certificates by ACME (`actors/certificates/`). An older leader would not know that actor. */
+  /** The cluster obtains certificates by ACME (`actors/operations/certificates/`). An older leader would not know that actor. */
   acme: 'acme',
-  /** Folders keep the UIDs of another server (`actors/mailbox/kept-uids.ts`). Older leaders would issue the reserved UIDs. */
+  /** Folders keep the UIDs of another server (`actors/user-data/mailbox/kept-uids.ts`). Older leaders would issue the reserved UIDs. */
   mailboxSync: 'mailboxSync',
-  /** Passwords may have the hashes of other servers (`actors/account/hash-formats.ts`). Older nodes could not verify them. */
+  /** Passwords may have the hashes of other servers (`actors/directory/account/hash-formats.ts`). Older nodes could not verify them. */
   importedHashes: 'importedHashes',
   /** Accounts can forward, send as others and be renamed (`actors/admin/account/`). Older nodes would ignore all three. */
   accountChanges: 'accountChanges',
-  /** Mailboxes store Sieve scripts and apply their actions (`actors/filter/`). Older nodes would deliver unfiltered. */
+  /** Mailboxes store Sieve scripts and apply their actions (`actors/delivery/filter/`). Older nodes would deliver unfiltered. */
   sieve: 'sieve',
-  /** A domain may have a relay host (`actors/routing/relay.ts`). Older nodes would reject or misroute its mail. */
+  /** A domain may have a relay host (`actors/delivery/routing/relay.ts`). Older nodes would reject or misroute its mail. */
   relayDomains: 'relayDomains',
-  /** MTA-STS policies are cached by an actor (`actors/sts-cache/`) that older nodes lack. */
+  /** MTA-STS policies are cached by an actor (`actors/delivery/sts-cache/`) that older nodes lack. */
   stsCache: 'stsCache',
-  /** Failed logins and sent messages are counted by actors (`actors/login-failures/`, `actors/send-limit/`) that older nodes lack. */
+  /** Failed logins and sent messages are counted by actors (`actors/directory/login-failures/`, `actors/directory/send-limit/`) that older nodes lack. */
   accountLimits: 'accountLimits',
-  /** DMARC and TLS reports are kept by actors (`actors/report-outbox/`, `actors/report-archive/`) that older nodes lack. */
+  /** DMARC and TLS reports are kept by actors (`actors/delivery/report-outbox/`, `actors/delivery/report-archive/`) that older nodes lack. */
   aggregateReports: 'aggregateReports',
-  /** Inbound checks can be enforced, and use actors (`actors/greylist/`, `actors/refusal-log/`) that older nodes lack. */
+  /** Inbound checks can be enforced, and use actors (`actors/inbound/greylist/`, `actors/inbound/refusal-log/`) that older nodes lack. */
   inboundChecks: 'inboundChecks',
-  /** Forwarded mail has a rewritten sender (`actors/routing/srs-address.ts`). Older nodes would refuse its bounces. */
+  /** Forwarded mail has a rewritten sender (`actors/delivery/routing/srs-address.ts`). Older nodes would refuse its bounces. */
   srs: 'srs',
-  /** Actors that older nodes lack keep what the spam filter learns (`actors/spam-lessons/`, `spam-model/`, `correspondents/`). */
+  /** Actors that older nodes lack keep what the spam filter learns (`actors/inbound/spam-lessons/`, `spam-model/`, `correspondents/`). */
   spamLearning: 'spamLearning',
-  /** Operators, sessions and the audit log are kept by actors (`actors/operators/` and others) that older nodes lack. */
+  /** Operators, sessions and the audit log are kept by actors (`actors/directory/operators/` and others) that older nodes lack. */
   accessControl: 'accessControl',
-  /** Mailboxes grant rights to other accounts (`actors/mailbox/rights.ts`). Older nodes would neither show nor inherit them. */
+  /** Mailboxes grant rights to other accounts (`actors/user-data/mailbox/rights.ts`). Older nodes would neither show nor inherit them. */
   sharedMailboxes: 'sharedMailboxes',
   /** Nodes compress and encrypt their stores (`runtime/store/conversion/`). An older version could not open a converted one. */
   storeFrames: 'storeFrames',

@@ -17,7 +17,7 @@ export interface LogRecord {
   /** Absent for the core thread. */
   readonly thread?: string;
   readonly text: string;
-  /** Present only in mail events (`actors/mail-log/events.ts`) and audit records. */
+  /** Present only in mail events (`actors/operations/mail-log/events.ts`) and audit records. */
   readonly event?: string;
   /** Any JSON value. */
   readonly [field: string]: unknown;

@@ -1,13 +1,13 @@
 /** `account set --forward`, `account send-as` and `account rename`, against the real actors. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { accounts } from '../../../actors/account/protocol.ts';
-import { addresses } from '../../../actors/address/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
 import { accountOf, query } from '../../../actors/admin/directory.ts';
 import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { parseAddress } from '../../../actors/mail/address.ts';
-import { foreignAddress } from '../../../actors/routing/own-address.ts';
-import { RecipientRouter, routeLimits } from '../../../actors/routing/recipient-router.ts';
+import { foreignAddress } from '../../../actors/delivery/routing/own-address.ts';
+import { RecipientRouter, routeLimits } from '../../../actors/delivery/routing/recipient-router.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { authenticate } from '../../../actors/account/authenticate.ts';
-import { LoginThrottle, throttleLimits } from '../../../actors/account/login-throttle.ts';
-import { verifyPassword } from '../../../actors/account/password.ts';
-import { accounts, type Credential } from '../../../actors/account/protocol.ts';
-import { rehashIfImported } from '../../../actors/account/rehash.ts';
+import { authenticate } from '../../../actors/directory/account/authenticate.ts';
+import { LoginThrottle, throttleLimits } from '../../../actors/directory/account/login-throttle.ts';
+import { verifyPassword } from '../../../actors/directory/account/password.ts';
+import { accounts, type Credential } from '../../../actors/directory/account/protocol.ts';
+import { rehashIfImported } from '../../../actors/directory/account/rehash.ts';
 import { type Format, readAccounts } from '../../../actors/admin/account/import/read-accounts.ts';
 import type { ReadOptions } from '../../../actors/admin/account/import/entry.ts';
 import { accountOf, query } from '../../../actors/admin/directory.ts';

@@ -1,9 +1,9 @@
 /** What else has to hear of an account that goes, or comes back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addresses } from '../../../actors/address/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
 import { ask, query } from '../../../actors/admin/directory.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { adminWorld } from './admin-world.ts';
 

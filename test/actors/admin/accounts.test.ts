@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { accounts } from '../../../actors/account/protocol.ts';
-import { addresses } from '../../../actors/address/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
 import { ask, type ListPage, listPage } from '../../../actors/admin/directory.ts';
-import { localDomains } from '../../../actors/local-domain/protocol.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';

@@ -6,7 +6,7 @@ import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { localCaller } from '../../../actors/access/caller.ts';
+import { localCaller } from '../../../actors/admin/access/caller.ts';
 import { adminRows } from '../../../actors/admin/admin-rows.ts';
 import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
@@ -29,10 +29,10 @@ import { logsApi } from '../../../runtime/observe/logs/api.ts';
 import { readBody } from '../../../runtime/store/body-rows.ts';
 import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { LocalCore } from '../../../runtime/threads/local-core.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
-import { requirePasswordHash } from '../../../actors/account/password.ts';
+import { configSchema } from '../../../app/config.ts';
+import { requirePasswordHash } from '../../../actors/directory/account/password.ts';
 import type { AdminContext } from '../../../actors/admin/admin-context.ts';
-import type { KeyPair } from '../../../actors/dkim/key-pair.ts';
+import type { KeyPair } from '../../../actors/directory/dkim/key-pair.ts';
 
 export type Inspection = (argument: unknown) => unknown;
 

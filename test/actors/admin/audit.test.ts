@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { z } from 'zod';
-import { type Caller, localCaller } from '../../../actors/access/caller.ts';
-import { invoke } from '../../../actors/access/invoke.ts';
+import { type Caller, localCaller } from '../../../actors/admin/access/caller.ts';
+import { invoke } from '../../../actors/admin/access/invoke.ts';
 import { adminRows } from '../../../actors/admin/admin-rows.ts';
 import type { AuditPage } from '../../../actors/admin/audit/audit-admin.ts';
-import { type AuditRecord, auditLog } from '../../../actors/audit-log/protocol.ts';
+import { type AuditRecord, auditLog } from '../../../actors/operations/audit-log/protocol.ts';
 import { settingsTable } from '../../../actors/settings-table.ts';
 import { timeOrderedId } from '../../../runtime/base/ids.ts';
 import { adminWorld } from './admin-world.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { type Caller, localCaller } from '../../../actors/access/caller.ts';
+import { type Caller, localCaller } from '../../../actors/admin/access/caller.ts';
 import { accountImport } from '../../../actors/admin/account/account-admin.ts';
 import { accountSearch, accountShow } from '../../../actors/admin/account/account-search.ts';
 import { settingsDescribe } from '../../../actors/admin/settings/settings-describe.ts';
-import { parseSetting } from '../../../actors/settings/lookup.ts';
+import { parseSetting } from '../../../actors/base/settings/lookup.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
 const accounts = [

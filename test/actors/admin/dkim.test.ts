@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { signatureLines } from '../../../actors/dkim/sign.ts';
-import { localDomains } from '../../../actors/local-domain/protocol.ts';
+import { signatureLines } from '../../../actors/directory/dkim/sign.ts';
+import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);

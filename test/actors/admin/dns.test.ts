@@ -4,9 +4,9 @@ import { dnsUnreachable } from '../../../actors/admin/codes.ts';
 import { checkRecords } from '../../../actors/admin/dns/dns-check.ts';
 import { dnsLookup } from '../../../actors/admin/dns/dns-lookup.ts';
 import { type DnsRecord, type DomainFacts, recordsToPublish, zoneLine } from '../../../actors/admin/dns/dns-records.ts';
-import type { DkimKeyFacts } from '../../../actors/local-domain/protocol.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
-import { isOpenToMail } from '../../../actors/edge/config.ts';
+import type { DkimKeyFacts } from '../../../actors/directory/local-domain/protocol.ts';
+import { configSchema } from '../../../app/config.ts';
+import { isOpenToMail } from '../../../actors/base/config/config.ts';
 import { type FakeDns, startFakeDns } from '../../support/fake-dns.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 

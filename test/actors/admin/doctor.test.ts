@@ -8,12 +8,12 @@ import { publishedRecords } from '../../../actors/admin/doctor/check-dns.ts';
 import type { CheckContext, RunningNode } from '../../../actors/admin/doctor/check.ts';
 import { runCheck } from '../../../actors/admin/doctor/checks.ts';
 import { type CheckName, checkNames } from '../../../actors/admin/doctor/doctor-cli.ts';
-import type { FilterState } from '../../../actors/inspect/scanners/probes.ts';
+import type { FilterState } from '../../../actors/inbound/inspect/scanners/probes.ts';
 import { listeningPorts } from '../../../actors/admin/doctor/machine-probes.ts';
 import { systemNetwork } from '../../../actors/admin/doctor/network-probes.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import { productionListeners } from '../../../runtime/config/production.ts';
 
 const clamd = { setting: 'clamav.address', address: '127.0.0.1:3310', failure: 'ECONNREFUSED' };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { accounts } from '../../../actors/account/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { accountOf, mailboxOf, query } from '../../../actors/admin/directory.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 import { fileTree, savedForms } from './mail-files/saved-files.ts';
 

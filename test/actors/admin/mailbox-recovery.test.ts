@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { accounts } from '../../../actors/account/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { ask, mailboxOf, query } from '../../../actors/admin/directory.ts';
 import { missingMessages } from '../../../actors/admin/mailbox/recovery/missing-messages.ts';
 import { mailboxRestoreAccount } from '../../../actors/admin/mailbox/recovery/restore-admin.ts';
 import { parseSince } from '../../../actors/admin/mailbox/recovery/undelete.ts';
-import { type MailboxCommand, mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { type MailboxCommand, mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { until } from '../../../drill/harness/wait.ts';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { adminWorld } from './admin-world.ts';

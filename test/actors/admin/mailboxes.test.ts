@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { decodeFrames } from '../../../actors/admin/mailbox/message-frames.ts';
 import { type ExportHead, mailboxExport } from '../../../actors/admin/mailbox/mailbox-transfer.ts';
 import { mailboxOf } from '../../../actors/admin/directory.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
@@ -56,7 +56,7 @@ void describe('mailbox list, show, import, export', () => {
   }
 
   async function mailboxId(address: string): Promise<string> {
-    const { addresses } = await import('../../../actors/address/protocol.ts');
+    const { addresses } = await import('../../../actors/directory/address/protocol.ts');
     const { core, principal } = world.context;
     const found = await core.query(addresses.ref(address), { kind: 'resolve' }, { principal });
     assert.ok(found.known && found.target.type === 'mailbox');

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { InspectedEvent } from '../../../actors/admin/status/trace.ts';
-import { deliveryDomains } from '../../../actors/delivery-domain/protocol.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { spools } from '../../../actors/spool/protocol.ts';
+import { deliveryDomains } from '../../../actors/delivery/delivery-domain/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
+import { spools } from '../../../actors/delivery/spool/protocol.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { type AdminWorld, adminWorld, type Inspection } from './admin-world.ts';
 

@@ -4,14 +4,14 @@ import { test, type TestContext } from 'node:test';
 import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { queueAdmin } from '../../../actors/admin/queue/queue-admin.ts';
 import { queueCursor, readPage } from '../../../actors/admin/queue/queue-pages.ts';
-import type { QueueItem } from '../../../actors/delivery-domain/protocol.ts';
+import type { QueueItem } from '../../../actors/delivery/delivery-domain/protocol.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { directoryOf } from '../../runtime/store/temporary-directory.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import type { AdminContext } from '../../../actors/admin/admin-context.ts';
 
 const itemOf = (number: number): QueueItem => ({

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
-import type { Caller } from '../../../actors/access/caller.ts';
+import type { Caller } from '../../../actors/admin/access/caller.ts';
 import { queueList } from '../../../actors/admin/queue/queue-admin.ts';
 import { queueChange } from '../../../actors/admin/queue/queue-change.ts';
-import { deliveryDomains, type DeliveryPolicy } from '../../../actors/delivery-domain/protocol.ts';
+import { deliveryDomains, type DeliveryPolicy } from '../../../actors/delivery/delivery-domain/protocol.ts';
 import type { OutgoingMessage } from '../../../actors/mail/outgoing.ts';
 import { tryLater } from '../../../runtime/base/errors.ts';
 import { sampleMail } from '../../support/mail-samples.ts';

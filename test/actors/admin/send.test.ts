@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { accounts } from '../../../actors/account/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 
 void describe('send', () => {

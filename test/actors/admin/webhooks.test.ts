@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { localCaller } from '../../../actors/access/caller.ts';
+import { localCaller } from '../../../actors/admin/access/caller.ts';
 import { WebhookReceiver } from '../../../drill/sending/receiver.ts';
-import { type AccessWorld, accessWorld, operator } from '../access/access-world.ts';
+import { type AccessWorld, accessWorld, operator } from './access/access-world.ts';
 
 void describe('ringpost webhook', () => {
   const tenant = operator('domain-admin', ['a.example']);

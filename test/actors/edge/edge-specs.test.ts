@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { edgeSpecs } from '../../../actors/edge/edge-specs.ts';
-import { httpWarnings } from '../../../actors/edge/http/config.ts';
+import { httpWarnings } from '../../../actors/base/config/http.ts';
 import type { SmtpWorkerConfig } from '../../../actors/edge/smtp/worker.ts';
-import { clientServicesOf } from '../../../actors/edge/client-services.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { clientServicesOf } from '../../../actors/base/config/client-services.ts';
+import { configSchema } from '../../../app/config.ts';
 
 function doors(...sets: string[]): string[] {
   const { config } = configSchema.load({ sets: ['smtp.threads=1', ...sets] });

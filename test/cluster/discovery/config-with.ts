@@ -1,5 +1,5 @@
 /** Loads the configuration of a node from `key=value` texts. */
-import { type Config, configSchema } from '../../../runtime/composition/config.ts';
+import { type Config, configSchema } from '../../../app/config.ts';
 import type { LoadedConfig } from '../../../runtime/config/load.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };

@@ -9,7 +9,7 @@ import type { JoinAnswer, JoinRequest } from '../../../cluster/identity/join-pro
 import { requireRoom } from '../../../cluster/identity/join-free-space.ts';
 import { ownFeatures } from '../../../cluster/membership/metadata/features.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { say } from '../admin/cli/cli-world.ts';
 import { identityWorld, n1, openDoor, planOf, started } from './identity-world.ts';

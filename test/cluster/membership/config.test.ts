@@ -6,7 +6,7 @@ import {
   type LivenessSettings,
   livenessSettings,
 } from '../../../cluster/membership/liveness/settings.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { aboutNode } from '../../../cluster/membership/node-description.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 
 void test('a node whose machine gets another address says the new one, also while it runs', () => {
   const machine = { hostname: 'mail.example.org', cores: 4 };

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ClusterMap, NodeRecord } from '../../../cluster/membership/metadata/protocol.ts';
 import { aboutNode } from '../../../cluster/membership/node-description.ts';
 import { scrapeTargetsOf } from '../../../cluster/node/scrape-targets.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import type { ScrapeQuery } from '../../../runtime/node/scrape-port.ts';
 
 function node(number: number, sets: readonly string[], more: Partial<NodeRecord> = {}): NodeRecord {

@@ -1,8 +1,8 @@
 /** The actor engine on replicated shards: what its callers are promised, over restarts and takeovers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deliveryDomain } from '../../../actors/delivery-domain/delivery-domain.ts';
-import type { DeliveryPolicy, Work } from '../../../actors/delivery-domain/protocol.ts';
+import { deliveryDomain } from '../../../actors/delivery/delivery-domain/delivery-domain.ts';
+import type { DeliveryPolicy, Work } from '../../../actors/delivery/delivery-domain/protocol.ts';
 import type { ActorKind, BodyAttachment } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { CommandId, Outcome } from '../../../runtime/actor/request.ts';

@@ -11,7 +11,7 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { type NodeCommands, nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import type { CliResult } from '../../../drill/harness/process-command.ts';
 
 /** Commands that need the whole program (`start`, `init`, `config check` …) are listed here, but must run as a process. */
@@ -21,7 +21,7 @@ export const commandRows: readonly CliRow[] = [
   doctorCli({ configSchema, membership: () => Promise.resolve(null) }),
   ...clusterCliRows({} as ClusterCommands),
   ...withJoinTokens(mailCliRows, configSchema),
-  ...restoreCli(async () => (await import('../../../runtime/composition/restore-node.ts')).nodeRestorer),
+  ...restoreCli(async () => (await import('../../../app/restore-node.ts')).nodeRestorer),
 ];
 
 export async function runInProcess(words: readonly string[], input = ''): Promise<CliResult> {

@@ -1,7 +1,7 @@
 /** The reference of the command line, from the table that `--help` uses. */
 import { systemIo } from '../../../runtime/cli/io.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
-import { allCommands } from '../../../runtime/composition/commands.ts';
+import { allCommands } from '../../../app/commands.ts';
 import { anchorOf } from '../markdown.ts';
 import { code, page, prose, table } from './page.ts';
 

@@ -1,5 +1,5 @@
 /** The reference of metrics, from the table that `/metrics` uses. */
-import { metrics } from '../../../runtime/composition/metrics.ts';
+import { metrics } from '../../../app/metrics.ts';
 import { describeMetrics } from '../../../runtime/observe/metrics.ts';
 import { code, page, table } from './page.ts';
 

@@ -1,6 +1,6 @@
 /** The references of configuration keys and of settings. */
 import { settingPatterns, settingsTable } from '../../../actors/settings-table.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import { code, optionSection, page } from './page.ts';
 
 export function configurationPage(): string {

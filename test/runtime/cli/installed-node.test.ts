@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { Input } from '../../../runtime/cli/input.ts';
 import { directCommand, type Installation } from '../../../runtime/cli/installed-node.ts';
 import { systemIo } from '../../../runtime/cli/io.ts';
-import { allCommands } from '../../../runtime/composition/commands.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { allCommands } from '../../../app/commands.ts';
+import { configSchema } from '../../../app/config.ts';
 import { installedNode, isInstalledData, readInstalledNode } from '../../../runtime/config/installation.ts';
 import { tempDir } from '../../support/process-place.ts';
 

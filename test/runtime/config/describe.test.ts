@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeConfig, describeConfigJson } from '../../../runtime/config/describe.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 2 };
 

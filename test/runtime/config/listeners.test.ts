@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidValueError } from '../../../runtime/config/fields.ts';
 import { type ListenerRules, parseListeners, proxyMatcher } from '../../../runtime/config/listeners.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 
 const smtp: ListenerRules = { tls: ['starttls', 'none', 'implicit'] };
 const http = (value: string): string[] =>

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type ConfigSources, type LoadedConfig, thisMachine } from '../../../runtime/config/load.ts';
-import { type Config, configSchema } from '../../../runtime/composition/config.ts';
+import { type Config, configSchema } from '../../../app/config.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };
 const load = (from: ConfigSources = {}): LoadedConfig<Config> => configSchema.load({ machine, ...from });

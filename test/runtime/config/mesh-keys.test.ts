@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatHostPort, parseHostPort } from '../../../runtime/config/host-ports.ts';
 import type { LoadedConfig } from '../../../runtime/config/load.ts';
-import { type Config, configSchema } from '../../../runtime/composition/config.ts';
+import { type Config, configSchema } from '../../../app/config.ts';
 import { isDefaultMeshListen, meshAddress } from '../../../cluster/mesh/advertised-address.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 4 };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { dropFirstSettings, keepFirstSettings, readFirstSettings } from '../../../runtime/config/first-settings.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import { findNodeFile, isNodeFileOwn, keepInNodeFile } from '../../../runtime/config/node-file.ts';
 import { quickstartAddresses, quickstartDefaults } from '../../../actors/admin/startup/quickstart-defaults.ts';
 

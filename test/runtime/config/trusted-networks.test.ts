@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { networkMatcher } from '../../../runtime/base/ip-networks.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 
 const read = (value: string): readonly string[] =>
   configSchema.load({ sets: [`smtp.trustedNetworks=${value}`] }).config.smtp.trustedNetworks;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { systemRandom } from '../../../runtime/base/random.ts';
-import { configSchema } from '../../../runtime/composition/config.ts';
+import { configSchema } from '../../../app/config.ts';
 import type { AcmeCertificate } from '../../../runtime/lifecycle/acme-certificates.ts';
 import { certificateFileProblems } from '../../../runtime/lifecycle/certificate-problems.ts';
 import { makeSelfSigned } from '../../../runtime/lifecycle/self-signed.ts';

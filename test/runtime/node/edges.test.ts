@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
-import { metrics } from '../../../runtime/composition/metrics.ts';
+import { metrics } from '../../../app/metrics.ts';
 import { Edges } from '../../../runtime/node/edges.ts';
 import type { FrailConfig } from '../threads/frail-edge.ts';
 import { PlainTarget } from '../threads/plain-target.ts';

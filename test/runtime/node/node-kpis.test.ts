@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kpisOf } from '../../../runtime/composition/kpis.ts';
-import { metrics } from '../../../runtime/composition/metrics.ts';
+import { kpisOf } from '../../../app/kpis.ts';
+import { metrics } from '../../../app/metrics.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import { NodeKpis } from '../../../runtime/node/node-kpis.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';

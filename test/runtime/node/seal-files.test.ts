@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { linkSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { emptyLedger } from '../../../actors/alerts/ledger.ts';
-import { localCopyIn } from '../../../actors/alerts/local-copy.ts';
+import { emptyLedger } from '../../../actors/operations/alerts/ledger.ts';
+import { localCopyIn } from '../../../actors/operations/alerts/local-copy.ts';
 import { prepareFounding } from '../../../cluster/identity/founding.ts';
 import {
   readCaCertificate,

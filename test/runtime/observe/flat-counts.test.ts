@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CounterFamily, Histogram } from '../../../runtime/observe/counters.ts';
 import { flatCounts, WorkerTotals, sumOfFlat, takeFlat } from '../../../runtime/observe/flat-counts.ts';
 import { NodeCounts } from '../../../runtime/observe/metric-table.ts';
-import { metrics } from '../../../runtime/composition/metrics.ts';
+import { metrics } from '../../../app/metrics.ts';
 
 function worker(accepted: number, seconds: readonly number[]) {
   const attempts = new Histogram(metrics.histograms.ringpost_attempt_seconds.bounds);

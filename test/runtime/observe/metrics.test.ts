@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CounterFamily, Histogram } from '../../../runtime/observe/counters.ts';
 import { watchLoopDelay } from '../../../runtime/observe/event-loop.ts';
 import { mergeMetrics, NodeCounts, type Readings } from '../../../runtime/observe/metric-table.ts';
-import { metrics } from '../../../runtime/composition/metrics.ts';
+import { metrics } from '../../../app/metrics.ts';
 import { describeMetrics, type MetricsOptions, readMetrics } from '../../../runtime/observe/metrics.ts';
 import { metricsText } from '../../../runtime/observe/metrics-text.ts';
 

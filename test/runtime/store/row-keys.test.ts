@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repositoryRoot } from '../../../drill/harness/child.ts';
 import { cutActors } from '../../../runtime/actor/cut/protocol.ts';
-import { kinds } from '../../../runtime/composition/kinds.ts';
+import { kinds } from '../../../app/kinds.ts';
 import { tieringKind } from '../../../runtime/store/body-locations.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 

@@ -4,7 +4,7 @@
  * The cut lies somewhere between the start of the backup and the return of `begin`. Each state that a message had in that window is
  * allowed. A mailbox has one client, so its window closes when the command that was running at the end has been answered.
  */
-import type { Folder, Message } from '../../../actors/mailbox/protocol.ts';
+import type { Folder, Message } from '../../../actors/user-data/mailbox/protocol.ts';
 import type { SentMail } from '../oracle/mail-ledger.ts';
 import { flagText, type Place } from '../oracle/mailbox-ledger.ts';
 import type { SimWorld } from '../world/sim-world.ts';

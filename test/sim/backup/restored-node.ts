@@ -1,6 +1,6 @@
 /** Restores a backup onto the disk of a new simulated node, starts the node, and checks what its clients see. */
 import type { BackupReader } from '../../../runtime/backup/repository/protocol.ts';
-import { restoreMailStore } from '../../../runtime/composition/restore-store.ts';
+import { restoreMailStore } from '../../../app/restore-store.ts';
 import { MemoryStore } from '../../../runtime/store/memory-store.ts';
 import { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';

@@ -1,12 +1,12 @@
 /** One dialogue of the simulated courier: its attempts, and the `keepAlive` and `renew` commands that accompany them. */
 import { hash } from 'node:crypto';
-import { mayDotBeSent } from '../../../actors/courier/dot-request.ts';
+import { mayDotBeSent } from '../../../actors/delivery/courier/dot-request.ts';
 import {
   type AttemptResult,
   deliveryDomains,
   type Job,
   type RecipientResult,
-} from '../../../actors/delivery-domain/protocol.ts';
+} from '../../../actors/delivery/delivery-domain/protocol.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';

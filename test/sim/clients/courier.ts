@@ -4,9 +4,9 @@
  * one provider. `courier-dialogue.ts` runs the attempts.
  */
 import { hash } from 'node:crypto';
-import type { AskSite } from '../../../actors/courier/loan.ts';
-import { type Allowance, Permits } from '../../../actors/courier/permits.ts';
-import { siteOf } from '../../../actors/delivery-domain/lanes.ts';
+import type { AskSite } from '../../../actors/delivery/courier/loan.ts';
+import { type Allowance, Permits } from '../../../actors/delivery/courier/permits.ts';
+import { siteOf } from '../../../actors/delivery/delivery-domain/lanes.ts';
 import {
   type AttemptResult,
   type CourierId,
@@ -14,8 +14,8 @@ import {
   type DeliveryPolicy,
   type Report,
   type Work,
-} from '../../../actors/delivery-domain/protocol.ts';
-import { type Provider, providerKey } from '../../../actors/delivery-domain/providers.ts';
+} from '../../../actors/delivery/delivery-domain/protocol.ts';
+import { type Provider, providerKey } from '../../../actors/delivery/delivery-domain/providers.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { shareName } from '../oracle/outbound-ledger.ts';
 import type { Life, Machine } from '../world/machine.ts';

@@ -3,7 +3,12 @@
  * that it is known what each may have changed.
  */
 import { hash } from 'node:crypto';
-import { type Folder, mailboxes, type MailboxCommand, type Message } from '../../../actors/mailbox/protocol.ts';
+import {
+  type Folder,
+  mailboxes,
+  type MailboxCommand,
+  type Message,
+} from '../../../actors/user-data/mailbox/protocol.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { type Copy, flagText, type FlagChange, type MailboxLedger } from '../oracle/mailbox-ledger.ts';

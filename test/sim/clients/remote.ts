@@ -1,5 +1,5 @@
 /** The servers of the domains elsewhere: what they take at the dot is theirs, whatever becomes of their answer. */
-import type { Job, RecipientResult } from '../../../actors/delivery-domain/protocol.ts';
+import type { Job, RecipientResult } from '../../../actors/delivery/delivery-domain/protocol.ts';
 import type { Dice } from '../world/random.ts';
 import type { SimWorld } from '../world/sim-world.ts';
 

@@ -1,9 +1,9 @@
 /** Who there is: one local domain with its mailboxes, an alias, a forward, and domains elsewhere. */
-import { addresses, type AddressTarget } from '../../../actors/address/protocol.ts';
-import { laneKey } from '../../../actors/delivery-domain/lanes.ts';
-import { localDomains } from '../../../actors/local-domain/protocol.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { clusterSettings } from '../../../actors/settings/protocol.ts';
+import { addresses, type AddressTarget } from '../../../actors/directory/address/protocol.ts';
+import { laneKey } from '../../../actors/delivery/delivery-domain/lanes.ts';
+import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
+import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import type { AskOptions } from '../../../runtime/actor/actor.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { SimWorld } from '../world/sim-world.ts';

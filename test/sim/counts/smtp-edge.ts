@@ -16,7 +16,7 @@ import { rcptVerb } from '../../../actors/edge/smtp/rcpt.ts';
 import { type Reply, replyText } from '../../../actors/edge/smtp/replies.ts';
 import { newStats } from '../../../actors/edge/smtp/stats.ts';
 import { parseAddress } from '../../../actors/mail/address.ts';
-import { RecipientRouter } from '../../../actors/routing/recipient-router.ts';
+import { RecipientRouter } from '../../../actors/delivery/routing/recipient-router.ts';
 import { hereDomain } from '../clients/setup.ts';
 import type { EdgeThread } from './edge-thread.ts';
 import { messageTo, senderAddress } from './message.ts';

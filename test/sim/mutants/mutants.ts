@@ -64,7 +64,7 @@ export const mutants: readonly Mutant[] = [
     seenAs: /is there twice/,
     edits: [
       {
-        file: 'actors/mailbox/fingerprints.ts',
+        file: 'actors/user-data/mailbox/fingerprints.ts',
         find: 'if (fingerprint === null) return null;',
         put: "if (fingerprint !== '') return null;",
       },

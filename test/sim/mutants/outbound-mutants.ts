@@ -3,8 +3,8 @@ import type { Given } from '../plan.ts';
 import type { Mutant } from './mutants.ts';
 
 const given: Given = { nodes: 3 };
-const fence = 'actors/delivery-domain/fence.ts';
-const results = 'actors/delivery-domain/results.ts';
+const fence = 'actors/delivery/delivery-domain/fence.ts';
+const results = 'actors/delivery/delivery-domain/results.ts';
 const notInDoubt = /outbound: .* was not in doubt/;
 const afterResult = /outbound: .* after the result/;
 

@@ -10,14 +10,18 @@ export const sieveMutants: readonly Mutant[] = [
     given,
     seenAs: /"queued for sender.*" happened 2 times/,
     edits: [
-      { file: 'actors/mailbox/filter/onward.ts', find: 'mark !== null && hasMark(turn, mark.key)', put: 'false' },
+      {
+        file: 'actors/user-data/mailbox/filter/onward.ts',
+        find: 'mark !== null && hasMark(turn, mark.key)',
+        put: 'false',
+      },
     ],
   },
   {
     name: 'sieve duplicate decided in the edge',
     given,
     seenAs: /"tidy has .* in INBOX" happened 2 times/,
-    edits: [{ file: 'actors/mailbox/filter/apply.ts', find: 'hasMark(turn, ifDuplicate.key)', put: 'false' }],
+    edits: [{ file: 'actors/user-data/mailbox/filter/apply.ts', find: 'hasMark(turn, ifDuplicate.key)', put: 'false' }],
   },
   {
     name: 'sieve resend not recognised without a copy',
@@ -25,7 +29,7 @@ export const sieveMutants: readonly Mutant[] = [
     seenAs: /"away has .* in INBOX" happened/,
     edits: [
       {
-        file: 'actors/mailbox/deliver.ts',
+        file: 'actors/user-data/mailbox/deliver.ts',
         find: 'rememberDelivery(box, recipient.fingerprint,',
         put: 'if (places.length > 0) rememberDelivery(box, recipient.fingerprint,',
       },

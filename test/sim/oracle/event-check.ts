@@ -1,6 +1,11 @@
 /** Checks that the event log has one `accepted` event and one final event for each recipient of tracked mail. */
-import type { QueueItem } from '../../../actors/delivery-domain/protocol.ts';
-import { type MailEvent, partitionRef, partitions, readEventsMax } from '../../../actors/event-log/protocol.ts';
+import type { QueueItem } from '../../../actors/delivery/delivery-domain/protocol.ts';
+import {
+  type MailEvent,
+  partitionRef,
+  partitions,
+  readEventsMax,
+} from '../../../actors/tracking/event-log/protocol.ts';
 import type { Edge } from '../clients/edge.ts';
 import { asOperator } from '../clients/setup.ts';
 import type { SimWorld } from '../world/sim-world.ts';

@@ -5,7 +5,7 @@
  * Checked: one copy of each mail, none of a refused one; UIDs are given once and grow, UIDVALIDITY stays; what is expunged never
  * comes back; flags are those of the answered commands; what a read showed, later reads show too.
  */
-import type { Folder, Message } from '../../../actors/mailbox/protocol.ts';
+import type { Folder, Message } from '../../../actors/user-data/mailbox/protocol.ts';
 import { isTakenAtOnce, type MailLedger, type SentMail } from './mail-ledger.ts';
 
 export interface Place {

@@ -3,7 +3,7 @@
  * must be ends the run.
  */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
-import { mailboxes, type MailboxCommand } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes, type MailboxCommand } from '../../../actors/user-data/mailbox/protocol.ts';
 import { isFilteredMailbox } from '../clients/setup.ts';
 import { MailLedger } from './mail-ledger.ts';
 import { MailboxLedger } from './mailbox-ledger.ts';

@@ -6,7 +6,7 @@
  * connection that died after the dot, or a courier that stayed away until its lease and the retry interval were both over.
  * In the end each recipient has the message, or is queued, or was reported to the sender, or was dropped in doubt.
  */
-import type { AttemptResult, InDoubtEntry } from '../../../actors/delivery-domain/protocol.ts';
+import type { AttemptResult, InDoubtEntry } from '../../../actors/delivery/delivery-domain/protocol.ts';
 import type { MailLedger, SentMail } from './mail-ledger.ts';
 
 interface Take {

@@ -2,7 +2,7 @@
  * Which accepted mails a promotion may not lose. It follows the entries that carry each mail and looks for them in the logs of the
  * survivors; it believes nothing that the promotion says of them.
  */
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { type NodeId, type ShardId, shardId } from '../../../runtime/base/ids.ts';
 import type { SentMail } from '../oracle/mail-ledger.ts';

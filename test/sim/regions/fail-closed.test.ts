@@ -1,9 +1,9 @@
 /** A whole cluster with `copies.durability = regions` that loses a region. All times are virtual. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { submit } from '../../../actors/routing/submit.ts';
-import { clusterSettings } from '../../../actors/settings/protocol.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
+import { submit } from '../../../actors/delivery/routing/submit.ts';
+import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { shardOf } from '../../../runtime/actor/shard.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import { shardId } from '../../../runtime/base/ids.ts';

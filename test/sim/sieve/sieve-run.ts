@@ -4,14 +4,14 @@
  * Each sender writes two messages at once, through two edges, and resends each until it is accepted. In the end each message must
  * be redirected exactly once to a remote and a local address. Each sender must have one vacation reply and one first copy.
  */
-import { addresses } from '../../../actors/address/protocol.ts';
-import { type DeliveryDomainAnswers, deliveryDomains } from '../../../actors/delivery-domain/protocol.ts';
-import { ScriptStore } from '../../../actors/filter/script-store.ts';
-import { sendsPerDayKey } from '../../../actors/filter/settings.ts';
-import { mailboxes } from '../../../actors/mailbox/protocol.ts';
-import { loadFiltering } from '../../../actors/routing/dispatch.ts';
-import { submit } from '../../../actors/routing/submit.ts';
-import { clusterSettings } from '../../../actors/settings/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
+import { type DeliveryDomainAnswers, deliveryDomains } from '../../../actors/delivery/delivery-domain/protocol.ts';
+import { ScriptStore } from '../../../actors/delivery/filter/script-store.ts';
+import { sendsPerDayKey } from '../../../actors/delivery/filter/settings.ts';
+import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
+import { loadFiltering } from '../../../actors/delivery/routing/dispatch.ts';
+import { submit } from '../../../actors/delivery/routing/submit.ts';
+import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Edge } from '../clients/edge.ts';
 import { readMailbox } from '../clients/imap-client.ts';

@@ -2,7 +2,7 @@
  * The client of a mailbox that references a few bodies again and again: it appends them with and without their bytes, copies,
  * expunges and reads them. All such clients use the same bodies, so their shards tier, free and retire them independently.
  */
-import { mailboxes, type Message } from '../../../actors/mailbox/protocol.ts';
+import { mailboxes, type Message } from '../../../actors/user-data/mailbox/protocol.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { bodyHash } from '../../../runtime/store/body-rows.ts';
 import { Edge } from '../clients/edge.ts';

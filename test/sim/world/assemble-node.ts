@@ -5,10 +5,10 @@
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */
 import { kinds } from '../../../actors/kinds.ts';
-import { accounts } from '../../../actors/account/protocol.ts';
-import { addresses } from '../../../actors/address/protocol.ts';
-import { localDomains } from '../../../actors/local-domain/protocol.ts';
-import { clusterSettings } from '../../../actors/settings/protocol.ts';
+import { accounts } from '../../../actors/directory/account/protocol.ts';
+import { addresses } from '../../../actors/directory/address/protocol.ts';
+import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
+import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
 import { clusterActor } from '../../../cluster/membership/metadata/cluster-actor.ts';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
@@ -29,7 +29,7 @@ import type { NodePlace, SimNode } from './sim-node.ts';
 import { WatchedLog } from './watched-log.ts';
 
 const mailKinds = [...kinds, [clusterActor.kind, clusterActor as ActorKind]] as const;
-/** As `runtime/main.ts` has them. */
+/** As `app/main.ts` has them. */
 const hintedKinds = [clusterSettings.kind, addresses.kind, accounts.kind, localDomains.kind];
 
 /** A node whose logs are read. It hears and serves nobody yet: this is when a promotion is carried out. */

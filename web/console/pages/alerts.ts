@@ -1,7 +1,7 @@
 /** The alerts of the overview, and their silences. */
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AlertsOverview, ShownAlert, ShownSilence } from '../../../actors/alerts/overview.ts';
+import type { AlertsOverview, ShownAlert, ShownSilence } from '../../../actors/operations/alerts/overview.ts';
 import { admin } from '../../common/api.ts';
 import { Button } from '../../common/button.ts';
 import { FormDialog } from '../../common/dialog.ts';

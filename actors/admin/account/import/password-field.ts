@@ -1,7 +1,7 @@
 /**
  * Reads a password field in Dovecot's notation: `{SCHEME}value`, `{SCHEME.HEX}value`, `{SCHEME.B64}value`, or a bare value.
  *
- * The result is a plain password or a hash in its stored form (`actors/account/hash-formats.ts`). The node checks the hash.
+ * The result is a plain password or a hash in its stored form (`actors/directory/account/hash-formats.ts`). The node checks the hash.
  */
 import { isUtf8 } from 'node:buffer';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';

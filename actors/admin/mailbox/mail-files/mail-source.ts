@@ -7,7 +7,7 @@
 import { createReadStream, promises as files, type Stats } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { explained } from '../../../../runtime/base/errors.ts';
-import { isKeyword, systemFlags } from '../../../mailbox/protocol.ts';
+import { isKeyword, systemFlags } from '../../../user-data/mailbox/protocol.ts';
 import { unknownFormat } from '../../codes.ts';
 import type { UidList } from './dovecot-uidlist.ts';
 import { readEmlx } from './emlx.ts';

@@ -7,8 +7,8 @@
  * Leaves to others: reading and writing the files (`mail-source.ts`, `mail-target.ts`).
  */
 
-import { BadSyntax } from '../../../edge/imap/syntax/bad-syntax.ts';
-import { decodeModifiedUtf7 } from '../../../edge/imap/syntax/modified-utf7.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
+import { decodeModifiedUtf7 } from '../../../mail/modified-utf7.ts';
 
 /** https://cr.yp.to/proto/maildir.html */
 const letters = [

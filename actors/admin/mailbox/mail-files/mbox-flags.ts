@@ -3,7 +3,7 @@
  * fields in that place are removed again. Such fields elsewhere, and those of Thunderbird and Gmail, are read and stay.
  * A sender may use the same field names: a value that is not a list of flags is left alone.
  */
-import { isKeyword } from '../../../mailbox/protocol.ts';
+import { isKeyword } from '../../../user-data/mailbox/protocol.ts';
 import { type FileMessage, headerText } from './file-message.ts';
 import { gmailState } from './gmail-labels.ts';
 import { thunderbirdState } from './thunderbird.ts';

@@ -4,9 +4,9 @@ import type { BackupReader, ObjectDamage } from '../../../../runtime/backup/repo
 import { refused } from '../../../../runtime/base/errors.ts';
 import { CorruptRowError, decodeRow } from '../../../../runtime/codec/row.ts';
 import { below, type KeyPart, keyParts, type RowKey, statePrefix } from '../../../../runtime/store/keys.ts';
-import { type AccountFacts, accounts, type Credential } from '../../../account/protocol.ts';
-import { addresses, type AccountForward, type AddressTarget } from '../../../address/protocol.ts';
-import { type FolderId, mailboxes, type MessageIdentity, type Uid } from '../../../mailbox/protocol.ts';
+import { type AccountFacts, accounts, type Credential } from '../../../directory/account/protocol.ts';
+import { addresses, type AccountForward, type AddressTarget } from '../../../directory/address/protocol.ts';
+import { type FolderId, mailboxes, type MessageIdentity, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import {
   contentKeyOf,
   type FolderRow,
@@ -17,7 +17,7 @@ import {
   rootId,
   sizeOf,
   type SubscriptionRow,
-} from '../../../mailbox/rows.ts';
+} from '../../../user-data/mailbox/rows.ts';
 import { foldedName } from './live-mailbox.ts';
 
 export interface BackedUpAccount extends Omit<AccountFacts, 'exists' | 'createdMs'> {

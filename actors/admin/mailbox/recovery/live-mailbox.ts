@@ -2,8 +2,8 @@
 import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
-import { foldName, parseFolderName } from '../../../mailbox/folder-names.ts';
-import type { Folder, MessageIdentity } from '../../../mailbox/protocol.ts';
+import { foldName, parseFolderName } from '../../../user-data/mailbox/folder-names.ts';
+import type { Folder, MessageIdentity } from '../../../user-data/mailbox/protocol.ts';
 import { mailboxSummary } from '../mailbox-admin.ts';
 import { mailboxIdentities, type RecoveryOutcome } from './retention-admin.ts';
 

@@ -1,5 +1,5 @@
 /** Decides which messages of a backup are missing from the current mailbox. */
-import type { FolderId, MessageIdentity } from '../../../mailbox/protocol.ts';
+import type { FolderId, MessageIdentity } from '../../../user-data/mailbox/protocol.ts';
 import type { BackedUpMessage } from './backed-up-mailbox.ts';
 
 type Identity = Pick<MessageIdentity, 'folderId' | 'emailId' | 'contentKey'>;

@@ -1,11 +1,11 @@
 /** The admin API endpoints through which `mailbox restore` writes what it read from a backup. Each is safe to repeat. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { accounts, isArgon2id } from '../../../account/protocol.ts';
+import { accounts, isArgon2id } from '../../../directory/account/protocol.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
-import { mailboxes } from '../../../mailbox/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { addAccount, type MadeAccount } from '../../account/account-lifecycle.ts';
 import { createAddress } from '../../address/address-admin.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';

@@ -10,8 +10,8 @@ import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural, formatTime, safeText } from '../../../../runtime/cli/units.ts';
-import type { Folder, FolderId } from '../../../mailbox/protocol.ts';
-import { sizeOf } from '../../../mailbox/rows.ts';
+import type { Folder, FolderId } from '../../../user-data/mailbox/protocol.ts';
+import { sizeOf } from '../../../user-data/mailbox/rows.ts';
 import { openTarget } from '../../backup/target-options.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import {

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { type ErrorData, errorData, OperationError, tryLater } from '../../../../runtime/base/errors.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
-import { keepDeletedKey, mailboxes } from '../../../mailbox/protocol.ts';
+import { keepDeletedKey, mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
 import { ask, ifUnknown, listArgs, listPage, type ListPage, mailboxOf, query, settingOf } from '../../directory.ts';
 import { mapBounded } from '../../map-bounded.ts';

@@ -3,7 +3,7 @@ import { refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
-import { keepDeletedKey, type KeptId, type KeptMessage } from '../../../mailbox/protocol.ts';
+import { keepDeletedKey, type KeptId, type KeptMessage } from '../../../user-data/mailbox/protocol.ts';
 import { intoOption, isWithin, type LiveMailbox, pause, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
 import { RecoveryReport } from './recovery-report.ts';
 import { mailboxKept, mailboxUndelete, undeleteBatchMax } from './retention-admin.ts';

@@ -1,6 +1,6 @@
 /** Chooses a name here for each folder of the source. Names here are case-insensitive, and `/` separates their levels. */
-import { foldName } from '../../../mailbox/folder-names.ts';
-import type { Folder, SyncLink } from '../../../mailbox/protocol.ts';
+import { foldName } from '../../../user-data/mailbox/folder-names.ts';
+import type { Folder, SyncLink } from '../../../user-data/mailbox/protocol.ts';
 import { keyOf, type SourceFolder } from './source.ts';
 
 export interface MappedFolder {

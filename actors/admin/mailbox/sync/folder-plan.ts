@@ -1,5 +1,5 @@
 /** Compares a folder of the source with what earlier runs have stored. It does no I/O. */
-import { isKeyword, type Origin, systemFlags } from '../../../mailbox/protocol.ts';
+import { isKeyword, type Origin, systemFlags } from '../../../user-data/mailbox/protocol.ts';
 import type { SourceEntry } from './source.ts';
 
 export type OriginUpdate = Origin & { readonly flagsBefore: readonly string[] };

@@ -1,6 +1,12 @@
 /** The admin API endpoints of `mailbox sync` and of an import that keeps UIDs. All are safe to repeat. */
 import { z } from 'zod';
-import { digestOfBody, mailboxes, messagesBehind, syncItemsMax, type SyncLink } from '../../../mailbox/protocol.ts';
+import {
+  digestOfBody,
+  mailboxes,
+  messagesBehind,
+  syncItemsMax,
+  type SyncLink,
+} from '../../../user-data/mailbox/protocol.ts';
 import { type AdminContext, adminRow } from '../../admin-context.ts';
 import { ask, mailboxOf, query } from '../../directory.ts';
 import { requireFeature } from '../../require-feature.ts';

@@ -6,7 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
-import { digestOfBody, type SourceUids } from '../../../mailbox/protocol.ts';
+import { digestOfBody, type SourceUids } from '../../../user-data/mailbox/protocol.ts';
 import type { MappedFolder } from './folder-map.ts';
 import { type FolderPlan, type OriginUpdate, planFolder, sourceOf, storableFlags } from './folder-plan.ts';
 import { isRefusal, type Source, type SourceEntry, type SourceMessage } from './source.ts';

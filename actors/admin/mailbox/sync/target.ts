@@ -1,6 +1,6 @@
 /** The mailbox that a sync writes to, through the admin API. It splits work into commands that fit into one turn. */
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
-import { type Origin, syncItemsMax } from '../../../mailbox/protocol.ts';
+import { type Origin, syncItemsMax } from '../../../user-data/mailbox/protocol.ts';
 import { encodeFrameHead } from '../message-frames.ts';
 import type { FolderHere, FolderPlan, OriginUpdate } from './folder-plan.ts';
 import type { SourceEntry, SourceMessage } from './source.ts';

@@ -5,12 +5,12 @@
  * be guessed: a script with an expired token does not lock out the operators behind the same address.
  */
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import type { Caller } from '../../../access/caller.ts';
-import { isKnownPermission } from '../../../access/permissions.ts';
-import { holds, rightsOf } from '../../../access/roles.ts';
-import type { LoginThrottle } from '../../../account/login-throttle.ts';
-import { isTokenSecret } from '../../../account/token.ts';
-import { clusterOperators, parseOperatorToken } from '../../../operators/protocol.ts';
+import type { Caller } from '../../../admin/access/caller.ts';
+import { isKnownPermission } from '../../../admin/access/permissions.ts';
+import { holds, rightsOf } from '../../../admin/access/roles.ts';
+import type { LoginThrottle } from '../../../directory/account/login-throttle.ts';
+import { isTokenSecret } from '../../../directory/account/token.ts';
+import { clusterOperators, parseOperatorToken } from '../../../directory/operators/protocol.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 
 export interface TokenContext {

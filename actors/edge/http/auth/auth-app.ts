@@ -6,7 +6,7 @@
  */
 import { type Context, Hono } from 'hono';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import { LiveSettings } from '../../../live-settings.ts';
+import { LiveSettings } from '../../../base/live-settings.ts';
 import type { HttpEnv } from '../http-app.ts';
 import { ChangeLimit } from '../self-service/change-limit.ts';
 import { readJsonBody } from './body.ts';
@@ -17,7 +17,7 @@ import { factorGets, factorPosts } from './factor-routes.ts';
 import { authErrorResponse } from './responses.ts';
 import { requireTls, requireUpgrade } from './session.ts';
 import { sessionGets, sessionPosts } from './session-routes.ts';
-import type { Realm } from './shapes.ts';
+import type { Realm } from '../../../admin/sign-in/shapes.ts';
 import { signInRoutes } from './sign-in-routes.ts';
 
 const gets: GetRoutes = { ...sessionGets, ...factorGets };

@@ -4,7 +4,7 @@
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { signInOptions } from '../../../admin/sign-in/users.ts';
-import { challengeKeyHolder } from '../../../sign-in/protocol.ts';
+import { challengeKeyHolder } from '../../../directory/sign-in/protocol.ts';
 import type { AuthRequest } from './context.ts';
 
 export const challengeMs = 5 * 60_000;

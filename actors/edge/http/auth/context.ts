@@ -4,12 +4,12 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import type { Random } from '../../../../runtime/base/random.ts';
 import type { Logger } from '../../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import type { LoginThrottle } from '../../../account/login-throttle.ts';
-import type { SettingReader } from '../../../live-settings.ts';
+import type { LoginThrottle } from '../../../directory/account/login-throttle.ts';
+import type { SettingReader } from '../../../base/live-settings.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 import type { HttpEnv } from '../http-app.ts';
 import type { ChangeLimit } from '../self-service/change-limit.ts';
-import type { AuthGets, AuthPosts, Realm } from './shapes.ts';
+import type { AuthGets, AuthPosts, Realm } from '../../../admin/sign-in/shapes.ts';
 
 export interface AuthContext {
   readonly core: CoreApi;

@@ -1,15 +1,15 @@
 /** Lets users add and remove their own second factors. The sign-in actor requires a recent sign-in for each change. */
 import { listFactors } from '../../../admin/sign-in/listings.ts';
 import { builtInUser, newToken, signInOptions } from '../../../admin/sign-in/users.ts';
-import { audited } from '../../../audit/record.ts';
-import { type EnrolmentAnswer, hashSecret, signInOf } from '../../../sign-in/protocol.ts';
+import { audited } from '../../../operations/audit/record.ts';
+import { type EnrolmentAnswer, hashSecret, signInOf } from '../../../directory/sign-in/protocol.ts';
 import { objectField, textField } from './body.ts';
 import { builtInHasNoFactors } from './codes.ts';
 import type { AuthRequest, GetRoutes, PostRoutes } from './context.ts';
 import { hashRecoveryCode, newRecoveryCodes, newTotpKey, normaliseCode, totpUri } from './one-time-codes.ts';
 import { type Current, requireRecent, requireSession } from './session.ts';
 import { actOf, adoptSession, factorsOf, signedIn } from './session-state.ts';
-import type { Enrolled, Factors, Stage } from './shapes.ts';
+import type { Enrolled, Factors, Stage } from '../../../admin/sign-in/shapes.ts';
 
 interface EnrolmentHashes {
   readonly secretHash: string;

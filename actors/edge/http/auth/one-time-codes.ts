@@ -1,7 +1,7 @@
 /** Creates TOTP keys and recovery codes, and reads the codes that users type. */
 import { randomText } from '../../../../runtime/base/ids.ts';
 import type { Random } from '../../../../runtime/base/random.ts';
-import { hashSecret } from '../../../sign-in/protocol.ts';
+import { hashSecret } from '../../../directory/sign-in/protocol.ts';
 
 const base32Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const recoveryCodeCount = 10;

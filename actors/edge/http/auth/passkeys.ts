@@ -14,7 +14,7 @@ import {
   verifyRegistrationResponse,
 } from '@simplewebauthn/server';
 import { decodeAttestationObject, decodeClientDataJSON } from '@simplewebauthn/server/helpers';
-import { type Passkey, type PasskeyUse, passkeyRejected, type Subject } from '../../../sign-in/protocol.ts';
+import { type Passkey, type PasskeyUse, passkeyRejected, type Subject } from '../../../directory/sign-in/protocol.ts';
 import { objectField, textField } from './body.ts';
 import { challengeMs, checkChallenge, newChallenge } from './challenges.ts';
 import { passkeyNeedsHostName } from './codes.ts';

@@ -1,8 +1,8 @@
 /** Shows the user's session and other sessions, and ends them. */
 import { listSessions } from '../../../admin/sign-in/listings.ts';
 import { signInOptions } from '../../../admin/sign-in/users.ts';
-import { recordAudit } from '../../../audit/record.ts';
-import { signInOf } from '../../../sign-in/protocol.ts';
+import { recordAudit } from '../../../operations/audit/record.ts';
+import { signInOf } from '../../../directory/sign-in/protocol.ts';
 import { textField } from './body.ts';
 import type { GetRoutes, PostRoutes } from './context.ts';
 import { writeCookie } from './cookies.ts';

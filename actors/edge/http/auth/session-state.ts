@@ -1,7 +1,7 @@
 /** Hands a new or advanced session to the browser, and describes the current one. */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { alignAppPasswords, builtInUser, newToken, signInOptions, type User } from '../../../admin/sign-in/users.ts';
-import { type AuditedAct, recordAudit } from '../../../audit/record.ts';
+import { type AuditedAct, recordAudit } from '../../../operations/audit/record.ts';
 import {
   type FactorFacts,
   hashSecret,
@@ -9,11 +9,11 @@ import {
   recentSignInMs,
   type Session,
   signInOf,
-} from '../../../sign-in/protocol.ts';
+} from '../../../directory/sign-in/protocol.ts';
 import type { AuthRequest } from './context.ts';
 import { writeCookie } from './cookies.ts';
 import { type Current, callerOf, csrfTokenOf, findSession } from './session.ts';
-import type { FactorKind, SignedIn, SignedOut } from './shapes.ts';
+import type { FactorKind, SignedIn, SignedOut } from '../../../admin/sign-in/shapes.ts';
 
 const userAgentCharactersMax = 200;
 

@@ -10,10 +10,10 @@ import { OperationError } from '../../../../runtime/base/errors.ts';
 import { invariant } from '../../../../runtime/base/invariant.ts';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import type { Caller } from '../../../access/caller.ts';
-import type { AccountFacts } from '../../../account/protocol.ts';
+import type { Caller } from '../../../admin/access/caller.ts';
+import type { AccountFacts } from '../../../directory/account/protocol.ts';
 import { signInOptions, subjectOfToken, type User, userOf } from '../../../admin/sign-in/users.ts';
-import { accessControlFeature } from '../../../operators/protocol.ts';
+import { accessControlFeature } from '../../../directory/operators/protocol.ts';
 import {
   hashSecret,
   notSignedIn,
@@ -21,10 +21,10 @@ import {
   recentSignInRequired,
   type Session,
   signInOf,
-} from '../../../sign-in/protocol.ts';
+} from '../../../directory/sign-in/protocol.ts';
 import { badCsrfToken, signInNeedsTls } from './codes.ts';
 import { clientOf, type EdgeContext, readCookie } from './cookies.ts';
-import type { Realm, Stage } from './shapes.ts';
+import type { Realm, Stage } from '../../../admin/sign-in/shapes.ts';
 
 export interface SessionContext {
   readonly core: CoreApi;

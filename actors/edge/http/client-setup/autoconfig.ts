@@ -3,7 +3,7 @@
  *
  * Format: https://www.bucksch.org/1/projects/thunderbird/autoconfiguration/config-file-format.html
  */
-import type { ClientService } from '../../client-services.ts';
+import type { ClientService } from '../../../base/config/client-services.ts';
 import { element, xml } from './xml.ts';
 
 export function autoconfigXml(domain: string, services: readonly ClientService[]): string {

@@ -3,7 +3,7 @@
  *
  * Format: [MS-OXDSCLI] §2.2.3 (request), §2.2.4 (response).
  */
-import type { ClientService } from '../../client-services.ts';
+import type { ClientService } from '../../../base/config/client-services.ts';
 import { element, textOf, xml } from './xml.ts';
 
 const namespace = 'http://schemas.microsoft.com/exchange/autodiscover/responseschema/2006';

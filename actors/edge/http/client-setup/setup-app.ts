@@ -6,9 +6,9 @@
  */
 import { type Context, Hono } from 'hono';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import type { ClientService } from '../../client-services.ts';
+import type { ClientService } from '../../../base/config/client-services.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { localDomains } from '../../../local-domain/protocol.ts';
+import { localDomains } from '../../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../../mail/address.ts';
 import { readBody } from '../request-body.ts';
 import type { ApiEnv } from '../v1/api-context.ts';

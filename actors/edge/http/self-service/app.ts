@@ -6,11 +6,11 @@
 import type { Context } from 'hono';
 import { z } from 'zod';
 import { OperationError, refused } from '../../../../runtime/base/errors.ts';
-import type { NodeContext } from '../../../access/invoke.ts';
-import { authenticate } from '../../../account/authenticate.ts';
-import type { LoginThrottle } from '../../../account/login-throttle.ts';
-import { hashPassword } from '../../../account/password.ts';
-import { LiveSettings } from '../../../live-settings.ts';
+import type { NodeContext } from '../../../admin/access/invoke.ts';
+import { authenticate } from '../../../directory/account/authenticate.ts';
+import type { LoginThrottle } from '../../../directory/account/login-throttle.ts';
+import { hashPassword } from '../../../directory/account/password.ts';
+import { LiveSettings } from '../../../base/live-settings.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
 import { accountSignInOff, tooManySignInFailures } from '../auth/codes.ts';
 import { authErrorResponse } from '../auth/responses.ts';

@@ -1,7 +1,7 @@
 /** Runs one self-service endpoint for the account that is signed in: checks the arguments, audits a change, and words the errors. */
 import { OperationError, problemOf, refused } from '../../../../runtime/base/errors.ts';
 import { accountOf } from '../../../admin/directory.ts';
-import { audited } from '../../../audit/record.ts';
+import { audited } from '../../../operations/audit/record.ts';
 import type { OwnContext, OwnEndpoint } from './endpoint.ts';
 
 /** The admin code suggests commands, which a user cannot run. */

@@ -5,9 +5,9 @@
  */
 import type { input as InputOf, output as OutputOf, ZodType } from 'zod';
 import type { AdminRow } from '../../../../runtime/cli/admin-row.ts';
-import type { AccountFacts } from '../../../account/protocol.ts';
+import type { AccountFacts } from '../../../directory/account/protocol.ts';
 import type { AdminContext } from '../../../admin/admin-context.ts';
-import type { SettingReader } from '../../../live-settings.ts';
+import type { SettingReader } from '../../../base/live-settings.ts';
 
 export interface OwnContext extends AdminContext {
   /** The account that is signed in. */

@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { setAccountForward } from '../../../admin/account/account-forward.ts';
 import { namedTarget, targetOf } from '../../../admin/directory.ts';
-import type { AccountForward } from '../../../address/protocol.ts';
-import { allowsForward, type ForwardPolicy, forwardPolicyOf } from '../../../filter/forward-policy.ts';
+import type { AccountForward } from '../../../directory/address/protocol.ts';
+import { allowsForward, type ForwardPolicy, forwardPolicyOf } from '../../../delivery/filter/forward-policy.ts';
 import { parseAddress } from '../../../mail/address.ts';
 import { type OwnContext, ownEndpoint } from './endpoint.ts';
 

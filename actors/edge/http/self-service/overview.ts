@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { query } from '../../../admin/directory.ts';
 import { accountVacation } from '../../../admin/sieve/account-vacation.ts';
-import { mailboxes } from '../../../mailbox/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { ownEndpoint, runAsOwner } from './endpoint.ts';
 import { storedFilters } from './filters.ts';
 import { currentForward } from './forwarding.ts';

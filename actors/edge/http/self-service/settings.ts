@@ -1,5 +1,5 @@
 /** Cluster-wide settings of the self-service pages. */
-import { choice, domainOrNone, permission, type SettingKind, type SettingTable } from '../../../setting-kinds.ts';
+import { choice, domainOrNone, permission, type SettingKind, type SettingTable } from '../../../base/setting-kinds.ts';
 
 const domainsMax = 100;
 

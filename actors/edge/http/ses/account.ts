@@ -1,7 +1,7 @@
 /** `GetAccount` and the sending quota: the limits and the state of the key's account, in the terms of SES. */
-import { limitsOf, sendLimits } from '../../../send-limit/protocol.ts';
-import { senders, type SenderState } from '../../../senders/protocol.ts';
-import { clusterSettings } from '../../../settings/protocol.ts';
+import { limitsOf, sendLimits } from '../../../directory/send-limit/protocol.ts';
+import { senders, type SenderState } from '../../../tracking/senders/protocol.ts';
+import { clusterSettings } from '../../../base/settings/protocol.ts';
 import type { SesOperation, SesRequest } from './operation.ts';
 
 export interface SendQuota {

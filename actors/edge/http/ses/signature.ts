@@ -1,7 +1,7 @@
 /** Parses and verifies AWS Signature Version 4 in the Authorization header. */
 import { hash, timingSafeEqual } from 'node:crypto';
 import { type OperationError, refused } from '../../../../runtime/base/errors.ts';
-import { hmac, signingKeyOf } from '../../../account/ses-key.ts';
+import { hmac, signingKeyOf } from '../../../directory/account/ses-key.ts';
 import { printable } from './errors.ts';
 
 export interface SignedRequest {

@@ -4,7 +4,7 @@
  * Missing UIDs are ignored, so repeating a request after a lost response changes nothing more.
  */
 import { z } from '@hono/zod-openapi';
-import { type MailboxAnswers, type MailboxCommand, mailboxes } from '../../../mailbox/protocol.ts';
+import { type MailboxAnswers, type MailboxCommand, mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 
 const askMsMax = 30_000;

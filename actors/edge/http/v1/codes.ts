@@ -1,7 +1,7 @@
 /** The errors of the API itself, by code. Errors of the operations behind it are declared with those operations. */
 import type { z } from '@hono/zod-openapi';
 import { type Explanation, type OperationError, refused, tryLater } from '../../../../runtime/base/errors.ts';
-import type { Scope } from '../../../account/protocol.ts';
+import type { Scope } from '../../../directory/account/protocol.ts';
 
 export const notAuthenticated = (): OperationError =>
   refused('notAuthenticated', {

@@ -4,7 +4,7 @@
  * The same seed always produces the same bytes. `send.ts` checks the sender, and `routing/` resolves the recipients.
  */
 import { hash } from 'node:crypto';
-import type { AccountFacts } from '../../../account/protocol.ts';
+import type { AccountFacts } from '../../../directory/account/protocol.ts';
 import { conformantAddress, hasNonAsciiLocalPart, parseSender } from '../../../mail/address.ts';
 import { authorsOf, resendersOf } from '../../../mail/authors.ts';
 import { completeHeader } from '../../../mail/complete-header.ts';

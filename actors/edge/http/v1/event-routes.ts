@@ -1,9 +1,9 @@
 /** GET /v1/events: the events of the account's tracked mail, read with a cursor. */
 import { createRoute, type OpenAPIHono, z } from '@hono/zod-openapi';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
-import { eventTypes, readEventsMax } from '../../../event-log/protocol.ts';
-import { readFeed } from '../../../routing/event-feed.ts';
-import { eventJson } from '../../../routing/event-json.ts';
+import { eventTypes, readEventsMax } from '../../../tracking/event-log/protocol.ts';
+import { readFeed } from '../../../tracking/client/event-feed.ts';
+import { eventJson } from '../../../tracking/client/event-json.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { guard } from './guard.ts';
 import { problems } from './problem.ts';

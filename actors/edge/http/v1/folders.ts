@@ -11,7 +11,7 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import { messageBytes } from '../../../admin/mailbox/mailbox-admin.ts';
-import { type Folder, mailboxes, type Message, messagesBehind } from '../../../mailbox/protocol.ts';
+import { type Folder, mailboxes, type Message, messagesBehind } from '../../../user-data/mailbox/protocol.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { noSuchFolder, noSuchMessage } from './codes.ts';
 

@@ -5,9 +5,9 @@
  * get the same 401.
  */
 import type { Context, MiddlewareHandler } from 'hono';
-import { authenticateToken } from '../../../account/authenticate-token.ts';
-import { type Authentication, authenticate } from '../../../account/authenticate.ts';
-import type { Scope } from '../../../account/protocol.ts';
+import { authenticateToken } from '../../../directory/account/authenticate-token.ts';
+import { type Authentication, authenticate } from '../../../directory/account/authenticate.ts';
+import type { Scope } from '../../../directory/account/protocol.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { missingScope, notAuthenticated, tlsRequired, tooManyFailures } from './codes.ts';
 import { problemResponse } from './problem.ts';

@@ -5,7 +5,7 @@
  * payload with the same key is refused.
  *
  * `beginRequest` first commits the key, a digest of the payload, a seed and a time in the account
- * (`actors/account/request-keys.ts`). Message-ID, Date and MIME boundaries are derived from the seed and time, so a retry
+ * (`actors/directory/account/request-keys.ts`). Message-ID, Date and MIME boundaries are derived from the seed and time, so a retry
  * builds the same bytes, and the fingerprints of mailbox, spool and queue recognise them. That covers a crash between the
  * message's commit and `finishRequest`. A refusal releases the key only if this request created it, because an earlier attempt
  * may have been accepted.
@@ -14,7 +14,7 @@ import { hash } from 'node:crypto';
 import type { Principal } from '../../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { timeOrderedId } from '../../../../runtime/base/ids.ts';
-import { accounts, type SuppressedRecipients } from '../../../account/protocol.ts';
+import { accounts, type SuppressedRecipients } from '../../../directory/account/protocol.ts';
 import type { ApiContext } from './api-context.ts';
 import { badRequest } from './codes.ts';
 import type { MailSeed } from '../../../mail/compose.ts';

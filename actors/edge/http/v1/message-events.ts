@@ -7,7 +7,7 @@
 import { z } from '@hono/zod-openapi';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import type { InspectedEvent } from '../../../admin/status/trace.ts';
-import { deliveryDomains } from '../../../delivery-domain/protocol.ts';
+import { deliveryDomains } from '../../../delivery/delivery-domain/protocol.ts';
 import type { ApiContext, Caller } from './api-context.ts';
 import { noSuchMessage } from './codes.ts';
 import { hasScope } from './guard.ts';

@@ -1,7 +1,7 @@
 /** DELETE /v1/scheduled/{id}: cancels a message that the account has scheduled. */
 import { createRoute, type OpenAPIHono, z } from '@hono/zod-openapi';
 import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
-import { cancelScheduled } from '../../../routing/cancel-scheduled.ts';
+import { cancelScheduled } from '../../../delivery/routing/cancel-scheduled.ts';
 import type { ApiContext, ApiEnv } from './api-context.ts';
 import { guard } from './guard.ts';
 import { problems } from './problem.ts';

@@ -6,7 +6,7 @@
  */
 import { z } from '@hono/zod-openapi';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { type Folder, type Message, messagesBehind } from '../../../mailbox/protocol.ts';
+import { type Folder, type Message, messagesBehind } from '../../../user-data/mailbox/protocol.ts';
 import { folded } from '../../imap/search/fold.ts';
 import { readText } from '../../imap/search/message-text.ts';
 import type { ApiContext } from './api-context.ts';

@@ -5,7 +5,7 @@
  */
 import { type Context, Hono } from 'hono';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { clusterSettings } from '../../../settings/protocol.ts';
+import { clusterSettings } from '../../../base/settings/protocol.ts';
 
 /** The pages may load only this node's files, and may not turn a string into markup or code. */
 const contentSecurityPolicy = [

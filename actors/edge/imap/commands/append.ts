@@ -14,7 +14,7 @@ import {
   permittedFlags,
   type Rights,
   withoutForeignFlags,
-} from '../../../mailbox/protocol.ts';
+} from '../../../user-data/mailbox/protocol.ts';
 import { headerFacts } from '../../../mail/header-facts.ts';
 import { packedStructureOf } from '../../../mail/mime/packed.ts';
 import { commitMsFor } from '../../listener/commit-time.ts';
@@ -25,7 +25,7 @@ import { command, type Dialogue, Refusal, requireAccount } from '../dialogue.ts'
 import { ownMailboxId, requireFolder, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
 import { type AppendOptions, parseAppendOptions } from '../syntax/append-options.ts';
 import { ArgumentReader } from '../syntax/argument-reader.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 import type { CommandStream, Input } from '../syntax/command-stream.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 

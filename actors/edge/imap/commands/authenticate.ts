@@ -3,7 +3,7 @@ import { authenticateBearer } from '../../listener/bearer-login.ts';
 import { bearerErrorChallenge, bearerMechanisms } from '../../listener/sasl-bearer.ts';
 import { decodeBase64, parsePlain } from '../../listener/sasl-plain.ts';
 import { command, type Dialogue, Refusal } from '../dialogue.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 import { concludeLogin, logIn, type LoginNames, requirePrivacy } from './log-in.ts';
 
 type Mechanism = (dialogue: Dialogue, initial: string | null) => Promise<LoginNames>;

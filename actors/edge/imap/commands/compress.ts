@@ -1,6 +1,6 @@
 /** COMPRESS DEFLATE (RFC 4978). */
 import { command, Refusal } from '../dialogue.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 
 export const compress = command({
   needs: 'login',

@@ -1,5 +1,5 @@
 /** COPY and MOVE, with and without UID (RFC 9051 §6.4.7, §6.4.8): COPYUID says which message became which. */
-import { allRights, mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { allRights, mailboxes, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import { command, type Command, type Dialogue, Refusal, requireSelection } from '../dialogue.ts';
 import { type FoundFolder, requireFolder } from '../folder-names.ts';

@@ -1,5 +1,5 @@
 /** EXPUNGE and UID EXPUNGE (RFC 9051 §6.4.3, §6.4.9). */
-import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { mailboxes, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, uidLists } from '../chosen-messages.ts';
 import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
 import { requireWritable } from '../sharing/selection-rights.ts';

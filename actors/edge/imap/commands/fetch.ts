@@ -5,12 +5,12 @@
  * `../message-answers.ts` formats the responses.
  */
 import { errorData } from '../../../../runtime/base/errors.ts';
-import { mailboxes, type Uid } from '../../../mailbox/protocol.ts';
+import { mailboxes, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, numbersOf } from '../chosen-messages.ts';
 import { command, type Dialogue, requireSelection, type Selection } from '../dialogue.ts';
 import { tellMessages } from '../message-answers.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 import { type FetchItem, parseFetch } from '../syntax/fetch-items.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';
 

@@ -1,10 +1,10 @@
 /** CREATE, DELETE, RENAME, SUBSCRIBE and UNSUBSCRIBE (RFC 9051 §6.3.4 to §6.3.8). */
-import { mailboxes } from '../../../mailbox/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { command, type Command, type Dialogue, Refusal } from '../dialogue.ts';
 import { objectIdOf, ownMailboxId, requireFolder, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
 import { accessTo } from '../sharing/namespace.ts';
 import type { ArgumentReader } from '../syntax/argument-reader.ts';
-import { BadSyntax, shown } from '../syntax/bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 const refOf = (dialogue: Dialogue) => mailboxes.ref(ownMailboxId(dialogue));
 

@@ -1,8 +1,8 @@
 /** IDLE (RFC 9051 §6.3.13): sends updates as they happen, until the client sends DONE. */
-import { updatesTopicOf } from '../../../mailbox/protocol.ts';
+import { updatesTopicOf } from '../../../user-data/mailbox/protocol.ts';
 import { command, type Dialogue, SessionOver } from '../dialogue.ts';
 import { confirmRightsOrLeave } from '../sharing/selection-rights.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 
 export const idle = command({
   needs: 'login',

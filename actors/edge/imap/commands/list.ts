@@ -3,7 +3,7 @@ import { command, type Dialogue } from '../dialogue.ts';
 import { foldName, type FoundFolder, ownMailboxId } from '../folder-names.ts';
 import { listFolders } from '../sharing/listed-folders.ts';
 import { type ListRequest, parseList } from '../syntax/list-options.ts';
-import { BadSyntax } from '../syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 import { formatMailboxName } from '../syntax/response.ts';
 import { statusLine } from './status.ts';
 

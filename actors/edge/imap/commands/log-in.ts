@@ -1,5 +1,5 @@
 /** The login step shared by LOGIN and AUTHENTICATE. `account/authenticate.ts` verifies the password and throttles failures. */
-import { type Authentication, authenticate } from '../../../account/authenticate.ts';
+import { type Authentication, authenticate } from '../../../directory/account/authenticate.ts';
 import { capabilitiesOf } from '../capabilities.ts';
 import { type Dialogue, Refusal } from '../dialogue.ts';
 

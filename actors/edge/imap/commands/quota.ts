@@ -1,5 +1,5 @@
 /** GETQUOTA, GETQUOTAROOT and SETQUOTA (RFC 9208): each mailbox has one quota root, for all of its folders. */
-import { mailboxes } from '../../../mailbox/protocol.ts';
+import { mailboxes } from '../../../user-data/mailbox/protocol.ts';
 import { command, type Dialogue, Refusal } from '../dialogue.ts';
 import { ownMailboxId, requireFolder, sharedNameOf } from '../folder-names.ts';
 import { accessTo, type SharedName } from '../sharing/namespace.ts';

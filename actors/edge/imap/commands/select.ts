@@ -1,5 +1,5 @@
 /** SELECT and EXAMINE (RFC 9051 §6.3.2, §6.3.3), with CONDSTORE and QRESYNC (RFC 7162 §3.1.8, §3.2.5). */
-import { allRights, hasAnyRight } from '../../../mailbox/protocol.ts';
+import { allRights, hasAnyRight } from '../../../user-data/mailbox/protocol.ts';
 import { command, type Command, type Dialogue, type Selection } from '../dialogue.ts';
 import { FlagResponses } from '../flag-responses.ts';
 import { missingFolder, objectIdOf, ownMailboxId, requireSharedFolder, sharedNameOf } from '../folder-names.ts';
@@ -7,7 +7,7 @@ import type { NumberRange, SelectedFolder } from '../mirror/selected-folder.ts';
 import { flagsLine } from '../update-lines.ts';
 import { updateRecent } from '../recent-messages.ts';
 import type { ArgumentReader } from '../syntax/argument-reader.ts';
-import { BadSyntax, shown } from '../syntax/bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import { formatMailboxName } from '../syntax/response.ts';
 import { formatRanges, hasNumber, mergeRanges } from '../syntax/sequence-set.ts';
 

@@ -1,5 +1,5 @@
 /** STORE and UID STORE (RFC 9051 §6.4.6), with UNCHANGEDSINCE (RFC 7162 §3.1.3). */
-import { allRights, hasAnyRight, mailboxes, permittedFlags, type Uid } from '../../../mailbox/protocol.ts';
+import { allRights, hasAnyRight, mailboxes, permittedFlags, type Uid } from '../../../user-data/mailbox/protocol.ts';
 import { chosenMessages, numbersOf, uidLists } from '../chosen-messages.ts';
 import { command, type Dialogue, Refusal, requireSelection, type Selection } from '../dialogue.ts';
 import type { NumberRange } from '../mirror/selected-folder.ts';

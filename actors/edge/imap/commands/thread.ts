@@ -1,5 +1,5 @@
 /** THREAD and UID THREAD (RFC 5256). */
-import type { Uid } from '../../../mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import { command } from '../dialogue.ts';
 import { threadMessages } from '../search/order/thread.ts';
 import { reportUpdates, searchContextOf } from '../search/search-answer.ts';

@@ -16,7 +16,7 @@ import {
   mailboxes,
   type ModSeq,
   type Uid,
-} from '../../../mailbox/protocol.ts';
+} from '../../../user-data/mailbox/protocol.ts';
 import { FlagSets } from './flag-sets.ts';
 import { applied, changesMax, gone, keepLastState, MessageColumns } from './message-columns.ts';
 

@@ -4,7 +4,7 @@
  * Memory is bounded. The least recently read folder is evicted first.
  */
 import { LruCache } from '../../../../runtime/base/lru-cache.ts';
-import type { FolderId, Uid } from '../../../mailbox/protocol.ts';
+import type { FolderId, Uid } from '../../../user-data/mailbox/protocol.ts';
 import type { MessageFacts } from './selected-folder.ts';
 
 export interface KnownMessages {

@@ -9,7 +9,13 @@ import type { Clock } from '../../../../runtime/base/clock.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { decodeOutline, type Outline } from '../../../mail/mime/outline.ts';
-import { type FolderId, mailboxes, type ModSeq, updatesTopicOf, type Uid } from '../../../mailbox/protocol.ts';
+import {
+  type FolderId,
+  mailboxes,
+  type ModSeq,
+  updatesTopicOf,
+  type Uid,
+} from '../../../user-data/mailbox/protocol.ts';
 import { MailboxMirror } from './mailbox-mirror.ts';
 import { MessageCache } from './message-cache.ts';
 import { type FolderSource, type MessageFacts, type NumberRange, SelectedFolder } from './selected-folder.ts';

@@ -9,7 +9,7 @@
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import type { Outline } from '../../../mail/mime/outline.ts';
-import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../mailbox/protocol.ts';
+import type { Folder, FolderId, Message, ModSeq, Uid } from '../../../user-data/mailbox/protocol.ts';
 import { hasNumber, mergeRanges, type Range, resolveSequenceSet } from '../syntax/sequence-set.ts';
 import type { MailboxMirror, MirroredFolder } from './mailbox-mirror.ts';
 import type { KnownMessages } from './message-cache.ts';

@@ -10,7 +10,7 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { unpackEnvelope } from '../../../mail/mime/packed.ts';
 import { structureOf } from '../../../mail/mime/read-structure.ts';
 import type { EnvelopeFields } from '../../../mail/mime/structure.ts';
-import type { Uid } from '../../../mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import type { MessageFacts, SelectedFolder } from '../mirror/selected-folder.ts';
 import type { StructureCache } from '../structure-cache.ts';
 import { mergeRanges, type Range } from '../syntax/sequence-set.ts';

@@ -3,7 +3,7 @@
  *
  * The values of a field are joined into one string, so that searching ten thousand messages takes about twenty steps.
  */
-import type { Uid } from '../../../mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import type { AddressEntry, EnvelopeFields } from '../../../mail/mime/structure.ts';
 import { fieldText } from '../../../mail/mime/text.ts';
 import type { MessageFacts } from '../mirror/selected-folder.ts';

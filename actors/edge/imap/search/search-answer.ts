@@ -1,5 +1,5 @@
 /** The responses to SEARCH and SORT: plain, ESEARCH (RFC 4731, RFC 5267 §3), and the saved result `$` (RFC 5182). */
-import type { Uid } from '../../../mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import { type Dialogue, requireSelection } from '../dialogue.ts';
 import { hasSequenceNumbers, type SearchKey, type SearchRequest, type SearchReturn } from '../syntax/search-keys.ts';
 import { formatRanges, rangesOf } from '../syntax/sequence-set.ts';

@@ -8,7 +8,7 @@
  * The result equals that of reading every message. Flags, dates, sizes and common header fields need no body. A search yields
  * regularly to other sessions.
  */
-import type { Uid } from '../../../mailbox/protocol.ts';
+import type { Uid } from '../../../user-data/mailbox/protocol.ts';
 import type { MessageFacts, NumberRange } from '../mirror/selected-folder.ts';
 import type { SearchKey } from '../syntax/search-keys.ts';
 import { hasNumber, rangesOf, type SequenceSet } from '../syntax/sequence-set.ts';

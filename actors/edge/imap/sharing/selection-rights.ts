@@ -5,7 +5,7 @@
  * A session that has lost the right to read is closed. Folders of the user's own mailbox cause no query.
  */
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import { type FolderId, mailboxes, type Rights } from '../../../mailbox/protocol.ts';
+import { type FolderId, mailboxes, type Rights } from '../../../user-data/mailbox/protocol.ts';
 import { type Dialogue, Refusal, requireAccount, type Selection, SessionOver } from '../dialogue.ts';
 import { lacksRight } from '../folder-names.ts';
 

@@ -1,6 +1,6 @@
 /** The options before each message of APPEND: `(\Seen) "17-Jul-1996 02:44:25 -0700"` (RFC 9051 §6.3.12, RFC 3502). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax } from './bad-syntax.ts';
+import { BadSyntax } from '../../../mail/bad-syntax.ts';
 
 export interface AppendOptions {
   readonly flags: readonly string[];

@@ -8,9 +8,9 @@
  * Text comes out as Unicode: IMAP's strings are UTF-8 here, whether quoted or literal.
  */
 import { isUtf8 } from 'node:buffer';
-import { BadMailboxName, BadSyntax, shown } from './bad-syntax.ts';
+import { BadMailboxName, BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import { parseDate, parseDateTime } from './date-time.ts';
-import { decodeModifiedUtf7 } from './modified-utf7.ts';
+import { decodeModifiedUtf7 } from '../../../mail/modified-utf7.ts';
 import { parseSequenceSet, type SequenceSet } from './sequence-set.ts';
 
 /** RFC 9051 §9 ATOM-CHAR: no controls, no blank, none of `(){%*"\]`. All patterns match where the cursor stands. */

@@ -1,5 +1,5 @@
 /** Dates of IMAP (RFC 9051 §9 date, date-time): `17-Jul-1996`, `"17-Jul-1996 02:44:25 -0700"`. */
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 const datePattern = /^(\d{1,2})-([A-Za-z]{3})-(\d{4})$/;

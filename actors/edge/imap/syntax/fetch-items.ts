@@ -1,6 +1,6 @@
 /** The arguments of FETCH (RFC 9051 §6.4.5, RFC 7162 §3.1.4, RFC 8474 §5.3, RFC 8970). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import { type PartNumbers, readSection, type Section, wholeMessage } from './section.ts';
 
 /** `<offset.length>`, in bytes. */

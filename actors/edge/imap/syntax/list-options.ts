@@ -1,6 +1,6 @@
 /** The arguments of LIST (RFC 9051 §6.3.9, RFC 5258, RFC 5819, RFC 6154) and the items of STATUS (RFC 9051 §6.3.11). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 const statusItems = [
   'MESSAGES',

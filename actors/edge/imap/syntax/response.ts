@@ -5,7 +5,7 @@
  * many there are. What comes as Unicode becomes UTF-8 here.
  */
 import { isUtf8 } from 'node:buffer';
-import { encodeModifiedUtf7 } from './modified-utf7.ts';
+import { encodeModifiedUtf7 } from '../../../mail/modified-utf7.ts';
 
 const plain = /^[\x20!#-[\]-~]*$/;
 const beyondAscii = /[\x80-\uffff]/;

@@ -1,6 +1,12 @@
 /** The text form of rights (RFC 4314 §2.1, §3.1). The obsolete `c` stands for `kx` and `d` for `te` (§2.1.1). */
-import { allRights, hasAnyRight, type Rights, type RightsChange, rightsIn } from '../../../mailbox/protocol.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import {
+  allRights,
+  hasAnyRight,
+  type Rights,
+  type RightsChange,
+  rightsIn,
+} from '../../../user-data/mailbox/protocol.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 /** Reads `lr`, `+w` or `-d`. @throws {BadSyntax} for an unknown letter, which must not be ignored */
 export function parseRightsChange(text: string): Pick<RightsChange, 'mode' | 'rights'> {

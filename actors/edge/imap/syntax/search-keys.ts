@@ -1,7 +1,7 @@
 /** Parses the keys of SEARCH into a tree (RFC 9051 §6.4.4, RFC 7162 §3.1.5, RFC 8474 §5.4, RFC 5032). */
 import { decoderFor } from '../../../mail/charsets.ts';
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadCharset, BadSyntax, shown } from './bad-syntax.ts';
+import { BadCharset, BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import type { SequenceSet } from './sequence-set.ts';
 
 export type SearchKey =

@@ -1,6 +1,6 @@
 /** `[1.2.HEADER.FIELDS (From To)]`: a part of a message, and what of it (RFC 9051 §6.4.5.1). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 /** `[1, 2]` for `1.2`; empty for the message itself. */
 export type PartNumbers = readonly number[];

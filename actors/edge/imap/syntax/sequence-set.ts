@@ -4,7 +4,7 @@
  *
  * Leaves to others: which messages there are (`mirror/`), and what `$` stands for (RFC 5182), which a session knows.
  */
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 /** Both ends belong to it; the lower first. */
 export type Range = readonly [from: number, to: number];

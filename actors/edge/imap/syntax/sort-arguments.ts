@@ -1,6 +1,6 @@
 /** The arguments of SORT (RFC 5256 §5, RFC 5957, RFC 5267 §3) and THREAD (RFC 5256 §5). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 import { readCharset, readReturns, readSearchKeys, type SearchRequest } from './search-keys.ts';
 
 const sortKeys = ['arrival', 'cc', 'date', 'from', 'size', 'subject', 'to', 'displayFrom', 'displayTo'] as const;

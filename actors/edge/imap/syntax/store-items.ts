@@ -1,6 +1,6 @@
 /** The arguments of STORE (RFC 9051 §6.4.6, RFC 7162 §3.1.3). */
 import type { ArgumentReader } from './argument-reader.ts';
-import { BadSyntax, shown } from './bad-syntax.ts';
+import { BadSyntax, shown } from '../../../mail/bad-syntax.ts';
 
 export interface StoreRequest {
   readonly mode: 'add' | 'remove' | 'replace';

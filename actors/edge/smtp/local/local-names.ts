@@ -5,7 +5,7 @@
  * server where nobody has set up an alias yet.
  */
 import { type Address, parseSender } from '../../../mail/address.ts';
-import type { InboundRoute, RecipientRouter, Route } from '../../../routing/recipient-router.ts';
+import type { InboundRoute, RecipientRouter, Route } from '../../../delivery/routing/recipient-router.ts';
 import type { Edge } from '../dialogue.ts';
 import { unixUsers } from './unix-users.ts';
 

@@ -12,7 +12,7 @@ import { replyWhenSettled } from '../later-reply.ts';
 import { type Reply, replies } from '../replies.ts';
 import { mayListQueue, queuePages, queueTotals } from './queue-listing.ts';
 import { unixUsers } from './unix-users.ts';
-import { provenUid } from './user-proof.ts';
+import { provenUid } from '../../../admin/sendmail/user-proof.ts';
 
 const challengeCharacters = 26;
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { InventoryBuilder, inventoryDifferences } from '../../../../actors/admin/backup/inventory.ts';
-import { folderKey, type Key, messageKey } from '../../../../actors/mailbox/rows.ts';
+import { folderKey, type Key, messageKey } from '../../../../actors/user-data/mailbox/rows.ts';
 import type { BackupRow } from '../../../../runtime/backup/source.ts';
 import { encodeRow } from '../../../../runtime/codec/row.ts';
 import { rowKey } from '../../../../runtime/store/keys.ts';

@@ -1,11 +1,11 @@
 /** The commands for operators, tokens and custom roles. */
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { localCaller } from '../../../../actors/access/caller.ts';
+import { localCaller } from '../../../../actors/admin/access/caller.ts';
 import { ask, query } from '../../../../actors/admin/directory.ts';
 import { ownPassword } from '../../../../actors/admin/operator/operator-admin.ts';
 import { operatorTokenCreate } from '../../../../actors/admin/operator/token-admin.ts';
-import { clusterOperators } from '../../../../actors/operators/protocol.ts';
+import { clusterOperators } from '../../../../actors/directory/operators/protocol.ts';
 import { formatTime } from '../../../../runtime/cli/units.ts';
 import { codeOf, type RemoteWorld, remoteWorld } from './remote-world.ts';
 

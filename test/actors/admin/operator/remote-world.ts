@@ -1,6 +1,6 @@
 /** An `AdminWorld` with the remote admin API on loopback. Loopback is a trusted proxy, so a test can pose as any client address. */
 import type { TestContext } from 'node:test';
-import { LoginThrottle, throttleLimits } from '../../../../actors/account/login-throttle.ts';
+import { LoginThrottle, throttleLimits } from '../../../../actors/directory/account/login-throttle.ts';
 import { adminRows } from '../../../../actors/admin/admin-rows.ts';
 import { adminApp } from '../../../../actors/edge/http/admin-v1/app.ts';
 import { startHttpEdge } from '../../../../actors/edge/http/http-edge.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../../../actors/admin/mailbox/sync/imap-source.ts';
-import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { ImapWorld } from '../../../support/imap-world.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 import { newTeam } from '../../edge/imap/sharing/team.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { ask, mailboxOf } from '../../../../actors/admin/directory.ts';
 import { syncAccount, type SyncOptions } from '../../../../actors/admin/mailbox/sync/sync-account.ts';
-import { type MailboxCommand, mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { type MailboxCommand, mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { AdminClient } from '../../../../runtime/cli/admin-client.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';

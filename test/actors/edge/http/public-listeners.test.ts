@@ -14,7 +14,7 @@ import { setupApp } from '../../../../actors/edge/http/client-setup/setup-app.ts
 import { startHttpEdge } from '../../../../actors/edge/http/http-edge.ts';
 import { readMetricsTokens } from '../../../../actors/edge/http/metrics-tokens.ts';
 import { publicApps } from '../../../../actors/edge/http/public-apps.ts';
-import type { ClientService } from '../../../../actors/edge/client-services.ts';
+import type { ClientService } from '../../../../actors/base/config/client-services.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

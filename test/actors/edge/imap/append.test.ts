@@ -1,7 +1,7 @@
 /** APPEND and MULTIAPPEND: what is stored, and how FETCH serves it. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { LocalCore } from '../../../../runtime/threads/local-core.ts';
 import type { ImapClient } from '../../../support/imap-client.ts';

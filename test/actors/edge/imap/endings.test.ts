@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { until } from '../../../../drill/harness/wait.ts';
-import { accounts } from '../../../../actors/account/protocol.ts';
+import { accounts } from '../../../../actors/directory/account/protocol.ts';
 import { SelectedFolder } from '../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { ImapClient } from '../../../support/imap-client.ts';

@@ -6,7 +6,7 @@ import type { ImapEdge } from '../../../../actors/edge/imap/dialogue.ts';
 import { FlagResponses } from '../../../../actors/edge/imap/flag-responses.ts';
 import type { SelectedFolder } from '../../../../actors/edge/imap/mirror/selected-folder.ts';
 import { ImapSession } from '../../../../actors/edge/imap/session.ts';
-import { type MailboxAnswers, mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { type MailboxAnswers, mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { LocalCore } from '../../../../runtime/threads/local-core.ts';

@@ -1,9 +1,9 @@
-/** Messages whose row has no structure and whose body is in object storage. `test/s3/` has the same with a real server. */
+/** Messages whose row has no structure and whose body is in object storage. `test/peers/s3/` has the same with a real server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { headerFacts } from '../../../../actors/mail/header-facts.ts';
 import { bodyOutline } from '../../../../actors/mail/mime/outline.ts';
-import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { bodyHash } from '../../../../runtime/store/body-rows.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';

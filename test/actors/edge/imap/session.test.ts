@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test, type TestContext } from 'node:test';
 import { pause, until as untilSo } from '../../../../drill/harness/wait.ts';
-import { accounts } from '../../../../actors/account/protocol.ts';
-import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { accounts } from '../../../../actors/directory/account/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { LoopClock } from '../../../support/fake-clock.ts';
 import { ImapClient } from '../../../support/imap-client.ts';
 import { ImapWorld } from '../../../support/imap-world.ts';

@@ -1,7 +1,7 @@
 /** Several sessions in one folder: mod-sequences (RFC 7162), keywords and \Recent. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { mailboxes } from '../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { LocalCore } from '../../../../runtime/threads/local-core.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import type { ImapClient } from '../../../support/imap-client.ts';

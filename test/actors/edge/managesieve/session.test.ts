@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { LoginLog } from '../../../../actors/edge/listener/login-log.ts';
 import { startManageSieveEdge } from '../../../../actors/edge/managesieve/server.ts';
 import { limits } from '../../../../actors/mail/sieve/limits.ts';
-import { scriptLimits } from '../../../../actors/mailbox/protocol.ts';
+import { scriptLimits } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 import { adminWorld } from '../../admin/admin-world.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { KnownLists } from '../../../../actors/edge/pop3/known-lists.ts';
-import type { MailboxQuery } from '../../../../actors/mailbox/protocol.ts';
+import type { MailboxQuery } from '../../../../actors/user-data/mailbox/protocol.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
 

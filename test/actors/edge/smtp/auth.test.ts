@@ -1,4 +1,4 @@
-/** AUTH beyond its dialogue (`test/wire/smtp/submission-auth.txt`): encryption, failures, and a core that cannot say. */
+/** AUTH beyond its dialogue (`test/actors/edge/wire/smtp/submission-auth.txt`): encryption, failures, and a core that cannot say. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';

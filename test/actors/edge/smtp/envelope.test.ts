@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { parsePathArgument } from '../../../../actors/edge/smtp/parameters.ts';
-import { routeLimits, RecipientRouter } from '../../../../actors/routing/recipient-router.ts';
+import { routeLimits, RecipientRouter } from '../../../../actors/delivery/routing/recipient-router.ts';
 import { expectReply } from '../../../../drill/harness/smtp-answers.ts';
 import { submissionListener, SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 import { FakeCore } from '../../../support/smtp-fake-core.ts';

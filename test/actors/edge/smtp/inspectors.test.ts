@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
-import type { Hooks, Verdict } from '../../../../actors/inspect/inspector.ts';
+import type { Hooks, Verdict } from '../../../../actors/inbound/inspect/inspector.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 
 const message = 'Subject: checked\r\n\r\nbody\r\n';

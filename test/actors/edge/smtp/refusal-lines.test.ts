@@ -1,7 +1,7 @@
 /** The mail events of refused SMTP commands. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { MailEventFields } from '../../../../actors/mail-log/fields.ts';
+import type { MailEventFields } from '../../../../actors/operations/mail-log/fields.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
 

@@ -1,7 +1,7 @@
 /** The spans of SMTP transactions that are accepted, refused or abandoned. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Hooks } from '../../../../actors/inspect/inspector.ts';
+import type { Hooks } from '../../../../actors/inbound/inspect/inspector.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import type { SpanRecord } from '../../../../runtime/observe/tracing/span.ts';

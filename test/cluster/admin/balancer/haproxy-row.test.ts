@@ -1,14 +1,14 @@
 /** `ringpost config haproxy`, from the listeners of the nodes to the text. A real HAProxy runs it in test/peers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientListeners } from '../../../../actors/edge/config.ts';
+import { clientListeners } from '../../../../actors/base/config/config.ts';
 import { listenersApi, withClusterListeners } from '../../../../cluster/admin/balancer/cluster-listeners.ts';
 import { haproxyRow } from '../../../../cluster/admin/balancer/haproxy-row.ts';
 import { nodeId } from '../../../../runtime/base/ids.ts';
 import { refused } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { Input } from '../../../../runtime/cli/input.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import type { CoreTarget } from '../../../../runtime/threads/core-target.ts';
 
 interface TestNode {

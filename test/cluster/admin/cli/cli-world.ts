@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { mailCliRows, mailNouns } from '../../../../actors/admin/cli-rows.ts';
 import { startAdminApi } from '../../../../actors/edge/http/admin-api.ts';
-import { settingNames, splitSets } from '../../../../actors/settings/seeds.ts';
+import { settingNames, splitSets } from '../../../../actors/base/settings/seeds.ts';
 import { clusterNouns, clusterRows } from '../../../../cluster/admin/cli/cluster-rows.ts';
 import { drillRow } from '../../../../cluster/admin/cli/drill-row.ts';
 import { memberRows } from '../../../../cluster/admin/cli/member-rows.ts';
@@ -24,7 +24,7 @@ import type { CliIo } from '../../../../runtime/cli/io.ts';
 import { runCli } from '../../../../runtime/cli/run.ts';
 import { keepFirstSettings } from '../../../../runtime/config/first-settings.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 
 export interface Said {
   readonly status: number;

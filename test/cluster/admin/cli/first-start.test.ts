@@ -11,7 +11,7 @@ import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { refused, tryLater } from '../../../../runtime/base/errors.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import { holdsNode, readDataHeader, restoreMarkerName } from '../../../../runtime/store/data-directory.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { clusterId, identityWorld, n1, openDoor, started } from '../../identity/identity-world.ts';

@@ -7,7 +7,7 @@ import { formatToken } from '../../../../cluster/identity/token.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { nodeId } from '../../../../runtime/base/ids.ts';
 import { readFirstSettings } from '../../../../runtime/config/first-settings.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import { holdsNode, openDataDirectory } from '../../../../runtime/store/data-directory.ts';
 import { emptyDirectory, say } from './cli-world.ts';
 

@@ -6,7 +6,7 @@ import { saveListeners, withDefaults } from '../../../../cluster/admin/cli/join-
 import { sharedListenersOf } from '../../../../cluster/identity/shared-listeners.ts';
 import { systemClock as clock } from '../../../../runtime/base/clock.ts';
 import { systemRandom as random } from '../../../../runtime/base/random.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import { tempDir } from '../../../support/process-place.ts';
 
 function orderOf(t: TestContext, ...sets: string[]): JoinOrder {

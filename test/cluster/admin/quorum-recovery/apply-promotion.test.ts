@@ -21,8 +21,8 @@ import {
   PromotionCoordinator,
   type PromotionCoordinatorOptions,
 } from '../../../../cluster/admin/quorum-recovery/promotion-coordinator.ts';
-import { mailbox } from '../../../../actors/mailbox/mailbox.ts';
-import type { FolderRow, HeadRow } from '../../../../actors/mailbox/rows.ts';
+import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
+import type { FolderRow, HeadRow } from '../../../../actors/user-data/mailbox/rows.ts';
 import type { ActorKind } from '../../../../runtime/actor/actor.ts';
 import { shardOf } from '../../../../runtime/actor/shard.ts';
 import { logIndex, nodeId } from '../../../../runtime/base/ids.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { QueueSummary, Work } from '../../../../actors/delivery-domain/protocol.ts';
-import type { FeedPage, Folder, Message } from '../../../../actors/mailbox/protocol.ts';
+import type { QueueSummary, Work } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import type { FeedPage, Folder, Message } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { checkStore } from '../../../../runtime/backup/restore/check-store.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { shardId } from '../../../../runtime/base/ids.ts';

@@ -4,7 +4,7 @@ import { kinds } from '../../../../actors/kinds.ts';
 import type { BackupReader, RowGap } from '../../../../runtime/backup/repository/protocol.ts';
 import type { RestoredStore } from '../../../../runtime/backup/restore/restore-store.ts';
 import type { BackupRow, Section } from '../../../../runtime/backup/source.ts';
-import { restoreMailStore } from '../../../../runtime/composition/restore-store.ts';
+import { restoreMailStore } from '../../../../app/restore-store.ts';
 import { bodyHash, readBody } from '../../../../runtime/store/body-rows.ts';
 import { type KeyPart, keyParts, type RowKey } from '../../../../runtime/store/keys.ts';
 import type { ReadableStore } from '../../../../runtime/store/layered-store.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import { shippingOptions } from '../../../../runtime/observe/shipping/options.ts';
 import { shippingWarnings } from '../../../../runtime/observe/shipping/report.ts';
 import { issue } from '../../../support/certificate-authority.ts';

@@ -1,7 +1,7 @@
 /** Log shipping as a node opens it, from configuration keys, with a clock that the test moves. */
 import type { TestContext } from 'node:test';
 import { systemRandom } from '../../../../runtime/base/random.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import type { Environment } from '../../../../runtime/config/schema.ts';
 import type { LogEntry, LogRecord } from '../../../../runtime/observe/logs/record.ts';
 import { shippingOptions } from '../../../../runtime/observe/shipping/options.ts';

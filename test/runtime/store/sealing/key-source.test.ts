@@ -8,7 +8,7 @@ import { formatKeyFile, generateKey } from '../../../../runtime/backup/repositor
 import { systemClock } from '../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import { provideKeyFile } from '../../../../runtime/cli/first-store-key.ts';
-import { configSchema } from '../../../../runtime/composition/config.ts';
+import { configSchema } from '../../../../app/config.ts';
 import { KeyRing } from '../../../../runtime/store/sealing/key-ring.ts';
 import { loadStoreKey, readStoreKeyFile } from '../../../../runtime/store/sealing/key-source.ts';
 import { formatStoreKey, parseStoreKey, storeKeyOf } from '../../../../runtime/store/sealing/store-key.ts';

@@ -1,6 +1,6 @@
 /** The IP pools with the warm-up of their addresses, and the forms that change their policy. */
 import { h, type VNode } from 'preact';
-import type { standardWarmUp } from '../../../../actors/pools/protocol.ts';
+import type { standardWarmUp } from '../../../../actors/delivery/pools/protocol.ts';
 import { formatNumber } from '../../../common/format.ts';
 import { Badge, Card, Facts, Page } from '../../../common/layout.ts';
 import { Empty, loaded } from '../../../common/states.ts';

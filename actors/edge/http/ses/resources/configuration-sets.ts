@@ -1,6 +1,6 @@
 /** The operations on configuration sets. `sending.ts` applies a set to a message. */
 import { z } from 'zod';
-import type { ConfigurationSetOptions } from '../../../../ses-resources/protocol.ts';
+import type { ConfigurationSetOptions } from '../../../../tracking/ses-resources/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { awsTags, refuseUnsupported, tagsField, tagsOf } from './fields.ts';

@@ -5,8 +5,8 @@
  * when it was accepted (`sending.ts`), so a change of a destination is one commit and needs no change of a webhook.
  */
 import { z } from 'zod';
-import type { EventDestination, WriteMode } from '../../../../ses-resources/protocol.ts';
-import { type Webhook, webhookRegistry } from '../../../../webhooks/protocol.ts';
+import type { EventDestination, WriteMode } from '../../../../tracking/ses-resources/protocol.ts';
+import { type Webhook, webhookRegistry } from '../../../../tracking/webhooks/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { configurationSetPath, setInPath } from './configuration-sets.ts';

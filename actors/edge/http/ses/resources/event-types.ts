@@ -1,5 +1,5 @@
 /** Maps the event types and the SNS topics of SES to those of webhooks. */
-import type { EventType } from '../../../../event-log/protocol.ts';
+import type { EventType } from '../../../../tracking/event-log/protocol.ts';
 
 /** SES reports a suppressed recipient as a bounce. A type without events is accepted, and never occurs. */
 export const eventsOfSesType: Readonly<Record<string, readonly EventType[]>> = {

@@ -1,6 +1,6 @@
 /** Request fields that several resources share. */
 import { z } from 'zod';
-import type { ResourceTag } from '../../../../ses-resources/protocol.ts';
+import type { ResourceTag } from '../../../../tracking/ses-resources/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
 
 export const tagsField = z

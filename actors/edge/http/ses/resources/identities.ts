@@ -4,12 +4,12 @@
  * The account's own address and its send-as permissions are identities without being created.
  */
 import { z } from 'zod';
-import { localDomains } from '../../../../local-domain/protocol.ts';
+import { localDomains } from '../../../../directory/local-domain/protocol.ts';
 import { parseDomain } from '../../../../mail/address.ts';
-import { foreignAddress } from '../../../../routing/own-address.ts';
-import { RecipientRouter, routeLimits } from '../../../../routing/recipient-router.ts';
-import type { Identity } from '../../../../ses-resources/protocol.ts';
-import { suppressedForm } from '../../../../suppression/protocol.ts';
+import { foreignAddress } from '../../../../delivery/routing/own-address.ts';
+import { RecipientRouter, routeLimits } from '../../../../delivery/routing/recipient-router.ts';
+import type { Identity } from '../../../../tracking/ses-resources/protocol.ts';
+import { suppressedForm } from '../../../../tracking/suppression/protocol.ts';
 import { invalidRequest, notFound } from '../errors.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { awsTags, refuseUnsupported, tagsField, tagsOf } from './fields.ts';

@@ -2,8 +2,8 @@
 import type { Actors } from '../../../../../runtime/actor/actor.ts';
 import { refused } from '../../../../../runtime/base/errors.ts';
 import type { TrackingRequest } from '../../../../mail/tracking.ts';
-import type { ConfigurationSet } from '../../../../ses-resources/protocol.ts';
-import { suppressedFormOrNull } from '../../../../suppression/protocol.ts';
+import type { ConfigurationSet } from '../../../../tracking/ses-resources/protocol.ts';
+import { suppressedFormOrNull } from '../../../../tracking/suppression/protocol.ts';
 import { eventsOfSesType, topicOfArn } from './event-types.ts';
 import { configurationSetName } from './names.ts';
 import { type OwnedCall, type Owner, readResources } from './store.ts';

@@ -5,7 +5,7 @@ import {
   type SesResourcesCommand,
   type SesResourcesProtocol,
   type SesResourcesQuery,
-} from '../../../../ses-resources/protocol.ts';
+} from '../../../../tracking/ses-resources/protocol.ts';
 import type { Caller } from '../../v1/api-context.ts';
 
 export type Owner = Pick<Caller, 'principal' | 'facts'>;

@@ -10,8 +10,8 @@ import {
   findSuppressions,
   listSuppressions,
   removeSuppressions,
-} from '../../../../routing/suppression-list.ts';
-import { suppressedForm, type Suppression, type SuppressionReason } from '../../../../suppression/protocol.ts';
+} from '../../../../tracking/client/suppression-list.ts';
+import { suppressedForm, type Suppression, type SuppressionReason } from '../../../../tracking/suppression/protocol.ts';
 import { invalidNextToken, invalidRequest, notFound, printable } from '../errors.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { refuseUnsupported } from './fields.ts';

@@ -4,7 +4,7 @@
  * Every request checks the version with the actor, so an update applies at once on all nodes.
  */
 import { LruCache } from '../../../../../runtime/base/lru-cache.ts';
-import type { TemplateContent } from '../../../../ses-resources/protocol.ts';
+import type { TemplateContent } from '../../../../tracking/ses-resources/protocol.ts';
 import { invalidRequest, printable } from '../errors.ts';
 import type { SesRequest } from '../operation.ts';
 import { templateName } from './names.ts';

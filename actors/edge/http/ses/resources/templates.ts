@@ -1,7 +1,7 @@
 /** The operations on templates. A template is parsed before it is stored, so a stored one always has valid syntax. */
 import { z } from 'zod';
 import { compose } from '../../../../mail/compose.ts';
-import type { WriteMode } from '../../../../ses-resources/protocol.ts';
+import type { WriteMode } from '../../../../tracking/ses-resources/protocol.ts';
 import type { SesCall, SesOperation } from '../operation.ts';
 import { templateName } from './names.ts';
 import { nextTokenOf, pageRequestOf } from './paging.ts';

@@ -5,7 +5,7 @@
  */
 import { headerFacts } from '../../../../mail/header-facts.ts';
 import { headerBytesMax } from '../../../../mail/header-fields.ts';
-import type { Uid } from '../../../../mailbox/protocol.ts';
+import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import { Refusal } from '../../dialogue.ts';
 import type { MessageFacts } from '../../mirror/selected-folder.ts';
 import { BlockCache, blockOf, type FolderContext, messagesAtOnce, unlessDamaged } from '../block-cache.ts';

@@ -2,7 +2,7 @@
 import { messageIdKey } from '../../../../mail/message-ids.ts';
 import type { AddressEntry, EnvelopeFields } from '../../../../mail/mime/structure.ts';
 import { fieldText } from '../../../../mail/mime/text.ts';
-import type { Uid } from '../../../../mailbox/protocol.ts';
+import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import type { MessageFacts } from '../../mirror/selected-folder.ts';
 import { sentSecondsOf } from '../sent-date.ts';
 import { baseSubjectOf } from './base-subject.ts';

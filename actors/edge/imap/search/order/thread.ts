@@ -4,7 +4,7 @@
  *
  * Nothing recurses: a thread may be as deep as the folder is large.
  */
-import type { Uid } from '../../../../mailbox/protocol.ts';
+import type { Uid } from '../../../../user-data/mailbox/protocol.ts';
 import type { ThreadAlgorithm } from '../../syntax/sort-arguments.ts';
 import type { OrderFacts } from './order-facts.ts';
 import { linkByReferences, ThreadNode } from './reference-links.ts';

@@ -1,17 +1,17 @@
 /** The routes of `/auth` and `/admin/v1` on real actors that run on benches, with a clock that the test moves. */
 import { execFileSync } from 'node:child_process';
 import { Hono } from 'hono';
-import { localCaller } from '../../../../../actors/access/caller.ts';
-import { invoke } from '../../../../../actors/access/invoke.ts';
-import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
-import { hashPassword } from '../../../../../actors/account/password.ts';
+import { localCaller } from '../../../../../actors/admin/access/caller.ts';
+import { invoke } from '../../../../../actors/admin/access/invoke.ts';
+import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
+import { hashPassword } from '../../../../../actors/directory/account/password.ts';
 import { adminRows } from '../../../../../actors/admin/admin-rows.ts';
 import { adminApp } from '../../../../../actors/edge/http/admin-v1/app.ts';
 import { authApp } from '../../../../../actors/edge/http/auth/auth-app.ts';
 import type { RequestClient } from '../../../../../actors/edge/http/request-client.ts';
 import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
-import { localDomains } from '../../../../../actors/local-domain/protocol.ts';
-import { clusterSettings } from '../../../../../actors/settings/protocol.ts';
+import { localDomains } from '../../../../../actors/directory/local-domain/protocol.ts';
+import { clusterSettings } from '../../../../../actors/base/settings/protocol.ts';
 import type { ActorRef } from '../../../../../runtime/actor/actor.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
 import type { ActorBench } from '../../../../support/actor-bench.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { accounts } from '../../../../../actors/account/protocol.ts';
-import { authenticate } from '../../../../../actors/account/authenticate.ts';
-import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
+import { accounts } from '../../../../../actors/directory/account/protocol.ts';
+import { authenticate } from '../../../../../actors/directory/account/authenticate.ts';
+import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
 import { changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
-import { totpCode } from '../../../../../actors/sign-in/totp.ts';
+import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
 import { requiresTool } from '../../../../../drill/harness/tools.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { AuthWorld, ann, minuteMs, password } from './auth-world.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setupApp } from '../../../../../actors/edge/http/client-setup/setup-app.ts';
-import type { ClientService } from '../../../../../actors/edge/client-services.ts';
+import type { ClientService } from '../../../../../actors/base/config/client-services.ts';
 import { type AdminWorld, adminWorld } from '../../../admin/admin-world.ts';
 
 const host = 'mail.example.org';

@@ -1,7 +1,7 @@
-/** The self-service endpoints on the real engine and actors. `test/browser/account.network.test.ts` adds sessions and pages. */
+/** The self-service endpoints on the real engine and actors. `test/peers/browser/account.network.test.ts` adds sessions and pages. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { accounts } from '../../../../../actors/account/protocol.ts';
+import { accounts } from '../../../../../actors/directory/account/protocol.ts';
 import { accountOf, query } from '../../../../../actors/admin/directory.ts';
 import { callOwn } from '../../../../../actors/edge/http/self-service/call.ts';
 import { ChangeLimit, changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
@@ -10,7 +10,7 @@ import { ownEndpoints } from '../../../../../actors/edge/http/self-service/endpo
 import type { FilterAction, FilterRule, OwnCalls } from '../../../../../actors/edge/http/self-service/shapes.ts';
 import { selfServiceSettings } from '../../../../../actors/edge/http/self-service/settings.ts';
 import { type OperationError, refused } from '../../../../../runtime/base/errors.ts';
-import { FilterWorld, soon } from '../../../filter/filter-world.ts';
+import { FilterWorld, soon } from '../../../delivery/filter/filter-world.ts';
 
 let world: FilterWorld;
 

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import type { FilterCondition, FilterRule } from '../../../../../actors/edge/http/self-service/shapes.ts';
 import { filterRules } from '../../../../../actors/edge/http/self-service/filter-rules.ts';
 import { rulesOfScript, scriptOfRules } from '../../../../../actors/edge/http/self-service/filter-script.ts';
-import { checkScript } from '../../../../../actors/filter/script-store.ts';
+import { checkScript } from '../../../../../actors/delivery/filter/script-store.ts';
 
 const rule = (condition: FilterCondition, more: Partial<FilterRule> = {}): FilterRule => ({
   name: 'Rule',

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { GetAccountCommand } from '@aws-sdk/client-sesv2';
-import { authenticate } from '../../../../../actors/account/authenticate.ts';
-import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
-import { accounts, type Scope } from '../../../../../actors/account/protocol.ts';
-import { smtpPasswordOf } from '../../../../../actors/account/ses-key.ts';
+import { authenticate } from '../../../../../actors/directory/account/authenticate.ts';
+import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
+import { accounts, type Scope } from '../../../../../actors/directory/account/protocol.ts';
+import { smtpPasswordOf } from '../../../../../actors/directory/account/ses-key.ts';
 import { systemClock } from '../../../../../runtime/base/clock.ts';
 import { ann, assertException, bob, signedFetch, simple } from './ses-calls.ts';
 import { type SesKeys, type SesWorld, sesWorld } from './ses-world.ts';

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import * as ses from '@aws-sdk/client-sesv2';
-import { localCaller } from '../../../../../actors/access/caller.ts';
+import { localCaller } from '../../../../../actors/admin/access/caller.ts';
 import { sesResourceList } from '../../../../../actors/admin/ses/ses-admin.ts';
-import { eventLogOf, type MailEvent, readEventsMax } from '../../../../../actors/event-log/protocol.ts';
-import { sesResources } from '../../../../../actors/ses-resources/protocol.ts';
-import { webhookRegistry } from '../../../../../actors/webhooks/protocol.ts';
-import { isSelected } from '../../../../../actors/webhooks/selection.ts';
+import { eventLogOf, type MailEvent, readEventsMax } from '../../../../../actors/tracking/event-log/protocol.ts';
+import { sesResources } from '../../../../../actors/tracking/ses-resources/protocol.ts';
+import { webhookRegistry } from '../../../../../actors/tracking/webhooks/protocol.ts';
+import { isSelected } from '../../../../../actors/tracking/webhooks/selection.ts';
 import { until } from '../../../../../drill/harness/wait.ts';
 import { type SesWorld, sesWorld } from './ses-world.ts';
 

@@ -1,8 +1,8 @@
 /** Requests and assertions that the tests of sending share. */
 import assert from 'node:assert/strict';
 import { type SendEmailCommandInput, type SESv2ServiceException } from '@aws-sdk/client-sesv2';
-import { deliveryDomains } from '../../../../../actors/delivery-domain/protocol.ts';
-import { eventLogOf, type MessageRecord } from '../../../../../actors/event-log/protocol.ts';
+import { deliveryDomains } from '../../../../../actors/delivery/delivery-domain/protocol.ts';
+import { eventLogOf, type MessageRecord } from '../../../../../actors/tracking/event-log/protocol.ts';
 import { until } from '../../../../../drill/harness/wait.ts';
 import type { SesWorld } from './ses-world.ts';
 

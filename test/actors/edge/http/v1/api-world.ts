@@ -4,10 +4,10 @@
  * Two accounts, ann@example.org and bob@example.org, are there from the start.
  */
 import { Hono } from 'hono';
-import { hashPassword } from '../../../../../actors/account/password.ts';
-import { LoginThrottle } from '../../../../../actors/account/login-throttle.ts';
-import { accounts, type Scope } from '../../../../../actors/account/protocol.ts';
-import { type Resolution, addresses } from '../../../../../actors/address/protocol.ts';
+import { hashPassword } from '../../../../../actors/directory/account/password.ts';
+import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
+import { accounts, type Scope } from '../../../../../actors/directory/account/protocol.ts';
+import { type Resolution, addresses } from '../../../../../actors/directory/address/protocol.ts';
 import { startHttpEdge } from '../../../../../actors/edge/http/http-edge.ts';
 import { noProxies, type ProxyRules } from '../../../../../actors/edge/http/request-client.ts';
 import { sesRoutes } from '../../../../../actors/edge/http/ses/routes.ts';
@@ -15,9 +15,9 @@ import type { ApiContext } from '../../../../../actors/edge/http/v1/api-context.
 import { apiApp } from '../../../../../actors/edge/http/v1/api.ts';
 import { ByteBudget } from '../../../../../actors/edge/http/v1/byte-budget.ts';
 import { LoginLog } from '../../../../../actors/edge/listener/login-log.ts';
-import { mailboxes } from '../../../../../actors/mailbox/protocol.ts';
-import { SendLimiter } from '../../../../../actors/routing/send-limiter.ts';
-import { Tracker } from '../../../../../actors/routing/tracker.ts';
+import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
+import { SendLimiter } from '../../../../../actors/delivery/routing/send-limiter.ts';
+import { Tracker } from '../../../../../actors/delivery/routing/tracker.ts';
 import { systemClock } from '../../../../../runtime/base/clock.ts';
 import { systemRandom } from '../../../../../runtime/base/random.ts';
 import { clusterPort } from '../../../../../runtime/node/cluster-port.ts';

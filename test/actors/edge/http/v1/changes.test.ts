@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { mailboxes } from '../../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { pack } from '../../../../../runtime/codec/codec.ts';
 import { bodyHash } from '../../../../../runtime/store/body-rows.ts';
 import { sampleMail } from '../../../../support/mail-samples.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { request } from 'node:https';
 import { after, before, test } from 'node:test';
 import { Hono } from 'hono';
-import { accounts, type Scope } from '../../../../../actors/account/protocol.ts';
+import { accounts, type Scope } from '../../../../../actors/directory/account/protocol.ts';
 import { noProxies, TrustedProxies } from '../../../../../actors/edge/http/request-client.ts';
 import type { ApiContext, ApiEnv } from '../../../../../actors/edge/http/v1/api-context.ts';
 import { guard } from '../../../../../actors/edge/http/v1/guard.ts';

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import { webApp } from '../../../../../actors/edge/http/web/web-app.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
-import { assertWebFiles } from '../../../../bin/web-files.ts';
+import { assertWebFiles } from '../../../../process/bin/web-files.ts';
 
 const appWith = (settings: () => Promise<object>) => webApp({ query: settings } as never);
 const selfService = (value: string) => async () => ({ 'selfService.enabled': { value } });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
-import { updatesTopicOf } from '../../../../../actors/mailbox/protocol.ts';
+import { updatesTopicOf } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { inbox } from '../../../../support/mailbox-bench.ts';
 import { MirrorWorld, ToldClient } from '../../../../support/mirror-world.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { FolderId } from '../../../../../actors/mailbox/protocol.ts';
+import type { FolderId } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { inbox, type MailboxBench } from '../../../../support/mailbox-bench.ts';
 import { MirrorWorld, ToldClient } from '../../../../support/mirror-world.ts';
 

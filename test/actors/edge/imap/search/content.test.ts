@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { mailboxes } from '../../../../../actors/mailbox/protocol.ts';
+import { mailboxes } from '../../../../../actors/user-data/mailbox/protocol.ts';
 import { sampleMail, sampleRecipient } from '../../../../support/mail-samples.ts';
 import { folderWith, literal, type TestFolder, utf8 } from './folder-world.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { ArgumentReader } from '../../../../../actors/edge/imap/syntax/argument-reader.ts';
-import { BadSyntax } from '../../../../../actors/edge/imap/syntax/bad-syntax.ts';
+import { BadSyntax } from '../../../../../actors/mail/bad-syntax.ts';
 import { parseFetch } from '../../../../../actors/edge/imap/syntax/fetch-items.ts';
 import { parseList, parseStatusItems } from '../../../../../actors/edge/imap/syntax/list-options.ts';
 import {

@@ -1,5 +1,5 @@
 /** Compiles and renders the subject, text and HTML of an SES template. Values stay text in the subject and in HTML. */
-import { sesQuotas, type TemplateContent } from '../../../../../ses-resources/protocol.ts';
+import { sesQuotas, type TemplateContent } from '../../../../../tracking/ses-resources/protocol.ts';
 import { parseTemplate } from './parse.ts';
 import { newRenderBudget, renderProgram } from './render.ts';
 import { badTemplate, badTemplateData, type Program } from './syntax.ts';

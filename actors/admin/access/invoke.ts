@@ -1,0 +1,72 @@
+/**
+ * The one check of the admin API. The socket, the remote API and the console run every endpoint through `invoke`.
+ *
+ *     authorise > record in the audit log > notify the users concerned > run > limit the answer
+ */
+import type { Principal } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { type AuditedAct, audited, recordAudit } from '../../operations/audit/record.ts';
+import { authorise, permissionsFor } from './authorise.ts';
+import type { Caller } from './caller.ts';
+import { DomainView } from './domain-view.ts';
+import { isAudited, readsContent } from './permissions.ts';
+
+/** What a node provides to every request. */
+export type NodeContext = Omit<AdminContext, 'principal' | 'caller'>;
+
+/** @throws {OperationError} `notAllowed`, `badArguments`, `auditUnavailable`, or the errors of the endpoint */
+export async function invoke(
+  row: AdminRow,
+  caller: Caller,
+  node: NodeContext,
+  args: unknown,
+  upload: Uint8Array = new Uint8Array(0),
+): Promise<unknown> {
+  const context: AdminContext = { ...node, caller, principal: principalOf(caller) };
+  // Unless a request names its domains, its record belongs to those of the caller.
+  const act = { actor: caller, action: row.name, args, domains: caller.domains ?? [] };
+  if (caller.kind === 'local') {
+    // The socket makes no lookup here, because it must work without a quorum.
+    const parsed = row.parse(args);
+    const run = (): Promise<unknown> => row.run(context, parsed, upload);
+    return await (permissionsFor(row, parsed).some(isAudited) ? audited(context, act, run) : run());
+  }
+  try {
+    return await invokeRemotely(row, context, act, upload);
+  } catch (error) {
+    if (caller.domains === null || !(error instanceof OperationError) || error.code === 'notAllowed') throw error;
+    throw new OperationError((await DomainView.of(context)).masked(error.data), error);
+  }
+}
+
+async function invokeRemotely(row: AdminRow, context: AdminContext, act: AuditedAct, upload: Uint8Array) {
+  const recordIfDenied = async (error: unknown): Promise<never> => {
+    if (error instanceof OperationError && error.code === 'notAllowed') {
+      await recordAudit(context, act, 'denied', error.code);
+    }
+    throw error;
+  };
+  const { access, parsed, domains } = await authorise(row, context, act.args).catch(recordIfDenied);
+  // Read first, so that nothing can fail between a change and its answer, which may hold a new password.
+  const view = await DomainView.of(context);
+  const run = async (): Promise<unknown> => {
+    const notices = (await access.notices?.(parsed, context)) ?? [];
+    if (notices.length > 0) {
+      const { notifyUsers } = await import('./user-notice.ts');
+      await notifyUsers(context, notices);
+    }
+    return await row.run(context, parsed, upload);
+  };
+  const permissions = permissionsFor(row, parsed);
+  const answer = permissions.some(isAudited)
+    ? await audited(context, domains.length === 0 ? act : { ...act, domains }, run)
+    : await run().catch(recordIfDenied);
+  const limited = access.limit === undefined ? answer : await access.limit(answer, context, parsed);
+  return access.isUnmasked === true || permissions.some(readsContent) ? limited : view.masked(limited);
+}
+
+function principalOf({ kind, name }: Caller): Principal {
+  return { kind: kind === 'account' ? 'account' : 'operator', id: name };
+}

@@ -1,0 +1,172 @@
+/**
+ * The endpoints for accounts and addresses.
+ *
+ * A new address takes mail away from the account that has received it so far as a detail (`ann+bank@`) or through the catch-all.
+ * So creating one notifies that account, like a forward does.
+ */
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { accounts as accountActors } from '../../../directory/account/protocol.ts';
+import type { AdminContext } from '../../admin-context.ts';
+import { accountOf, query } from '../../directory.ts';
+import { parseAddress, parseDomain } from '../../../mail/address.ts';
+import { requireSharing } from '../../../user-data/mailbox/sharing.ts';
+import { sharedDirectory } from '../../../directory/shared-directory/protocol.ts';
+import type { UserNotice } from '../access.ts';
+import { accountDomains, byAccount, domainOfAddress, seesAddress, seesDomain, targetDomains } from '../scope.ts';
+import { rule, type Rules } from './rules.ts';
+
+interface Addressed {
+  readonly address: string;
+}
+
+function notice(text: string, act: (address: string) => string): UserNotice {
+  const address = parseAddress(text).normalised;
+  return { address, act: act(address) };
+}
+
+const takeover = (text: string): UserNotice => ({
+  ...notice(text, (address) => `give the address ${address}, whose mail you receive, a new destination`),
+  isNewAddress: true,
+});
+
+/** An import reports a malformed address and continues, so such an address must not fail the check of the batch. */
+function wellFormed(accounts: readonly Addressed[]): string[] {
+  return accounts.flatMap(({ address }) => {
+    try {
+      return [parseAddress(address).normalised];
+    } catch (error) {
+      if (error instanceof OperationError) return [];
+      throw error;
+    }
+  });
+}
+
+/** Leaves out the other domains' entries, because masking them would still reveal their number. */
+function ownNames<Key extends string>(addressKeys: readonly Key[], domainKey: Key) {
+  type Answer = Readonly<Record<Key, readonly string[]>>;
+  return (answer: Answer, { caller }: AdminContext): Answer => ({
+    ...answer,
+    ...Object.fromEntries(addressKeys.map((key) => [key, answer[key].filter((one) => seesAddress(caller, one))])),
+    [domainKey]: answer[domainKey].filter((domain) => seesDomain(caller, domain)),
+  });
+}
+
+async function isShared(context: AdminContext, address: string): Promise<boolean> {
+  const { accountId } = await accountOf(context, address);
+  try {
+    await requireSharing(context.core);
+  } catch (error) {
+    // No shared mailbox exists before every node supports them.
+    if (error instanceof OperationError && error.code === 'featureOff') return false;
+    throw error;
+  }
+  return await query(context, sharedDirectory, { kind: 'has', accountId });
+}
+
+async function hasPassword(context: AdminContext, address: string): Promise<boolean> {
+  const { accountId } = await accountOf(context, address);
+  const credentials = await query(context, accountActors.ref(accountId), { kind: 'credentialList' });
+  return credentials.some(({ kind }) => kind === 'password');
+}
+
+export const accountRules: Rules = {
+  ...rule<{ domain: string | null }>(['account-list', 'address-list'], {
+    scope: 'filtered',
+    domains: ({ domain }) => (domain === null ? [] : [parseDomain(domain)]),
+  }),
+  ...rule<Addressed>(['account-enable', 'account-switch', 'mailbox-quota', 'token-list', 'token-revoke'], byAccount),
+  ...rule<Addressed>(['sieve-get', 'sieve-list', 'sieve-test', 'sieve-remove'], byAccount),
+  ...rule<Addressed & { keepsOldMail?: boolean }>('account-add', {
+    ...byAccount,
+    also: [{ permission: 'mail.read', when: ({ keepsOldMail }) => keepsOldMail === true }],
+    notices: ({ address }) => [takeover(address)],
+  }),
+  ...rule<{ accounts: readonly Addressed[] }>('account-import', {
+    scope: 'filtered',
+    domains: ({ accounts }) => wellFormed(accounts).map(domainOfAddress),
+    notices: ({ accounts }) => wellFormed(accounts).map(takeover),
+  }),
+  ...rule<Addressed>('account-passwd', {
+    ...byAccount,
+    // Once the notice is deleted, only a failing password tells the user. A shared mailbox or an account without one has no such sign.
+    alsoFor: async ({ address }, context) =>
+      (await hasPassword(context, address)) && !(await isShared(context, address)) ? [] : ['mail.read'],
+    notices: ({ address }) => [notice(address, (own) => `reset the password of ${own}`)],
+  }),
+  ...rule<Addressed & { scope: string }>('token-create', {
+    ...byAccount,
+    notices: ({ address, scope }) => [notice(address, (own) => `create a token for ${own} with the scope "${scope}"`)],
+  }),
+  ...rule('account-remove', {
+    ...byAccount,
+    limit: ownNames(['releasedAddresses', 'danglingAliases'], 'danglingDomains'),
+  }),
+  ...rule<Addressed & { newAddress: string }, Record<'updatedAddresses' | 'updatedDomains', readonly string[]>>(
+    'account-rename',
+    {
+      scope: 'named',
+      domains: async ({ address, newAddress }, context) => [
+        ...(await accountDomains(context, address)),
+        ...(await accountDomains(context, newAddress)),
+      ],
+      notices: ({ address, newAddress }) => [
+        notice(address, (own) => `rename ${own} to ${parseAddress(newAddress).normalised}`),
+        takeover(newAddress),
+      ],
+      limit: ownNames(['updatedAddresses'], 'updatedDomains'),
+    },
+  ),
+  ...rule<Addressed & { forward?: { targets: readonly string[] } }>('account-set', {
+    scope: 'named',
+    domains: async ({ address, forward }, context) => [
+      ...(await accountDomains(context, address)),
+      ...(await targetDomains(context, forward?.targets ?? [])),
+    ],
+    notices: ({ address, forward }) =>
+      forward === undefined || forward.targets.length === 0
+        ? []
+        : [notice(address, (own) => `forward the mail of ${own} to ${forward.targets.join(', ')}`)],
+  }),
+  ...rule<Addressed & Record<'grant' | 'revoke', readonly string[]>>('account-send-as', {
+    scope: 'named',
+    instead: { permission: 'account.read', when: ({ grant, revoke }) => grant.length + revoke.length === 0 },
+    domains: async ({ address, grant, revoke }, context) => [
+      ...(await accountDomains(context, address)),
+      ...[...grant, ...revoke].map(domainOfAddress),
+    ],
+    notices: ({ address, grant }) =>
+      grant
+        .filter((sender) => !/^\*?@/.test(sender))
+        .map((sender) => notice(sender, (own) => `let ${parseAddress(address).normalised} send as ${own}`)),
+  }),
+  ...rule<Addressed & { perHour?: unknown; perDay?: unknown; resets?: boolean }>('account-limit', {
+    ...byAccount,
+    instead: {
+      permission: 'account.read',
+      when: ({ perHour, perDay, resets }) => perHour === undefined && perDay === undefined && resets !== true,
+    },
+  }),
+  ...rule<Addressed & { vacation?: unknown }>('account-vacation', {
+    ...byAccount,
+    notices: ({ address, vacation }) =>
+      vacation == null ? [] : [notice(address, (own) => `set a vacation reply for ${own}`)],
+  }),
+  ...rule<Addressed>(['sieve-put', 'sieve-activate'], {
+    ...byAccount,
+    notices: ({ address }) => [notice(address, (own) => `change the mail filters (Sieve scripts) of ${own}`)],
+  }),
+  ...rule<Addressed & { targets: readonly string[]; keep: string | null }>('address-add', {
+    scope: 'named',
+    domains: async ({ address, targets, keep }, context) => [
+      ...(await accountDomains(context, address)),
+      ...(await targetDomains(context, keep === null ? targets : [...targets, keep])),
+    ],
+    notices: ({ address }) => [takeover(address)],
+  }),
+  // By the address alone, so that a domain admin can remove its alias for an account of another domain.
+  ...rule<Addressed>('address-remove', {
+    scope: 'named',
+    domains: ({ address }) => [parseAddress(address).domain],
+    notices: ({ address }) => [notice(address, (own) => `remove the address ${own}, whose mail you receive`)],
+  }),
+};

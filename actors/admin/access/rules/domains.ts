@@ -1,0 +1,55 @@
+/** The endpoints for domains, DKIM keys, DNS records and received reports. */
+import type { AdminContext } from '../../admin-context.ts';
+import { domainPolicy } from '../../directory.ts';
+import { parseDomain } from '../../../mail/address.ts';
+import type { UserNotice } from '../access.ts';
+import { byDomain, targetDomains } from '../scope.ts';
+import { rule, type Rules } from './rules.ts';
+
+interface PolicyChange {
+  readonly domain: string;
+  readonly policy: Readonly<Partial<Record<'catchAll' | 'postmaster', string | null>>>;
+}
+
+const targetKeys = ['catchAll', 'postmaster'] as const;
+
+/** Any other field can divert the mail of every account at once: to a relay host, or from `ann+bank@` to the catch-all. */
+const changesRouting = ({ policy }: PolicyChange): boolean =>
+  Object.keys(policy).some((key) => !targetKeys.some((target) => target === key));
+
+/** Notifies the accounts that lose the mail of the catch-all or of the postmaster. */
+async function replacedTargets({ domain: text, policy }: PolicyChange, context: AdminContext): Promise<UserNotice[]> {
+  const domain = parseDomain(text);
+  const current = await domainPolicy(context, domain);
+  return targetKeys.flatMap((key) => {
+    if (current === null || policy[key] === undefined || policy[key] === current[key]) return [];
+    const address = key === 'postmaster' ? `postmaster@${domain}` : current.catchAll;
+    const what = key === 'postmaster' ? 'postmaster' : 'catch-all';
+    return address === null ? [] : [{ address, act: `change the ${what} of ${domain}, whose mail you receive` }];
+  });
+}
+
+const dkim = ['dkim-list', 'dkim-rotate', 'dkim-activate', 'dkim-retire', 'dkim-remove'];
+
+export const domainRules: Rules = {
+  ...rule([...dkim, 'domain-show', 'domain-remove', 'domain-recipients', 'domain-recipients-change'], byDomain),
+  // The records name the mail servers, whose host names can lie in another hosted domain.
+  ...rule<{ domain: string }>(['dns-records', 'dns-check'], { ...byDomain, isUnmasked: true }),
+  ...rule(['domain-list', 'reports-show'], { scope: 'filtered' }),
+  ...rule<PolicyChange>(['domain-add', 'domain-set'], {
+    scope: 'named',
+    also: [{ permission: 'relay.write', when: changesRouting }],
+    domains: async ({ domain, policy }, context) => [
+      parseDomain(domain),
+      ...(await targetDomains(
+        context,
+        targetKeys.flatMap((key) => policy[key] ?? []),
+      )),
+    ],
+    notices: replacedTargets,
+  }),
+  ...rule<{ domain: string | null }>(['reports-list', 'reports-summary'], {
+    scope: 'filtered',
+    domains: ({ domain }) => (domain === null ? [] : [parseDomain(domain)]),
+  }),
+};

@@ -1,0 +1,61 @@
+/** Tests of what lies within a caller's domains, and the declarations that many endpoints share. */
+import { errorData } from '../../../runtime/base/errors.ts';
+import type { AdminContext } from '../admin-context.ts';
+import { namedTarget, query, targetOf } from '../directory.ts';
+import { accounts } from '../../directory/account/protocol.ts';
+import { parseAddress, parseDomain } from '../../mail/address.ts';
+import type { Access } from './access.ts';
+import type { Caller } from './caller.ts';
+
+export function seesDomain({ domains }: Pick<Caller, 'domains'>, domain: string): boolean {
+  return domains === null || domains.includes(domain);
+}
+
+/** Returns the normalised domain of an address or of `@domain`. Returns '' for the null sender and for a malformed address. */
+export function domainOfAddress(address: string): string {
+  const at = address.lastIndexOf('@');
+  if (at === -1) return '';
+  try {
+    return parseDomain(address.slice(at + 1));
+  } catch (error) {
+    if (errorData(error).code === 'internal') throw error;
+    return '';
+  }
+}
+
+export function seesAddress(caller: Pick<Caller, 'domains'>, address: string): boolean {
+  return seesDomain(caller, domainOfAddress(address));
+}
+
+/**
+ * Returns the domain of an address, and that of the account which it leads to. An alias in one domain can lead to an account
+ * of another, and must not give control over that account.
+ */
+export async function accountDomains(context: AdminContext, text: string): Promise<readonly string[]> {
+  const address = parseAddress(text);
+  if (!seesDomain(context.caller, address.domain)) return [address.domain];
+  const target = await targetOf(context, address);
+  if (target?.type !== 'mailbox') return [address.domain];
+  const facts = await query(context, accounts.ref(target.accountId), { kind: 'facts' });
+  return facts.exists ? [address.domain, domainOfAddress(facts.address)] : [address.domain];
+}
+
+/** Returns the hosted domains that the targets of an alias or a forward lead to. A target elsewhere concerns no domain. */
+export async function targetDomains(context: AdminContext, targets: readonly string[]): Promise<readonly string[]> {
+  const each = targets.map(async (text) =>
+    (await namedTarget(context, text)).isHere ? await accountDomains(context, text) : [],
+  );
+  return (await Promise.all(each)).flat();
+}
+
+/** For an endpoint that works on the account of `args.address`. */
+export const byAccount = {
+  scope: 'named',
+  domains: (args, context) => accountDomains(context, args.address),
+} as const satisfies Access<{ readonly address: string }>;
+
+/** For an endpoint that works on `args.domain`. */
+export const byDomain = {
+  scope: 'named',
+  domains: (args) => [parseDomain(args.domain)],
+} as const satisfies Access<{ readonly domain: string }>;

@@ -1,0 +1,55 @@
+/**
+ * What this node offers to the programs that people read and write mail with, in the words in which such a program is set up.
+ *
+ * Promises: nothing that this node does not listen for; what only this machine can reach is told only where there is
+ * nothing else, as when somebody tries things out.
+ */
+import type { Listener } from '../../../runtime/config/listeners.ts';
+import { isLoopback } from '../../../runtime/config/loopback.ts';
+
+export interface ClientService {
+  readonly protocol: 'imap' | 'pop3' | 'submission';
+  readonly host: string;
+  readonly port: number;
+  /** `implicit`: from the first byte. */
+  readonly tls: 'starttls' | 'implicit';
+}
+
+/** The host of a service that only this machine can reach. */
+export const localHost = 'localhost';
+
+interface Section {
+  readonly listen: readonly Listener[];
+}
+
+export interface ServiceSections {
+  readonly hostname: string;
+  readonly imap: Section;
+  readonly imaps: Section;
+  readonly pop3: Section;
+  readonly pop3s: Section;
+  readonly submission: Section;
+  readonly submissions: Section;
+}
+
+/** In the order in which a program should try them: RFC 8314 §3 has TLS from the first byte before STARTTLS. */
+const sections = [
+  ['imaps', 'imap'],
+  ['imap', 'imap'],
+  ['pop3s', 'pop3'],
+  ['pop3', 'pop3'],
+  ['submissions', 'submission'],
+  ['submission', 'submission'],
+] as const;
+
+export function clientServicesOf(config: ServiceSections): readonly ClientService[] {
+  const all = sections.flatMap(([section, protocol]) =>
+    config[section].listen.flatMap(({ host, port, tls }): ClientService[] => {
+      // Any free port is none that could be told, and without TLS no password is taken.
+      if (port === 0 || tls === 'none') return [];
+      return [{ protocol, host: isLoopback(host) ? localHost : config.hostname.toLowerCase(), port, tls }];
+    }),
+  );
+  const open = all.filter(({ host }) => host !== localHost);
+  return open.length > 0 ? open : all;
+}

@@ -1,0 +1,111 @@
+/** Configuration keys that all protocol servers share, and questions about their listeners. */
+import { badConfigValue } from '../../../runtime/config/codes.ts';
+import { gibibyte, kibibyte, mebibyte, milliseconds, sizeBytes } from '../../../runtime/config/fields.ts';
+import type { Listener } from '../../../runtime/config/listeners.ts';
+import { isLoopback } from '../../../runtime/config/loopback.ts';
+import { type ConfigOf, configPart } from '../../../runtime/config/schema.ts';
+import type { RuntimeConfig } from '../../../runtime/node/config.ts';
+import type { courierConfig } from './courier.ts';
+import type { httpConfig } from './http.ts';
+import type { imapConfig } from './imap.ts';
+import type { manageSieveConfig } from './managesieve.ts';
+import type { pop3Config } from './pop3.ts';
+import type { smtpConfig, submissionConfig } from './smtp.ts';
+
+export const limitsConfig = configPart({
+  keys: () => ({
+    limits: {
+      messageBytesMax: sizeBytes({
+        default: 35 * mebibyte,
+        min: 64 * kibibyte,
+        max: gibibyte,
+        does:
+          'Maximum message size, announced as SIZE (RFC 1870). Base64 adds a third, so 25 MB of attachments make a ' +
+          '35 MB message. A message stays in memory until it is committed.',
+      }),
+      dataBufferBytesMax: sizeBytes({
+        default: 256 * mebibyte,
+        min: 16 * mebibyte,
+        max: 64 * gibibyte,
+        does:
+          'Memory per SMTP thread for messages that are being received or committed. When it is used up, DATA is ' +
+          'answered with 452 and clients retry later. Size it as the number of concurrent messages times their ' +
+          'size.',
+      }),
+    },
+  }),
+  check({ limits }) {
+    if (limits.messageBytesMax <= limits.dataBufferBytesMax) return;
+    throw badConfigValue({
+      problem:
+        'limits.messageBytesMax is above limits.dataBufferBytesMax, so a message of that size could not be received.',
+      fix: 'lower the first or raise the second.',
+    });
+  },
+});
+
+export const balancerConfig = configPart({
+  keys: () => ({
+    balancer: {
+      drainDelayMs: milliseconds({
+        default: 5_000,
+        min: 0,
+        max: 300_000,
+        does:
+          'Time for a load balancer to notice a drain or SIGTERM. During it, /readyz returns 503 but the clients of ' +
+          'trusted proxies are still admitted. Make it longer than the health check needs to fail. It applies only ' +
+          'if a listener has proxyProtocol.',
+      }),
+    },
+  }),
+});
+
+/** All configuration that the worker threads read. */
+export type MailConfig = RuntimeConfig &
+  ConfigOf<
+    [
+      typeof smtpConfig,
+      typeof submissionConfig,
+      typeof imapConfig,
+      typeof pop3Config,
+      typeof manageSieveConfig,
+      typeof httpConfig,
+      typeof courierConfig,
+      typeof limitsConfig,
+      typeof balancerConfig,
+    ]
+  >;
+
+const sections = [
+  'smtp',
+  'submission',
+  'submissions',
+  'imap',
+  'imaps',
+  'pop3',
+  'pop3s',
+  'managesieve',
+  'http',
+  'https',
+  'acme',
+] as const;
+
+/** Returns the listeners for clients by configuration key. */
+export const clientListeners = (config: MailConfig): ReadonlyMap<string, readonly Listener[]> =>
+  new Map(sections.map((section) => [`${section}.listen`, config[section].listen]));
+
+/** Returns 0 for a node that is not behind a load balancer. */
+export const drainDelayMsOf = (config: MailConfig): number =>
+  sections.some((section) => config[section].listen.some(({ proxyProtocol }) => proxyProtocol))
+    ? config.balancer.drainDelayMs
+    : 0;
+
+/** Turns all listeners for clients off, for a node that neither accepts nor serves mail. The admin socket remains. */
+export function withoutClientListeners<Config extends MailConfig>(config: Config): Config {
+  const closed = sections.map((section) => [section, { ...config[section], listen: [] }] as const);
+  return { ...config, ...Object.fromEntries(closed) };
+}
+
+/** Whether other servers can deliver to this node. They use only port 25 (RFC 5321 §4.5.4.2). */
+export const isOpenToMail = (smtp: readonly Listener[]): boolean =>
+  smtp.some(({ host, port }) => port === 25 && !isLoopback(host));

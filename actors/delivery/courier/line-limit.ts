@@ -1,0 +1,43 @@
+/**
+ * Breaks lines over 998 bytes on their way out (RFC 5321 §4.5.3.1.6), by inserting CRLF and a space.
+ *
+ * This is for forwarded mail, which is stored as it arrived. Submitted mail has no long lines: they are removed
+ * without loss before it is signed (`mail/long-lines.ts`).
+ * Guarantees: pieces may be cut anywhere, and a piece that needs no break is not copied.
+ */
+import { lineBytesMax } from '../../mail/long-lines.ts';
+
+const lineFeed = 0x0a;
+const carriageReturn = 0x0d;
+const lineBreak = Buffer.from('\r\n ');
+
+export class LineLimit {
+  /** Bytes of the current line that have been passed on. */
+  #column = 0;
+
+  next(piece: Uint8Array): Uint8Array {
+    const bytes = Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength);
+    const out: Buffer[] = [];
+    let copiedTo = 0;
+    for (let at = 0; at < bytes.length; ) {
+      const room = lineBytesMax - this.#column;
+      const reach = bytes.subarray(at, at + room + 1);
+      const feed = reach.lastIndexOf(lineFeed);
+      // A CR also ends a line: `wire-bytes.ts` completes it.
+      const end = feed >= 0 ? feed : reach.lastIndexOf(carriageReturn);
+      if (end >= 0) {
+        at += end + 1;
+        this.#column = 0;
+      } else if (reach.length <= room) {
+        at += reach.length;
+        this.#column += reach.length;
+      } else {
+        at += room;
+        out.push(bytes.subarray(copiedTo, at), lineBreak);
+        copiedTo = at;
+        this.#column = 1;
+      }
+    }
+    return out.length === 0 ? piece : Buffer.concat([...out, bytes.subarray(copiedTo)]);
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * Reads the prefix and body of an outbound message: at once if it is small, otherwise in pieces.
+ *
+ * At most two pieces of a large body are in memory at a time.
+ */
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { Job } from '../delivery-domain/protocol.ts';
+import { signatureLines } from '../../directory/dkim/sign.ts';
+import { headerBytesMax, headerFields } from '../../mail/header-fields.ts';
+import { asciiHeader } from './ascii-header.ts';
+import { has8Bit } from './wire-bytes.ts';
+
+export interface MailContent {
+  readonly sizeBytes: number;
+  /** Of a body that is not looked at as a whole it is not known, and BODY=8BITMIME is then true in any case. */
+  readonly has8Bit: boolean;
+  /** The message came with SMTPUTF8 and its header is not ASCII (RFC 6532). */
+  readonly hasUtf8Header: boolean;
+  /** Piece by piece. @throws {OperationError} when the body cannot be read */
+  pieces(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+/** @throws {OperationError} when the body cannot be read */
+export async function openContent(core: CoreApi, job: Job, pieceBytes: number): Promise<MailContent> {
+  const content = await contentOf(core, job, 0, pieceBytes);
+  if (!job.smtpUtf8 || !content.has8Bit) return content;
+  return { ...content, hasUtf8Header: has8Bit(job.prefix) || has8Bit(await readHeader(core, job)) };
+}
+
+/**
+ * The same message with an ASCII header and new DKIM signatures. RFC 6531 §3.2 allows this only to the submission
+ * server, so in forwarded mail only our own Received field is rewritten.
+ * @returns null when the message cannot be rewritten
+ * @throws {OperationError} when the body or the signing keys cannot be read
+ */
+export async function openAsciiContent(
+  core: CoreApi,
+  job: Job,
+  pieceBytes: number,
+  nowMs: number,
+): Promise<MailContent | null> {
+  const stored = Buffer.from(job.prefix).toString('latin1');
+  const signatures = /^(?:DKIM-Signature:.*\r\n(?:[ \t].*\r\n)*)*/.exec(stored)![0];
+  const original = await readHeader(core, job);
+  const isForwarded = signatures === '' && job.envelope.submitter === null;
+  if (isForwarded && has8Bit(original)) return null;
+  const trace = asciiHeader(Buffer.from(stored.slice(signatures.length), 'latin1'));
+  const header = asciiHeader(original);
+  if (trace === null || header === null) return null;
+  // The body does not change, so the hash in the old signature spares reading it.
+  const tag = (name: string): string => new RegExp(`;${name}=([^;]*)`).exec(signatures.replace(/\s/g, ''))?.[1] ?? '';
+  // The stored prefix can have fields that must be signed, such as List-Unsubscribe.
+  const fields = Buffer.concat([trace, header]);
+  const signed = signatures === '' ? '' : await signatureLines(core, tag('d'), fields, nowMs, tag('bh'));
+  const prefix = Buffer.concat([Buffer.from(signed), fields]);
+  return await contentOf(core, { prefix, body: job.body }, original.length, pieceBytes);
+}
+
+/** Without the empty line that ends it. */
+async function readHeader(core: CoreApi, { body }: Job): Promise<Buffer> {
+  const start = await core.readBody(body.hash, { offset: 0, length: Math.min(body.sizeBytes, headerBytesMax) });
+  return Buffer.from(start.subarray(0, headerFields(start).end));
+}
+
+/** The prefix, followed by the body from byte `from`. */
+async function contentOf(
+  core: CoreApi,
+  { prefix, body }: Pick<Job, 'prefix' | 'body'>,
+  from: number,
+  pieceBytes: number,
+): Promise<MailContent> {
+  const sizeBytes = prefix.byteLength + body.sizeBytes - from;
+  if (body.sizeBytes - from <= pieceBytes) {
+    const bytes = (await core.readBody(body.hash)).subarray(from);
+    return {
+      sizeBytes,
+      has8Bit: has8Bit(bytes) || has8Bit(prefix),
+      hasUtf8Header: false,
+      pieces: () => [prefix, bytes],
+    };
+  }
+  async function* pieces(): AsyncGenerator<Uint8Array> {
+    yield prefix;
+    const read = (offset: number): Promise<Uint8Array> => {
+      const bytes = core.readBody(body.hash, { offset, length: Math.min(pieceBytes, body.sizeBytes - offset) });
+      // Waited for only when it is wanted: until then a failure is nobody's.
+      bytes.catch(() => {});
+      return bytes;
+    };
+    let next = read(from);
+    for (let offset = from; offset < body.sizeBytes; offset += pieceBytes) {
+      const piece = await next;
+      if (offset + pieceBytes < body.sizeBytes) next = read(offset + pieceBytes);
+      yield piece;
+    }
+  }
+  return { sizeBytes, has8Bit: true, hasUtf8Header: false, pieces };
+}

@@ -1,0 +1,36 @@
+/** Cluster-wide settings of the outbound relay (smarthost). The keys of a single node are in `config.ts`. */
+import { choice, hostPortOrNone, permission, secret, type SettingTable, text } from '../../base/setting-kinds.ts';
+
+export const relaySettings: SettingTable = {
+  relay: {
+    is: hostPortOrNone,
+    byDefault: '',
+    does:
+      'Relay (smarthost) for all outbound mail, except for domains that have a route. With none, mail goes directly ' +
+      'to the MX hosts.',
+    permission,
+  },
+  'relay.user': {
+    is: text('a user name of at most 320 characters, or empty', 320),
+    byDefault: '',
+    does: 'User name for authentication at the relay. Leave it empty to send without authentication.',
+    permission,
+  },
+  'relay.password': {
+    is: secret('a password of at most 1,000 characters without control characters', 1_000),
+    byDefault: '',
+    does:
+      'Password for authentication at the relay. It is never displayed, and is sent only to a relay with a valid ' +
+      'certificate.',
+    permission,
+  },
+  'relay.tls': {
+    is: choice('opportunistic', 'required', 'implicit', 'none'),
+    byDefault: 'opportunistic',
+    does:
+      'TLS mode for the relay. opportunistic: STARTTLS when offered. required: STARTTLS with a valid certificate, ' +
+      'otherwise mail is deferred. implicit: TLS from the first byte on any port, with a valid certificate. none: no ' +
+      'STARTTLS.',
+    permission,
+  },
+};

@@ -1,0 +1,84 @@
+/** Entry of the worker thread that sends mail to other servers. */
+import { networkInterfaces } from 'node:os';
+import { systemClock } from '../../../runtime/base/clock.ts';
+import { randomText } from '../../../runtime/base/ids.ts';
+import { systemRandom } from '../../../runtime/base/random.ts';
+import { CourierReports } from '../reports/courier-reports.ts';
+import type { SourceAddress } from '../../base/config/courier.ts';
+import { threadLogger } from '../../../runtime/observe/logger.ts';
+import { runEdgeWorker } from '../../../runtime/threads/worker-main.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { startLearning } from '../../inbound/inspect/learning/learning-service.ts';
+import { submit } from '../routing/submit.ts';
+import { startCourier } from './courier.ts';
+import { doorsOf, type Listening } from './next-hops.ts';
+import type { ReportMail } from './report-client.ts';
+import { flatStats } from './stats.ts';
+
+/** Plain data: it crosses a thread. */
+export interface CourierWorkerConfig {
+  /** Of the node. */
+  readonly nodeId: string;
+  readonly hostname: string;
+  readonly dnsServers: readonly string[];
+  /** `dns.trusted` */
+  readonly isDnsTrusted: boolean;
+  readonly connectionsMax: number;
+  /** `courier.sources` */
+  readonly sources: readonly SourceAddress[];
+  /** The SMTP listeners of this node. */
+  readonly listening: readonly Listening[];
+  readonly logLevel: string;
+}
+
+/** With 100,000 domains that have mail it held 113 MB, most of it garbage; whoever waits for mail from it does not see 50 ms. */
+const heap = { workingBytesMax: 64 * 1024 * 1024 };
+
+runEdgeWorker<CourierWorkerConfig>((core, config, name) => {
+  const { nodeId, hostname, dnsServers, connectionsMax, sources, logLevel } = config;
+  const principal = { kind: 'node', id: nodeId } as const;
+  const context = { core, clock: systemClock, random: systemRandom, hostname };
+  const report = ({ to, bytes, smtpUtf8, contentHash }: ReportMail): Promise<unknown> =>
+    submit(context, {
+      reversePath: '',
+      submitter: null,
+      received: null,
+      sentCopy: null,
+      signs: true,
+      // RFC 3461 §6.2: a report asks for none about itself.
+      recipients: [{ address: to, notify: ['never'], orcpt: null }],
+      dsn: { ret: null, envelopeId: null },
+      bytes,
+      smtpUtf8,
+      contentHash,
+      principal,
+    });
+  const ownAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const log = threadLogger(name, logLevel);
+  // It runs here because every node has this thread, and no client waits for it.
+  const stopLearning = startLearning({ ...context, log });
+  const reports = new CourierReports({ ...context, dnsServers, log });
+  const shaping = new FeatureCheck(core, systemClock, 'sendingAtScale');
+  const courier = startCourier({
+    ...context,
+    dnsServers,
+    isDnsTrusted: config.isDnsTrusted,
+    connectionsMax,
+    sources,
+    submit: report,
+    isShaped: () => shaping.isOn(),
+    onTlsResult: reports.onTlsResult,
+    listening: doorsOf(config.listening, ownAddresses),
+    courier: { node: nodeId, start: randomText(systemRandom, 26) },
+    log,
+  });
+  return Promise.resolve({
+    async stop(graceMs: number) {
+      stopLearning();
+      await Promise.all([courier.stop(graceMs), reports.stop()]);
+    },
+    stats: () => Promise.resolve(flatStats(courier.stats())),
+    // A client shows no certificate.
+    reloadCertificate: () => Promise.resolve(),
+  });
+}, heap);

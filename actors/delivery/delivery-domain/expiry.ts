@@ -1,0 +1,85 @@
+/** Expires messages by age (RFC 5321 §4.5.4.1), and schedules retries. */
+import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
+import { tellExpired } from './events.ts';
+import { forgetMail } from './memory.ts';
+import type { DeliveryPolicy, RecipientResult } from './protocol.ts';
+import type { Item, Queue } from './queue.ts';
+import { lastReplyOf } from './replies.ts';
+import { report } from './reports.ts';
+import { recipientLines, resultLines } from './log-lines.ts';
+import { isMixed, viaDetail } from './via.ts';
+
+/** One recipient's result. */
+export interface Settled {
+  readonly position: number;
+  readonly result: RecipientResult;
+  readonly mx: string;
+}
+
+/** @param attempts those made so far, at least one */
+export function retryMs({ retryMs: schedule }: DeliveryPolicy, attempts: number): number {
+  return schedule[Math.min(attempts, schedule.length) - 1] ?? 3_600_000;
+}
+
+export function isTooOld({ turn }: Queue, { row }: Item, { expireMs }: DeliveryPolicy): boolean {
+  return turn.nowMs - row.enqueuedMs >= expireMs;
+}
+
+/**
+ * The sender hears the last reply, or what was known last under a status of ours (RFC 3463 §3.5).
+ * @param left those that are given up, where their results are at hand
+ */
+export function expire(queue: Queue, item: Item, left?: readonly Settled[]): void {
+  const results = left ?? lastWords(queue, item, 'failed', '4.4.7');
+  const { row, state } = item;
+  const expired = results.map(({ position }) => row.recipients[position]!);
+  const detail = {
+    domain: queue.domain,
+    item: item.id,
+    recipients: results.length,
+    attempts: state.attempts,
+    ...viaDetail(expired),
+  };
+  // An older leader kept only one recipient's reply, which must not appear in the line of another domain's recipient.
+  const hasOwnReplies = left !== undefined || !isMixed(row.recipients);
+  const logLines = hasOwnReplies ? resultLines(row, results) : recipientLines(row.message, expired);
+  queue.turn.record({
+    subject: item.row.message.mailId,
+    kind: 'expired',
+    detail: withTraceId(detail, item.row.message.envelope),
+    logLines,
+  });
+  const failed = results.map((each): Settled => ({ ...each, result: { ...each.result, outcome: 'failed' } }));
+  tellExpired(queue, item, results);
+  report(queue, 'failure', item, failed);
+  forgetMail(
+    queue,
+    item,
+    results.map(({ position }) => position),
+  );
+  queue.remove(item);
+}
+
+/** Builds a result for each remaining recipient from its last reply. */
+export function lastWords(
+  queue: Queue,
+  item: Item,
+  outcome: 'deferred' | 'failed',
+  enhanced: string,
+): readonly Settled[] {
+  return queue.left(item).map(([position, { address }]) => {
+    const text = lastReplyOf(item.state, position) ?? 'no attempt reached a server';
+    return { position, mx: '', result: { address, outcome, code: 0, enhanced, text } };
+  });
+}
+
+/** One warning a mail (RFC 5321 §4.5.4.1 advises it after hours). Returns whether it was said by now. */
+export function warnOfDelay(queue: Queue, item: Item, left: readonly Settled[], policy: DeliveryPolicy): boolean {
+  const { delayWarnMs, expireMs } = policy;
+  const { enqueuedMs } = item.row;
+  if (item.state.isWarned || delayWarnMs === 0 || queue.turn.nowMs - enqueuedMs < delayWarnMs) {
+    return item.state.isWarned;
+  }
+  report(queue, 'delay', item, left, enqueuedMs + expireMs);
+  return true;
+}

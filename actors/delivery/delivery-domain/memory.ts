@@ -1,0 +1,85 @@
+/** The records that outlive a queue item: duplicate fingerprints (one to two days) and the in-doubt ledger (30 days). */
+import type { Turn } from '../../../runtime/actor/actor.ts';
+import { siteOf } from './lanes.ts';
+import { deliveryDomains } from './protocol.ts';
+import type { Item, Queue } from './queue.ts';
+import { fingerprintKey, type LedgerRow, ledgerKey } from './rows.ts';
+
+export const forgetTimer = 'forget';
+
+const dayMs = 24 * 3_600_000;
+const ledgerMs = 30 * dayMs;
+const forgottenPerTurnMax = 500;
+
+const dayOf = (ms: number): number => Math.floor(ms / dayMs);
+
+/** The mail under which this recipient's copy is known; null for none. */
+export function knownMail(turn: Turn, fingerprint: string | null): string | null {
+  // The domain's own queue has asked before it handed the mail on.
+  if (fingerprint === null || siteOf(turn.key) !== turn.key) return null;
+  const today = dayOf(turn.nowMs);
+  for (const day of [today, today - 1]) {
+    const known = turn.get<string>(fingerprintKey(day, fingerprint));
+    if (known !== undefined) return known;
+  }
+  return null;
+}
+
+export function rememberMail(queue: Queue, fingerprint: string | null, mailId: string): void {
+  if (fingerprint === null || siteOf(queue.turn.key) !== queue.turn.key) return;
+  queue.turn.put(fingerprintKey(dayOf(queue.turn.nowMs), fingerprint), mailId);
+  willForget(queue);
+}
+
+/** Forgets failed recipients, so that the sender can submit the same message to them again. */
+export function forgetMail(queue: Queue, { row }: Item, positions: readonly number[]): void {
+  if (row.message.envelope.tracking?.isSingleCall) return;
+  const prints = positions.map((position) => row.recipients[position]!.fingerprint).filter((each) => each !== null);
+  if (prints.length === 0) return;
+  const { turn } = queue;
+  const site = siteOf(turn.key);
+  if (site === turn.key) return forgetPrints(queue, prints, row.enqueuedMs);
+  turn.tell(deliveryDomains.ref(site), { kind: 'forget', fingerprints: prints, sinceMs: row.enqueuedMs });
+}
+
+/** @param sinceMs when the mail came to its queue: it was remembered then or, where that is a lane, shortly before */
+export function forgetPrints({ turn }: Queue, fingerprints: readonly string[], sinceMs: number): void {
+  const day = dayOf(sinceMs);
+  for (const fingerprint of fingerprints) {
+    turn.delete(fingerprintKey(day, fingerprint));
+    turn.delete(fingerprintKey(day - 1, fingerprint));
+  }
+}
+
+export function enterLedger(queue: Queue, entry: LedgerRow): void {
+  queue.turn.put(ledgerKey(entry.entryId), entry);
+  willForget(queue);
+}
+
+function willForget({ turn, head }: Queue): void {
+  if (head.forgets) return;
+  head.forgets = true;
+  turn.setTimer(forgetTimer, turn.nowMs + dayMs);
+}
+
+/** On the timer. */
+export function forget(queue: Queue): void {
+  const { turn, head } = queue;
+  const oldestDay = dayOf(turn.nowMs) - 1;
+  let removed = 0;
+  const prints = turn.range({ prefix: ['f'], limit: forgottenPerTurnMax });
+  for (const { key } of prints) {
+    if (Number(key[1]) >= oldestDay) break;
+    turn.delete(key);
+    removed++;
+  }
+  const entries = turn.range<LedgerRow>({ prefix: ['l'], limit: forgottenPerTurnMax });
+  for (const { key, value } of entries) {
+    if (value.atMs > turn.nowMs - ledgerMs) break;
+    turn.delete(key);
+    removed++;
+  }
+  head.forgets = prints.length > 0 || entries.length > 0;
+  // A full page may have more behind it.
+  if (head.forgets) turn.setTimer(forgetTimer, turn.nowMs + (removed >= forgottenPerTurnMax ? 1 : dayMs));
+}

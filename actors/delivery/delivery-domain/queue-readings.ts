@@ -1,0 +1,25 @@
+/** Connects the queue gauges to the core of a node. They cover the delivery domains in the shards that this node leads. */
+import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
+import { shardOf } from '../../../runtime/actor/shard.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { shardId } from '../../../runtime/base/ids.ts';
+import type { Core } from '../../../runtime/node/core.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import { deliveryDomains } from './protocol.ts';
+import { QueueGauges } from './queue-gauges.ts';
+
+export function queueReadings(core: Core, clock: Clock, log: Pick<Logger, 'error'>): QueueGauges {
+  const { shardCount } = core.directory.header;
+  const ledShards = (): ReadonlySet<number> =>
+    new Set(Array.from({ length: shardCount }, (_, shard) => shardId(shard)).filter((shard) => core.log.serves(shard)));
+  const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
+  return new QueueGauges({
+    engine: core.engine,
+    clock,
+    shardOf: (domain) => shardOf(deliveryDomains.kind, domain, shardCount),
+    leads: (shard) => core.log.serves(shard),
+    keys: (after, limit) =>
+      actorKeys(core.store, shardCount, { kind: deliveryDomains.kind, after, limit, shards: ledShards() }, pause),
+    failed: (err) => log.error({ err }, 'failed to count the queues; retrying at the next scrape'),
+  });
+}

@@ -1,0 +1,242 @@
+/** Cluster-wide settings of the outbound queue, and their overrides per destination domain. `policy.ts` applies them. */
+import { dayMs, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
+import {
+  choice,
+  count,
+  domainOrNone,
+  duration,
+  durations,
+  hostPort,
+  permission,
+  type SettingKind,
+  type SettingPattern,
+  type SettingTable,
+  sourceName,
+} from '../../base/setting-kinds.ts';
+
+/** A shorter interval would keep a courier busy with one unreachable server. */
+const retryInterval = duration('a duration', 100, 7 * dayMs);
+
+const hostDomains: SettingKind = {
+  what: 'a list of 1 to 20 domain names, such as mx.example.net mail.example.com',
+  canonical(text) {
+    const names = text
+      .split(/[\s,]+/)
+      .filter((name) => name !== '')
+      .map((name) => domainOrNone.canonical(name));
+    return names.length >= 1 && names.length <= 20 && names.every(Boolean) ? names.join(' ') : null;
+  },
+};
+
+export const queueSettings: SettingTable = {
+  'queue.retry': {
+    is: durations('a list of 1 to 50 durations, such as 5m 15m 1h 4h', retryInterval, 50),
+    byDefault: [...[1, 5, 15, 30].map((minutes) => minutes * minuteMs), hourMs, 2 * hourMs, 4 * hourMs].join(' '),
+    does:
+      'Intervals between delivery attempts. The last one repeats. Shorter intervals waste attempts on servers that ' +
+      'are down.',
+    permission,
+  },
+  'queue.expire': {
+    is: duration('a duration from 1s to 30d, such as 5d', 1_000, 30 * dayMs),
+    byDefault: String(5 * dayMs),
+    does: 'Age at which an undelivered message bounces to its sender. RFC 5321 §4.5.4.1 recommends 4 to 5 days.',
+    permission,
+  },
+  'queue.delayWarn': {
+    is: duration('a duration up to 30d, such as 4h, or none', 0, 30 * dayMs),
+    byDefault: String(4 * hourMs),
+    does: 'Age at which the sender is notified that a message is delayed. 0 disables the notification.',
+    permission,
+  },
+  'queue.attemptTimeout': {
+    is: duration('a duration from 1s to 1h, such as 10m', 1_000, hourMs),
+    byDefault: String(10 * minuteMs),
+    does:
+      'Time that a delivery attempt may make no progress. It limits the wait for each SMTP step, and an attempt on a ' +
+      'failed node is marked in doubt after this time. RFC 5321 §4.5.3.2.6 allows a server ten minutes for its final ' +
+      'reply, so a lower value leaves more messages in doubt.',
+    permission,
+  },
+  'queue.inDoubt': {
+    is: choice('retry', 'hold', 'drop'),
+    byDefault: 'retry',
+    does:
+      'Handling of a message when the final reply of the remote server was lost: retry may deliver it twice, drop may ' +
+      'lose it, and hold waits for an operator.',
+    permission,
+  },
+  'queue.concurrency': {
+    is: count(1, 1_000),
+    byDefault: '20',
+    does:
+      'Maximum number of concurrent SMTP sessions per destination domain, across the cluster. More sessions deliver ' +
+      'faster, but more servers reject them.',
+    permission,
+  },
+  'queue.perMinute': {
+    is: count(0, 1_000_000),
+    byDefault: '0',
+    does: 'Maximum number of delivery attempts per minute and destination domain, across the cluster. 0 means no limit.',
+    permission,
+  },
+  'queue.slowDown': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      'Whether a 4xx reply that asks for less mail halves the rate to its domain and provider. The rate then doubles ' +
+      'every 30 seconds.',
+    permission,
+  },
+  'queue.mailsPerConnection': {
+    is: count(1, 10_000),
+    byDefault: '100',
+    does: 'Maximum number of messages per connection. A higher value saves handshakes, but some servers enforce a limit.',
+    permission,
+  },
+  'queue.ipVersions': {
+    is: choice('any', 'ipv4', 'ipv6'),
+    byDefault: 'any',
+    does:
+      'IP versions used for outbound mail. any tries IPv4 first. A relay or route given as an IP address is always ' +
+      'used.',
+    permission,
+  },
+  'queue.allowLocalMx': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does:
+      'Whether mail may go to an MX host or address literal with a loopback, unspecified or link-local address. The ' +
+      'relay and routes may always have one.',
+    permission,
+  },
+  'queue.mtaSts': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      'Whether outbound mail obeys the MTA-STS policies of recipient domains (RFC 8461). Mail is deferred while no MX ' +
+      'host meets an enforced policy. The relay and routes are exempt.',
+    permission,
+  },
+  'queue.dane': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      'Whether outbound mail obeys the TLSA records of MX hosts (DANE, RFC 7672). It takes effect on nodes with a ' +
+      'validating resolver that is on loopback or declared by dns.trusted. The relay and routes are exempt.',
+    permission,
+  },
+  'queue.source': {
+    is: sourceName,
+    byDefault: '',
+    does:
+      'Name of the source address pool for outbound mail, as defined by courier.sources. With none, or on a node that ' +
+      'lacks the pool, the default address is used. After "ringpost pool set", the nodes that have the pool send the mail.',
+    permission,
+  },
+};
+
+export const domainSettings: readonly SettingPattern[] = [
+  {
+    name: 'routes.<domain>',
+    is: hostPort,
+    fallsBackTo: null,
+    does: 'Server that receives the mail for this domain, instead of the relay or its MX hosts.',
+  },
+  {
+    name: 'domains.<domain>.concurrency',
+    is: count(1, 1_000),
+    fallsBackTo: 'queue.concurrency',
+    does: 'Overrides queue.concurrency for this domain.',
+  },
+  {
+    name: 'domains.<domain>.perMinute',
+    is: count(0, 1_000_000),
+    fallsBackTo: 'queue.perMinute',
+    does: 'Overrides queue.perMinute for this domain.',
+  },
+  {
+    name: 'domains.<domain>.mailsPerConnection',
+    is: count(1, 10_000),
+    fallsBackTo: 'queue.mailsPerConnection',
+    does: 'Overrides queue.mailsPerConnection for this domain.',
+  },
+  {
+    name: 'domains.<domain>.lanes',
+    is: count(1, 16),
+    fallsBackTo: null,
+    does:
+      'Number of sub-queues for new mail to this domain, so that several nodes can send it. The limits of the domain ' +
+      'apply to all sub-queues together. Raise it from 1 only when one node cannot keep up: each message costs ' +
+      'slightly more.',
+  },
+  {
+    name: 'domains.<domain>.source',
+    is: sourceName,
+    fallsBackTo: 'queue.source',
+    does: 'Overrides queue.source for this domain.',
+  },
+  {
+    name: 'domains.<domain>.tls',
+    is: choice('opportunistic', 'required', 'none'),
+    fallsBackTo: null,
+    does:
+      'TLS mode for the MX hosts or the route of this domain, with the meanings of relay.tls. When unset, STARTTLS is ' +
+      'used if offered. MTA-STS and DANE apply in addition, except with none. Mail sent through the relay follows ' +
+      'relay.tls.',
+  },
+  {
+    name: 'domains.<domain>.mtaSts',
+    is: choice('true', 'false'),
+    fallsBackTo: 'queue.mtaSts',
+    does: 'Overrides queue.mtaSts for this domain.',
+  },
+  {
+    name: 'domains.<domain>.dane',
+    is: choice('true', 'false'),
+    fallsBackTo: 'queue.dane',
+    does: 'Overrides queue.dane for this domain.',
+  },
+  {
+    name: 'domains.<domain>.inDoubt',
+    is: choice('retry', 'hold', 'drop'),
+    fallsBackTo: 'queue.inDoubt',
+    does: 'Overrides queue.inDoubt for this domain.',
+  },
+  {
+    name: 'domains.<domain>.slowDown',
+    is: choice('true', 'false'),
+    fallsBackTo: 'queue.slowDown',
+    does: 'Overrides queue.slowDown for this domain. Its provider still slows down.',
+  },
+  {
+    name: 'domains.<domain>.provider',
+    is: domainOrNone,
+    fallsBackTo: null,
+    does:
+      'Provider whose limits this domain shares, as listed by "ringpost queue providers", or none. When unset, the MX ' +
+      'hosts of the domain decide.',
+  },
+  {
+    name: 'providers.<domain>.concurrency',
+    is: count(0, 1_000),
+    fallsBackTo: null,
+    does:
+      'Maximum number of concurrent SMTP sessions, across the cluster, for all domains whose MX hosts are in this ' +
+      'domain. 0 means no limit. Setting it replaces both built-in limits of the provider.',
+  },
+  {
+    name: 'providers.<domain>.perMinute',
+    is: count(0, 1_000_000),
+    fallsBackTo: null,
+    does:
+      'Maximum number of delivery attempts per minute, across the cluster, for all domains whose MX hosts are in this ' +
+      'domain. 0 means no limit. Setting it replaces both built-in limits of the provider.',
+  },
+  {
+    name: 'providers.<domain>.mx',
+    is: hostDomains,
+    fallsBackTo: null,
+    does: 'Further domains that contain MX hosts of this provider.',
+  },
+];

@@ -1,0 +1,92 @@
+/** Plans the delivery of a message as the edges do, and describes the plan. Nothing is stored, recorded or sent. */
+import type { Principal } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { parseSender } from '../../mail/address.ts';
+import { authorsOf } from '../../mail/authors.ts';
+import { nothingWished } from '../../mail/dsn-wishes.ts';
+import { headerFacts } from '../../mail/header-facts.ts';
+import type { IncomingMessage } from '../../mail/message.ts';
+import { returnPathLine } from '../../mail/received.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { headerLines } from '../routing/copies.ts';
+import { startRun } from './filter-copies.ts';
+import { plansOf } from './plan.ts';
+import { foldName, loadFilter } from './run-script.ts';
+import { checkScript } from './script-store.ts';
+
+export interface Trial {
+  readonly mailboxId: string;
+  readonly bytes: Uint8Array;
+  readonly sizeBytes: number;
+  /** Null for the active script. */
+  readonly source: string | null;
+  /** Null for the address in the From field. */
+  readonly from: string | null;
+  readonly to: string;
+  readonly isSpam: boolean;
+}
+
+export interface TrialResult {
+  readonly stores: readonly { readonly folder: string; readonly flags: readonly string[] }[];
+  readonly redirects: readonly string[];
+  readonly vacationTo: string | null;
+  readonly vacationSkipped: string | null;
+  readonly rejection: string | null;
+  readonly problems: readonly string[];
+}
+
+interface Context {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly principal: Principal;
+}
+
+/** @throws {OperationError} `badScript`, or what `parseSender` throws */
+export async function dryRun({ core, clock, random, principal }: Context, trial: Trial): Promise<TrialResult> {
+  const { mailboxId, bytes, source, to } = trial;
+  const given = source === null ? null : { name: '', compiled: { script: checkScript(source), problem: null } };
+  for (const address of [trial.from, to]) if (address) parseSender(address);
+  const reversePath = trial.from ?? authorsOf(bytes).from?.[0] ?? '';
+  const message: IncomingMessage = {
+    mailId: '',
+    body: { hash: '', sizeBytes: trial.sizeBytes },
+    header: headerFacts(bytes).facts,
+    envelope: { reversePath, submitter: null, tenant: null, stream: null, tags: [] },
+    receivedAtMs: clock.nowMs(),
+  };
+  const mail = { message, bytes, contentHash: '', dsn: nothingWished.dsn, isSenderKnown: true, smtpUtf8: false };
+  const byDefault = trial.isSpam ? 'Junk' : 'INBOX';
+  const prefix = headerLines(returnPathLine(reversePath));
+  const recipient = { mailboxId, address: to, prefix, folder: byDefault, fingerprint: null };
+  const run = startRun(core, random, { principal });
+  const stored = await loadFilter(run, mailboxId);
+  const filter = { ...stored, script: given ?? stored.script };
+  const { filter: plan } = await plansOf(run, { mail, recipient, through: [], depth: 0 }, () =>
+    Promise.resolve(filter),
+  );
+  const folders = await core.query(mailboxes.ref(mailboxId), { kind: 'folders' }, { principal });
+  const names = new Set(folders.map(({ name }) => foldName(name)));
+  const missing = plan.stores.filter(
+    ({ folder, creates }) => folder !== null && !creates && !names.has(foldName(folder)),
+  );
+  const problems = [
+    ...plan.problems,
+    ...missing.map(({ folder }) => `fileinto "${folder}": The folder does not exist.`),
+  ];
+  const stores = plan.stores
+    .filter((store) => !missing.includes(store))
+    .map(({ folder, flags }) => ({ folder: folder ?? byDefault, flags }));
+  if (problems.length > 0 && !stores.some(({ folder }) => folder === byDefault))
+    stores.push({ folder: byDefault, flags: [] });
+  return {
+    stores,
+    redirects: plan.redirects.map(({ address }) => address),
+    vacationTo: plan.reply?.address ?? null,
+    vacationSkipped: plan.noReply,
+    rejection: plan.rejection?.reason ?? null,
+    problems,
+  };
+}

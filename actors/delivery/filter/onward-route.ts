@@ -1,0 +1,56 @@
+/** Resolves the address of a redirect or a vacation reply into copies that a mailbox can send by notice. */
+import { refused } from '../../../runtime/base/errors.ts';
+import { hasRoute, parseSender } from '../../mail/address.ts';
+import type { Onward } from '../../mail/filter-plan.ts';
+import { type CopiedMail, localCopies, remoteShares, type RoutedRecipient } from '../routing/copies.ts';
+import { remoteAddress, type RouteRefusal } from '../routing/recipient-router.ts';
+import type { FilterRun } from './filtered-mail.ts';
+
+/** Four redirects and a reply of this size fit into the notices of one turn. */
+const destinationsMax = 50;
+
+const refusals: Readonly<Record<RouteRefusal, string>> = {
+  unknownUser: 'the address does not exist',
+  full: 'its mailbox is over quota',
+  aliasLoops: 'it is an alias loop',
+  aliasTooWide: 'it leads to too many recipients',
+};
+
+/** An action that cannot be carried out. It never reaches a client: its text goes into the trace. */
+export const actionFailed = (why: string): Error => refused('filterActionFailed', why);
+
+/** @throws {OperationError} permanent if nothing can be sent to the address */
+export async function routeOnward(
+  run: FilterRun,
+  given: string,
+  wishes: Pick<RoutedRecipient, 'notify' | 'orcpt'>,
+): Promise<RoutedRecipient> {
+  const address = parseSender(given);
+  if (hasRoute(address)) throw actionFailed('the address has a source route');
+  const route = await run.router.route(address);
+  if (route.kind === 'refused') throw actionFailed(refusals[route.why]);
+  const destinations = route.kind === 'taken' ? route : { mailboxIds: [], remote: [remoteAddress(given, address)] };
+  const count = destinations.mailboxIds.length + destinations.remote.length;
+  if (count > Math.min(destinationsMax, run.destinationsLeft)) throw actionFailed(refusals.aliasTooWide);
+  run.destinationsLeft -= count;
+  return { ...destinations, ...wishes, given, normalised: address.normalised };
+}
+
+/**
+ * The copies have no fingerprints. The sending mailbox already detects a resend, and its notices arrive exactly once. With
+ * fingerprints, two recipients of one message who redirect to each other would each drop the other's copy as a resend.
+ * @param lines the header lines that follow Return-Path
+ */
+export function onwardCopies(
+  mail: CopiedMail,
+  routed: RoutedRecipient,
+  lines: string,
+): Pick<Onward, 'local' | 'remote'> {
+  return {
+    local: localCopies(mail, [routed], () => lines, 'INBOX').map((copy) => ({ ...copy, fingerprint: null })),
+    remote: remoteShares(mail, [routed]).map(({ domain, recipients }) => ({
+      domain,
+      recipients: recipients.map((each) => ({ ...each, fingerprint: null })),
+    })),
+  };
+}

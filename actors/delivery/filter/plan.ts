@@ -1,0 +1,209 @@
+/**
+ * Turns the result of a mailbox's script into a plan (`mail/filter-plan.ts`). The scripts of local mailboxes that get a redirect or
+ * a reply run here too, so their plans are nested in it.
+ *
+ * A permanent failure becomes part of the plan and keeps the message. A transient one, such as an unavailable shard, is thrown:
+ * nothing is committed yet, so the client sends the message again.
+ */
+import { InvariantError } from '../../../runtime/base/invariant.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { nothingWished, wantsReport } from '../../mail/dsn-wishes.ts';
+import type { FilterPlan, FilterPlans, Onward, PlannedReply, PlannedStore } from '../../mail/filter-plan.ts';
+import type { Recipient } from '../../mail/message.ts';
+import type { SieveProblem, SieveResult, StoreAction, VacationAction } from '../../mail/sieve/actions.ts';
+import type { Folder } from '../../user-data/mailbox/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { type Arrival, type FilterRun, isSpam } from './filtered-mail.ts';
+import { actionFailed } from './onward-route.ts';
+import { prepareRedirect } from './redirect.ts';
+import { hasUse, loadFilter, type MailboxFilter, runScript } from './run-script.ts';
+import { sendsPerDayKey } from './settings.ts';
+import { actionOfNotice, prepareReply } from './vacation.ts';
+
+/** Each level nests the command more deeply, and `valueDepthMax` bounds that. */
+const depthMax = 3;
+/** Of the folder names and flags of one plan. A message to a thousand mailboxes has a thousand plans. */
+const storeCharactersMax = 4_000;
+const textCharactersMax = 400;
+/** A run holds a copy of the message and makes dozens of queries, and the thread serves other sessions between batches. */
+const runsAtOnceMax = 16;
+
+const keep: PlannedStore = { folder: null, creates: false, specialUse: null, flags: [] };
+const keeping: FilterPlan = {
+  script: null,
+  stores: [keep],
+  redirects: [],
+  reply: null,
+  rejection: null,
+  marks: [],
+  problems: [],
+  noReply: null,
+  sendsPerDayMax: 0,
+};
+
+/** Returns the recipients with their plans, in order. One that is not filtered costs nothing. */
+export async function withPlans(
+  run: FilterRun,
+  recipients: readonly Recipient[],
+  shared: Omit<Arrival, 'recipient'>,
+): Promise<Recipient[]> {
+  const planned: Recipient[] = [];
+  for (let from = 0; from < recipients.length; from += runsAtOnceMax) {
+    const batch = recipients.slice(from, from + runsAtOnceMax);
+    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient })))));
+  }
+  return planned;
+}
+
+async function withPlan(run: FilterRun, arrival: Arrival): Promise<Recipient> {
+  const { isFiltered, ...recipient } = arrival.recipient;
+  if (isFiltered !== true) return recipient;
+  return { ...recipient, ...(await plansOf(run, arrival, () => loadFilter(run, recipient.mailboxId))) };
+}
+
+export async function plansOf(
+  run: FilterRun,
+  arrival: Arrival,
+  load: () => Promise<MailboxFilter>,
+): Promise<FilterPlans> {
+  let name: string | null = null;
+  try {
+    const filter = await load();
+    name = filter.script?.name ?? null;
+    return await plansOfFilter(run, arrival, filter);
+  } catch (error) {
+    return { filter: { ...keeping, script: name, problems: [reasonOf(error)] } };
+  }
+}
+
+async function plansOfFilter(
+  run: FilterRun,
+  arrival: Arrival,
+  { script, vacation }: MailboxFilter,
+): Promise<FilterPlans> {
+  const notice = vacation === null ? null : actionOfNotice(vacation, arrival.mail.message.receivedAtMs);
+  const complete = (plan: FilterPlan, own: VacationAction | undefined, isWanted: boolean): Promise<FilterPlan> =>
+    withSends(run, arrival, { ...plan, script: script?.name ?? null }, own ?? (isWanted ? notice : null));
+  if (script === null) return { filter: await complete(keeping, undefined, true) };
+  const { compiled } = script;
+  if (compiled.script === null) {
+    return { filter: await complete({ ...keeping, problems: [lineOf(compiled.problem)] }, undefined, true) };
+  }
+  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival);
+  const planOfResult = async (each: SieveResult): Promise<FilterPlan> => {
+    const plan = await planOfActions(run, arrival, each, folders);
+    // The account's notice does not answer what the script discards, rejects or files as junk.
+    const isWanted = each.actions.some(
+      (action) => action.kind === 'redirect' || (action.kind === 'store' && !isJunk(action)),
+    );
+    return complete(
+      plan,
+      each.actions.find((action) => action.kind === 'vacation'),
+      isWanted,
+    );
+  };
+  const filter = await planOfResult(result);
+  if (ifDuplicate === null) return { filter };
+  return { filter, filterIfDuplicate: { ...(await planOfResult(ifDuplicate.result)), key: ifDuplicate.key } };
+}
+
+async function planOfActions(
+  run: FilterRun,
+  arrival: Arrival,
+  { actions, duplicateMarks, failure }: SieveResult,
+  folders: readonly Folder[],
+): Promise<FilterPlan> {
+  if (failure !== null) return { ...keeping, problems: [lineOf(failure)] };
+  const stores = actions.filter((action) => action.kind === 'store').map((action) => storeOf(action, folders));
+  if (
+    stores.flatMap(({ folder, specialUse, flags }) => [folder, specialUse, ...flags]).join('').length >
+    storeCharactersMax
+  ) {
+    return { ...keeping, problems: [`the folder names and flags have more than ${storeCharactersMax} characters`] };
+  }
+  const redirects: Onward[] = [];
+  const problems: string[] = [];
+  for (const { address } of actions.filter((action) => action.kind === 'redirect')) {
+    try {
+      if (arrival.depth >= depthMax) throw actionFailed(`the message was already sent on ${depthMax} times here`);
+      const redirect = await prepareRedirect(run, arrival, address);
+      const through = [...arrival.through, arrival.recipient.mailboxId];
+      redirects.push(await withLocalPlans(run, redirect, { ...arrival, through }));
+    } catch (error) {
+      problems.push(`redirect to ${address}: ${reasonOf(error)}`);
+    }
+  }
+  const reason = actions.find((action) => action.kind === 'reject')?.reason;
+  const rejection = reason === undefined ? null : { reason: oneLine(reason), notifies: canNotify(arrival) };
+  const marks = duplicateMarks.map(({ periodSeconds, ...mark }) => ({ ...mark, periodMs: periodSeconds * 1_000 }));
+  return { ...keeping, stores, redirects, rejection, marks, problems };
+}
+
+/** Adds the vacation reply, and the limit that applies to what the plan sends. */
+async function withSends(
+  run: FilterRun,
+  arrival: Arrival,
+  plan: FilterPlan,
+  vacation: VacationAction | null,
+): Promise<FilterPlan> {
+  let reply: PlannedReply | null = null;
+  let noReply: string | null = null;
+  try {
+    const prepared = vacation === null ? null : await prepareReply(run, arrival, vacation);
+    if (prepared !== null) {
+      reply = await withLocalPlans(run, prepared.reply, { mail: prepared.mail, through: [], depth: arrival.depth });
+    }
+  } catch (error) {
+    noReply = reasonOf(error);
+  }
+  if (![...plan.redirects, reply].some((each) => each !== null && each.remote.length > 0)) {
+    return { ...plan, reply, noReply };
+  }
+  const { value } = await run.core.query(clusterSettings, { kind: 'one', key: sendsPerDayKey }, run.options);
+  return { ...plan, reply, noReply, sendsPerDayMax: Number(value) };
+}
+
+async function withLocalPlans<Sent extends Onward>(
+  run: FilterRun,
+  sent: Sent,
+  { mail, through, depth }: Omit<Arrival, 'recipient'>,
+): Promise<Sent> {
+  return { ...sent, local: await withPlans(run, sent.local, { mail, through, depth: depth + 1 }) };
+}
+
+function storeOf(action: StoreAction, folders: readonly Folder[]): PlannedStore {
+  const { folder, specialUse, create: creates, flags } = action;
+  const special = specialUse === null ? undefined : folders.find((each) => hasUse(each, specialUse));
+  return {
+    folder: special?.name ?? (folder === 'INBOX' && action.isFiled !== true ? null : folder),
+    creates,
+    specialUse,
+    flags,
+  };
+}
+
+const isJunk = ({ folder, specialUse }: StoreAction): boolean =>
+  folder.toLowerCase() === 'junk' || specialUse?.toLowerCase() === '\\junk';
+
+/** RFC 5429 §2.1: a report to a forged address is backscatter. */
+function canNotify(arrival: Arrival): boolean {
+  const { mail, recipient } = arrival;
+  const wantsOne =
+    mail.message.envelope.reversePath !== '' && wantsReport(recipient.wishes ?? nothingWished, 'failure');
+  return mail.isSenderKnown && wantsOne && !isSpam(arrival);
+}
+
+/** Returns the text of a permanent failure, and throws any other. A bug in one script's run must not block the message. */
+function reasonOf(error: unknown): string {
+  if (error instanceof InvariantError || (error instanceof OperationError && error.data.transient)) throw error;
+  return oneLine(error instanceof Error ? error.message : String(error));
+}
+
+const lineOf = ({ line, cause }: SieveProblem): string => oneLine(`line ${line}: ${cause}`);
+
+const oneLine = (text: string): string =>
+  text
+    .slice(0, textCharactersMax)
+    .toWellFormed()
+    .replace(/[\p{Cc}\s]+/gu, ' ')
+    .trim();

@@ -1,0 +1,100 @@
+/** Loads the filter of a mailbox and runs its script. The look-ups that a script needs are made first, because a run is synchronous. */
+import { LruCache } from '../../../runtime/base/lru-cache.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { localDomains } from '../../directory/local-domain/protocol.ts';
+import { parseSender } from '../../mail/address.ts';
+import { headerBytesMax } from '../../mail/header-fields.ts';
+import type { SieveResult } from '../../mail/sieve/actions.ts';
+import type { SieveInput } from '../../mail/sieve/input.ts';
+import { limits } from '../../mail/sieve/limits.ts';
+import { type Compiled, compileSieve, type SieveScript } from '../../mail/sieve/script.ts';
+import { type Folder, mailboxes, type VacationNotice } from '../../user-data/mailbox/protocol.ts';
+import type { Arrival, FilterRun } from './filtered-mail.ts';
+
+export interface MailboxFilter {
+  readonly script: { readonly name: string; readonly compiled: Compiled } | null;
+  readonly vacation: VacationNotice | null;
+}
+
+export interface ScriptOutcome {
+  readonly result: SieveResult;
+  /** Empty unless the script uses `mailbox` or `special-use`. */
+  readonly folders: readonly Folder[];
+  /** The result if the last ID that was new to the `duplicate` test turns out to be recorded. */
+  readonly ifDuplicate: { readonly key: string; readonly result: SieveResult } | null;
+}
+
+type ScriptCache = LruCache<string, { readonly digest: string; readonly compiled: Compiled }>;
+
+/** Compiled scripts by mailbox id. Each use is checked against the digest that the mailbox has. */
+const cacheByCore = new WeakMap<CoreApi, ScriptCache>();
+const cachedMax = 200;
+/** Bounds the time for one message. Beyond it, an ID counts as new, which RFC 7352 §3 prefers to the opposite error. */
+const rerunsMax = 3;
+
+export async function loadFilter({ core, options }: FilterRun, mailboxId: string): Promise<MailboxFilter> {
+  const compiledScripts: ScriptCache = cacheByCore.get(core) ?? new LruCache(cachedMax);
+  cacheByCore.set(core, compiledScripts);
+  let known = compiledScripts.get(mailboxId);
+  const query = { kind: 'filter', knownDigest: known?.digest ?? null } as const;
+  const { script, vacation } = await core.query(mailboxes.ref(mailboxId), query, options);
+  if (script === null) return { script, vacation };
+  if (script.source !== null || known === undefined) {
+    known = { digest: script.digest, compiled: compileSieve(script.source ?? '') };
+    compiledScripts.set(mailboxId, known);
+  }
+  return { script: { name: script.name, compiled: known.compiled }, vacation };
+}
+
+export async function runScript(run: FilterRun, script: SieveScript, arrival: Arrival): Promise<ScriptOutcome> {
+  const { core, options } = run;
+  const { mail, recipient } = arrival;
+  const { extensions } = script;
+  const mailbox = mailboxes.ref(recipient.mailboxId);
+  const [folders, detailSeparator] = await Promise.all([
+    extensions.has('mailbox') || extensions.has('special-use') ? core.query(mailbox, { kind: 'folders' }, options) : [],
+    extensions.has('subaddress') ? separatorOf(run, recipient.address) : null,
+  ]);
+  const visible = mail.bytes.subarray(0, extensions.has('body') ? limits.messageBytes : headerBytesMax);
+  const input = {
+    message: Buffer.concat([recipient.prefix, visible]),
+    sizeBytes: recipient.prefix.length + mail.message.body.sizeBytes,
+    envelope: { from: mail.message.envelope.reversePath, to: recipient.address },
+    detailSeparator,
+    nowMs: mail.message.receivedAtMs,
+  };
+  const recorded = new Set<string>();
+  const runNow = (): SieveResult => script.run({ ...input, lookups: lookupsOf(folders, recorded) });
+  // A recorded ID can lead the script to further tests, so it runs again until it finds no more.
+  for (let round = 0; ; round++) {
+    const result = runNow();
+    const keys = result.duplicateMarks.map(({ key }) => key).filter((key) => !recorded.has(key));
+    const key = keys.at(-1);
+    if (key === undefined || round === rerunsMax) return { result, folders, ifDuplicate: null };
+    const found = await core.query(mailbox, { kind: 'filterMarks', keys, fingerprint: recipient.fingerprint }, options);
+    for (const each of found.length > 0 ? found : [key]) recorded.add(each);
+    if (found.length === 0) return { result, folders, ifDuplicate: { key, result: runNow() } };
+  }
+}
+
+export const foldName = (name: string): string => name.toLowerCase().normalize('NFC');
+
+export const hasUse = ({ specialUse }: Folder, attribute: string): boolean =>
+  specialUse !== null && foldName(specialUse) === foldName(attribute);
+
+function lookupsOf(folders: readonly Folder[], recorded: ReadonlySet<string>): SieveInput['lookups'] {
+  const byName = new Map(folders.map((folder) => [foldName(folder.name), folder]));
+  const special = folders.filter(({ specialUse }) => specialUse !== null);
+  return {
+    folderExists: (name) => byName.has(foldName(name)),
+    hasSpecialUse: (attribute, name) =>
+      special.some((folder) => hasUse(folder, attribute) && (name === null || folder === byName.get(foldName(name)))),
+    isDuplicate: (key) => recorded.has(key),
+  };
+}
+
+async function separatorOf({ core, options }: FilterRun, address: string): Promise<string | null> {
+  if (!address.includes('@')) return null;
+  const { policy } = await core.query(localDomains.ref(parseSender(address).domain), { kind: 'policy' }, options);
+  return policy.detailSeparator;
+}

@@ -1,0 +1,89 @@
+/** Manages the scripts of one mailbox, for ManageSieve and the admin API. No script is stored unless it compiles. */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { addresses } from '../../directory/address/protocol.ts';
+import { compileSieve, type SieveScript } from '../../mail/sieve/script.ts';
+import {
+  type FilterChange,
+  mailboxes,
+  type ScriptEntry,
+  type VacationNotice,
+} from '../../user-data/mailbox/protocol.ts';
+
+/** @throws {OperationError} `badScript`, with the line and the cause */
+export function checkScript(source: string | Uint8Array): SieveScript {
+  const { script, problem } = compileSieve(source);
+  if (script !== null) return script;
+  throw refused('badScript', {
+    problem: `Line ${problem.line}: ${problem.cause.replace(/\.$/, '')}.`,
+    fix: 'correct the script and try again.',
+  });
+}
+
+/**
+ * Every method throws `featureOff` until all nodes support Sieve, and otherwise the refusals that
+ * `mailbox/filter-protocol.ts` lists.
+ */
+export class ScriptStore {
+  readonly #core: CoreApi;
+  readonly #mailboxId: string;
+  readonly #options: AskOptions;
+
+  constructor(core: CoreApi, mailboxId: string, options: AskOptions) {
+    this.#core = core;
+    this.#mailboxId = mailboxId;
+    this.#options = options;
+  }
+
+  async list(): Promise<readonly ScriptEntry[]> {
+    return this.#core.query(await this.#mailbox(), { kind: 'scripts' }, this.#options);
+  }
+
+  async get(name: string): Promise<string> {
+    return (await this.#core.query(await this.#mailbox(), { kind: 'script', name }, this.#options)).source;
+  }
+
+  /** A script that replaces the active one is active too. @throws {OperationError} also `badScript` */
+  async put(name: string, source: string, { activates = false }: { readonly activates?: boolean } = {}): Promise<void> {
+    checkScript(source);
+    const command = { kind: 'putScript', name, source, activates } as const;
+    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+  }
+
+  /** @param name null deactivates the active script */
+  async activate(name: string | null): Promise<void> {
+    const command = { kind: 'activateScript', name } as const;
+    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#core.ask(await this.#mailbox(), { kind: 'removeScript', name }, this.#options);
+  }
+
+  async rename(name: string, to: string): Promise<void> {
+    await this.#core.ask(await this.#mailbox(), { kind: 'renameScript', name, to }, this.#options);
+  }
+
+  async vacation(): Promise<VacationNotice | null> {
+    const query = { kind: 'filter', knownDigest: null } as const;
+    return (await this.#core.query(await this.#mailbox(), query, this.#options)).vacation;
+  }
+
+  async setVacation(vacation: VacationNotice | null): Promise<void> {
+    const command = { kind: 'setVacation', vacation } as const;
+    await this.#markAddresses(await this.#core.ask(await this.#mailbox(), command, this.#options));
+  }
+
+  async #mailbox(): Promise<ReturnType<typeof mailboxes.ref>> {
+    await clusterPort.requireFeature.call(this.#core, 'sieve');
+    return mailboxes.ref(this.#mailboxId);
+  }
+
+  /** The mailbox's notices do the same, but later. With this, the next message after the answer is filtered. */
+  async #markAddresses({ newlyFiltered }: FilterChange): Promise<void> {
+    const command = { kind: 'markFiltered', mailboxId: this.#mailboxId } as const;
+    await Promise.all(newlyFiltered.map((address) => this.#core.ask(addresses.ref(address), command, this.#options)));
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * Accepts a message in a single commit, so that either all recipients get it or none does. The destinations determine which
+ * actor receives the command:
+ *
+ *     one mailbox only          mailbox          deliver
+ *     one remote domain only    delivery domain  enqueue
+ *     a time of sending         scheduled mail   hold, which passes it to the spool at that time
+ *     anything else             spool            accept, which sends a notice to each destination
+ *
+ * Sieve scripts run here, before the commit, so that every path to a mailbox is filtered and their actions are part of it.
+ */
+import type { ActorRef, AskOptions } from '../../../runtime/actor/actor.ts';
+import type { Copies } from '../../../runtime/actor/request.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { endAfter } from '../../../runtime/observe/tracing/span.ts';
+import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
+import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
+import type * as Filtering from '../filter/filter-copies.ts';
+import type { FilteredMail } from '../filter/filtered-mail.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { spoolFingerprintOf } from '../../mail/fingerprint.ts';
+import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import { packedStructureOf } from '../../mail/mime/packed.ts';
+import type { OutgoingMessage } from '../../mail/outgoing.ts';
+import { scheduleOf } from '../scheduled-mail/protocol.ts';
+import { type RemoteShare, type SpoolProtocol, spools } from '../spool/protocol.ts';
+import type { CopiedMail } from './copies.ts';
+import type { Home } from './tracked-home.ts';
+
+/** The fields that only outbound messages have. */
+export type Outgoing = Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
+
+/** A message with all its destinations, without duplicates. */
+export interface Parcel extends CopiedMail {
+  readonly local: readonly Recipient[];
+  readonly remote: readonly RemoteShare[];
+  /** Required if `remote` is not empty. */
+  readonly outgoing: Outgoing | null;
+  /** Of tracked mail. */
+  readonly home?: Home;
+}
+
+export interface Taken {
+  /** For a resend, the id under which the message was first accepted. */
+  readonly mailId: string;
+  readonly resend: boolean;
+  readonly copies: Copies;
+}
+
+/** What Sieve scripts need beside the parcel. */
+export type FilterFacts = Omit<FilteredMail, keyof CopiedMail> & { readonly random: Random };
+
+let filtering: Promise<typeof Filtering> | undefined;
+
+/** Loads the Sieve language on first use. The simulator calls it beforehand, because an import takes real time. */
+export const loadFiltering = (): Promise<typeof Filtering> => (filtering ??= import('../filter/filter-copies.ts'));
+
+/** @throws {OperationError} `rejectedByFilter`, or if the commit was refused or its outcome is unknown */
+export async function dispatch(core: CoreApi, parcel: Parcel, facts: FilterFacts, options: AskOptions): Promise<Taken> {
+  if (!parcel.local.some(({ isFiltered }) => isFiltered)) return commit(core, parcel, options);
+  const { filterCopies, startRun } = await loadFiltering();
+  const { message, contentHash, dsn } = parcel;
+  const run = startRun(core, facts.random, options);
+  const span = tracer.follow(message.envelope.traceparent, 'sieve');
+  const { local, bodies } = await endAfter(span, filterCopies(run, { ...facts, message, contentHash, dsn }, parcel));
+  return commit(core, { ...parcel, local }, { ...options, bodies: [...(options.bodies ?? []), ...bodies] });
+}
+
+async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Taken> {
+  let copies: Copies = [1, 1];
+  const onCopies = (known: Copies): void => {
+    copies = known;
+  };
+  const span = tracer.follow(parcel.message.envelope.traceparent, 'dispatch', { kind: 'client' });
+  span?.set({ 'ringpost.mailboxes': parcel.local.length, 'ringpost.remote_domains': parcel.remote.length });
+  // The command and its notices carry `trace` to their leaders, which record the commits below this span.
+  const asked = span === null ? { ...options, onCopies } : { ...options, onCopies, trace: span.traceparent };
+  const { mailId, resend } = await endAfter(span, ask(core, parcel, asked));
+  return { mailId, resend, copies };
+}
+
+async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
+  const { local, remote, outgoing, home } = parcel;
+  const message = withStructure(parcel, options);
+  const sendAtMs = message.envelope.tracking?.notBeforeMs;
+  const accept = { kind: 'accept', message, recipients: local, remote, ...(outgoing && { outgoing }) } as const;
+  // Also for a time that has passed, so that a late resend is compared with the original.
+  if (sendAtMs !== undefined) {
+    const spoolKey = spoolFor(parcel).key;
+    return core.ask(scheduleOf(spoolKey), { kind: 'hold', sendAtMs, spoolKey, accept } as const, options);
+  }
+  const [mailbox] = local;
+  const [share] = remote;
+  if (home?.kind === 'spool') return core.ask(spoolFor(parcel), accept, options);
+  if (home?.kind === 'queue' && share === undefined) {
+    // All recipients are left out. The queue only recognises a resend, or records the events.
+    const unsent: OutgoingMessage = { ...message, prefix: new Uint8Array(0), dsn: parcel.dsn, smtpUtf8: false };
+    return core.ask(
+      deliveryDomains.ref(home.domain),
+      { kind: 'enqueue', message: unsent, recipients: [] } as const,
+      options,
+    );
+  }
+  if (local.length === 1 && mailbox !== undefined && share === undefined) {
+    const ref = mailboxes.ref(mailbox.mailboxId);
+    return core.ask(ref, { kind: 'deliver', message, recipient: mailbox } as const, options);
+  }
+  if (outgoing === null || share === undefined) {
+    return core.ask(spoolFor(parcel), { kind: 'accept', message, recipients: local }, options);
+  }
+  if (
+    mailbox === undefined &&
+    remote.length === 1 &&
+    share.recipients.length <= enqueueRecipientsMaxOf(message.envelope)
+  ) {
+    const { domain, recipients } = share;
+    const leaving: OutgoingMessage = { ...message, ...outgoing };
+    return core.ask(deliveryDomains.ref(domain), { kind: 'enqueue', message: leaving, recipients } as const, options);
+  }
+  return core.ask(spoolFor(parcel), { kind: 'accept', message, recipients: local, remote, outgoing }, options);
+}
+
+/** Adds the MIME structure for IMAP. It is computed in the edge thread to spare the core, and only for local delivery. */
+function withStructure({ message, local }: Parcel, { bodies }: AskOptions): IncomingMessage {
+  const body = local.length === 0 ? undefined : bodies?.find((each) => each.hash === message.body.hash);
+  return body === undefined ? message : { ...message, structure: packedStructureOf(body.bytes) };
+}
+
+/** Keys the spool actor by the message's fingerprint, so that a resend reaches the actor that recorded the original. */
+function spoolFor({ message, contentHash, local, remote }: Parcel): ActorRef<SpoolProtocol> {
+  if (message.acceptance !== undefined) return spools.ref(message.acceptance.fingerprint ?? message.mailId);
+  const fingerprint = spoolFingerprintOf({
+    reversePath: message.envelope.reversePath,
+    messageId: message.header.messageId,
+    contentHash,
+    recipients: local.map((each) => `${each.mailboxId} ${each.fingerprint}`),
+    remote: remote.flatMap(({ recipients }) => recipients.map((each) => `${each.fingerprint}`)),
+  });
+  return spools.ref(fingerprint ?? message.mailId);
+}

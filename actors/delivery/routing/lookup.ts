@@ -1,0 +1,200 @@
+/**
+ * Looks up one address in the address and local-domain actors. The order is: exact match, the address without its detail
+ * (`+lists`), postmaster, the relay host, catch-all.
+ *
+ * An existing plain address costs at most one query, and one with a detail costs one round trip. `recipient-router.ts` follows
+ * aliases and forwards. `mail/address.ts` defines the syntax.
+ */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { addresses, type AddressTarget, type Resolution } from '../../directory/address/protocol.ts';
+import { type DomainPolicy, type LocalDomainAnswers, localDomains } from '../../directory/local-domain/protocol.ts';
+import { type Address, formatAddress, isHostable, parseSender, splitDetail } from '../../mail/address.ts';
+import { isRelayable, type RelayRecipient } from './relay.ts';
+
+export interface FoundTarget {
+  readonly kind: 'target';
+  readonly target: AddressTarget;
+  readonly full: boolean;
+  /** True if the target's mailbox has a Sieve script or a vacation notice. */
+  readonly isFiltered?: boolean;
+  /** The address at a relay host that gets the mail instead of the target's mailbox. */
+  readonly relayAs?: Address;
+  /** Set if the address does not exist, and the domain's postmaster or catch-all gets its mail. */
+  readonly isFallback?: true;
+}
+
+export type Found =
+  | FoundTarget
+  | { readonly kind: 'unknown' }
+  | { readonly kind: 'notLocal' }
+  /** Unknown here, in a relay domain. `otherwise` applies if the relay host does not know it either. */
+  | {
+      readonly kind: 'relay';
+      readonly recipient: RelayRecipient;
+      readonly otherwise: FoundTarget | { readonly kind: 'unknown' };
+    };
+
+/**
+ * A short-lived cache of addresses that point directly to an unfiltered mailbox, and of domains not hosted here. Its owner invalidates it.
+ */
+export interface AddressCache {
+  mailboxOf(address: string): string | null;
+  /** A counter that increases whenever an address or a domain changes. */
+  readonly changes: number;
+  /** @param changes the value of `changes` when the query was sent, so that a stale answer is not cached */
+  keep(address: string, mailboxId: string, changes: number): void;
+  isForeign(domain: string): boolean;
+  keepForeign(domain: string, changes: number): void;
+}
+
+/** The separator that is tried speculatively. A domain with a different one costs an extra round trip. */
+const usualSeparator = '+';
+
+/** Ends a route that rests on a replica's answer, so that the router repeats it with the leaders. */
+export class NeedsConfirmation extends Error {}
+
+export class AddressLookup {
+  readonly #core: CoreApi;
+  readonly #options: AskOptions;
+  readonly #confirmedOptions: AskOptions;
+  readonly #memory: AddressCache | null;
+  #mayBeStale = false;
+
+  /** @param acceptsRecent lets nearby replicas answer. Such a lookup serves one recipient only. */
+  constructor(core: CoreApi, options: AskOptions, memory: AddressCache | null, acceptsRecent = false) {
+    this.#core = core;
+    const recent = (): void => {
+      this.#mayBeStale = true;
+    };
+    this.#options = acceptsRecent ? { ...options, recent } : options;
+    this.#confirmedOptions = options;
+    this.#memory = memory;
+  }
+
+  /** True once a replica has answered without confirmation. No answer is cached from then on, so that ages do not add up. */
+  get mayBeStale(): boolean {
+    return this.#mayBeStale;
+  }
+
+  /** @throws {NeedsConfirmation} if the result may be stale and is not a plain target or a foreign domain */
+  async find(address: Address): Promise<Found> {
+    return this.#checked(await this.#find(address));
+  }
+
+  /**
+   * Like `find`, but confirms in one round trip that a catch-all applies. That is not enough for a member of an alias, because
+   * the alias itself may be stale.
+   */
+  async findRecipient(address: Address): Promise<Found> {
+    const found = await this.#find(address);
+    if (!this.#mayBeStale || found.kind !== 'target' || found.isFallback !== true) return this.#checked(found);
+    return new AddressLookup(this.#core, this.#confirmedOptions, this.#memory).#findWithDetail(address);
+  }
+
+  #checked(found: Found): Found {
+    if (!this.#mayBeStale || found.kind === 'notLocal') return found;
+    // A missing address may be new. Skipping it in an alias, or using the catch-all instead, would lose its mail.
+    if (found.kind !== 'target' || found.isFallback === true || found.relayAs !== undefined) {
+      throw new NeedsConfirmation();
+    }
+    return found;
+  }
+
+  async #find(address: Address): Promise<Found> {
+    if (this.#memory?.isForeign(address.domain)) return { kind: 'notLocal' };
+    if (address.local.includes(usualSeparator)) return this.#findWithDetail(address);
+    const exact = await this.#resolveLocalPart(address.local, address);
+    if (exact.known) return this.#targetOf(exact);
+    const { exists, policy } = await this.#policyOf(address.domain);
+    if (!exists) return { kind: 'notLocal' };
+    const { base, detail } = splitDetail(address.local, policy.detailSeparator);
+    const plain = detail === null ? null : await this.#resolveLocalPart(base, address);
+    return this.#fallBack(address, plain, base, policy);
+  }
+
+  /** Refreshes the cache in the background. A failure is ignored: the next message repeats the query and reports it. */
+  renew(normalised: string): void {
+    this.#resolve(normalised).catch((error: unknown) => {
+      if (!(error instanceof OperationError)) throw error;
+    });
+  }
+
+  /** Looks up `ann+lists@`, `ann@` and the domain in one round trip. An exact match takes precedence. */
+  async #findWithDetail(address: Address): Promise<Found> {
+    const guess = splitDetail(address.local, usualSeparator).base;
+    const asGiven = this.#resolveLocalPart(address.local, address);
+    const [exact, guessed, { exists, policy }] = await Promise.all([
+      asGiven,
+      guess === address.local ? asGiven : this.#resolveLocalPart(guess, address),
+      this.#policyOf(address.domain),
+    ]);
+    if (exact.known) return this.#targetOf(exact);
+    if (!exists) return { kind: 'notLocal' };
+    const { base, detail } = splitDetail(address.local, policy.detailSeparator);
+    if (detail === null) return this.#fallBack(address, null, address.local, policy);
+    const plain = base === guess ? guessed : await this.#resolveLocalPart(base, address);
+    return this.#fallBack(address, plain, base, policy);
+  }
+
+  /** Handles an address without an exact match: tries the base address, postmaster, the relay host and the catch-all. */
+  #fallBack(address: Address, plain: Resolution | null, base: string, policy: DomainPolicy): Found | Promise<Found> {
+    if (plain?.known) {
+      // The relay host may sort by the detail, so it gets the address as it came.
+      const keepsDetail = plain.relayAs === formatAddress(base, address.domain) && isRelayable(address);
+      return this.#targetOf(keepsDetail ? { ...plain, relayAs: address.normalised } : plain);
+    }
+    // RFC 5321 §4.5.1: every domain that accepts mail must accept it for postmaster.
+    const postmaster = base === 'postmaster' ? policy.postmaster : null;
+    const instead = postmaster ?? policy.catchAll;
+    const otherwise =
+      instead === null || instead === address.normalised
+        ? ({ kind: 'unknown' } as const)
+        : ({ kind: 'target', target: { type: 'alias', targets: [instead] }, full: false, isFallback: true } as const);
+    const { relay } = policy;
+    const isAssigned = postmaster !== null && otherwise.kind === 'target';
+    if (relay == null || isAssigned || !isRelayable(address)) return otherwise;
+    return { kind: 'relay', recipient: { address, base, relay }, otherwise };
+  }
+
+  #targetOf({ target, full, relayAs, isFiltered }: Extract<Resolution, { known: true }>): Found | Promise<Found> {
+    const found = { kind: 'target', target, full, ...(isFiltered && { isFiltered }) } as const;
+    if (relayAs === undefined) return found;
+    const address = parseSender(relayAs);
+    // The mark has no effect once the domain has stopped relaying, so that ending the relay is one atomic change.
+    return this.#policyOf(address.domain).then(({ policy }) =>
+      policy.relay == null ? found : { ...found, relayAs: address },
+    );
+  }
+
+  /** An address that is too long to be hosted is unknown without a query: it may not fit an actor key. */
+  #resolveLocalPart(local: string, { domain }: Address): Promise<Resolution> {
+    const normalised = formatAddress(local, domain);
+    return isHostable({ local, domain, normalised }) ? this.#resolve(normalised) : Promise.resolve({ known: false });
+  }
+
+  async #resolve(normalised: string): Promise<Resolution> {
+    const changes = this.#memory?.changes ?? 0;
+    const found = await this.#core.query(addresses.ref(normalised), { kind: 'resolve' }, this.#options);
+    if (
+      !this.#mayBeStale &&
+      found.known &&
+      !found.full &&
+      found.isFiltered !== true &&
+      found.target.type === 'mailbox' &&
+      !found.target.forward &&
+      found.relayAs === undefined
+    ) {
+      this.#memory?.keep(normalised, found.target.mailboxId, changes);
+    }
+    return found;
+  }
+
+  async #policyOf(domain: string): Promise<LocalDomainAnswers['policy']> {
+    const changes = this.#memory?.changes ?? 0;
+    const answer = await this.#core.query(localDomains.ref(domain), { kind: 'policy' } as const, this.#options);
+    if (!answer.exists && !this.#mayBeStale) this.#memory?.keepForeign(domain, changes);
+    return answer;
+  }
+}

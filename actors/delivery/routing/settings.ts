@@ -1,0 +1,27 @@
+/** Cluster-wide settings of forwarding. */
+import { choice, domainOrNone, permission, secret, type SettingTable } from '../../base/setting-kinds.ts';
+
+export const forwardSettings: SettingTable = {
+  'forward.srs': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does:
+      'Whether the envelope sender of forwarded mail is rewritten (SRS), so that it passes SPF at its destination. Bounces to ' +
+      'rewritten senders are passed back either way.',
+    permission,
+  },
+  'forward.srsDomain': {
+    is: domainOrNone,
+    byDefault: '',
+    does: 'Hosted domain of rewritten senders. With none, or one that is not hosted, it is the domain of the address that forwards.',
+    permission,
+  },
+  'forward.srsSecret': {
+    is: secret('one or more secrets, separated by spaces', 1000),
+    byDefault: '',
+    does:
+      'Signs rewritten senders. The cluster creates it when it is first needed. Of several, the first signs and all are accepted. ' +
+      'Replacing it refuses the bounces of mail that was forwarded before.',
+    permission,
+  },
+};

@@ -1,0 +1,274 @@
+/**
+ * Resolves, signs and commits a message that originates here: from SMTP submission, the HTTP API, or as a DSN.
+ *
+ * Either all recipients get it or none does. A resend with the same sender, Message-ID and bytes is accepted once. Callers
+ * check the sender's rights, complete the header (`mail/complete-header.ts`) and apply their protocol's limits.
+ */
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { AskOptions, Principal } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { endAfter, type Span } from '../../../runtime/observe/tracing/span.ts';
+import { tracer } from '../../../runtime/observe/tracing/tracer.ts';
+import type { AccountFacts } from '../../directory/account/protocol.ts';
+import type { Outcome } from '../../tracking/event-log/protocol.ts';
+import { signatureLines } from '../../directory/dkim/sign.ts';
+import { parseSender } from '../../mail/address.ts';
+import { type Authors, authorsOf } from '../../mail/authors.ts';
+import { headerFacts } from '../../mail/header-facts.ts';
+import { withShortLines } from '../../mail/long-lines.ts';
+import { type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
+import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
+import type { TrackingRequest } from '../../mail/tracking.ts';
+import type { RemoteShare } from '../spool/protocol.ts';
+import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient, sentCopyOf } from './copies.ts';
+import type { CorrespondentRecorder } from './correspondent-recorder.ts';
+import { dispatch, type Taken } from './dispatch.ts';
+import { withOwnFields } from './own-fields.ts';
+import { remoteAddress, routeLimits, RecipientRouter, type RouteRefusal } from './recipient-router.ts';
+import { seenByLine } from './seen-by.ts';
+import type { SendLimiter } from './send-limiter.ts';
+import { homeOf } from './tracked-home.ts';
+import type { Tracker } from './tracker.ts';
+
+export interface SubmitContext {
+  readonly core: CoreApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Name of this node. */
+  readonly hostname: string;
+  /** Required for the submissions of accounts. */
+  readonly sendLimiter?: SendLimiter;
+  /** Without it, nothing is tracked. */
+  readonly tracker?: Tracker;
+  readonly correspondents?: CorrespondentRecorder;
+  /** Other than `signatureLines` in tests. */
+  readonly sign?: typeof signatureLines;
+}
+
+/**
+ * A Received line with its CRLF. As a function it can name the mail's id, and the recipient of a copy; null there where
+ * naming one would tell others of it.
+ */
+export type ReceivedLine = string | ((mailId: string, recipient: string | null) => string);
+
+export interface Submission {
+  /** '' for DSNs. */
+  readonly reversePath: string;
+  /** Account id; null for what the server itself writes. */
+  readonly submitter: string | null;
+  /** The account whose sending limits apply. */
+  readonly account?: AccountFacts;
+  readonly recipients: readonly {
+    readonly address: string;
+    readonly notify: readonly NotifyOn[] | null;
+    readonly orcpt: string | null;
+  }[];
+  /** The whole mail with CRLF line ends. Handed over: it may be gone from this thread afterwards. */
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly dsn: DsnRequest;
+  /** Needs SMTPUTF8 at the next server. */
+  readonly smtpUtf8: boolean;
+  readonly received: ReceivedLine | null;
+  readonly sentCopy: { readonly mailboxId: string; readonly folder: string } | null;
+  /** DKIM-signs what leaves. */
+  readonly signs: boolean;
+  /** Digest of the bytes as the client sent them, by which a resend is known; default: that of `bytes`. */
+  readonly contentHash?: string;
+  /** Traffic class and labels of the sender's own, kept with the mail; none when left out. */
+  readonly stream?: string | null;
+  readonly tags?: readonly string[];
+  /** Asks for the message to be tracked. Without it, `tracker.ts` decides by the stream and the settings. */
+  readonly tracking?: TrackingRequest;
+  /** The automatic entries of the sender's suppression list that apply. Default: both kinds. */
+  readonly suppressionReasons?: readonly ('bounce' | 'complaint')[];
+  readonly principal: Principal;
+  /** The root span, or null if the edge did not sample the message. If it is absent, `submit` starts a trace of its own. */
+  readonly span?: Span | null;
+}
+
+/** What an edge has found out already. */
+export interface Resolved {
+  readonly routed: readonly RoutedRecipient[];
+  /** SHA-256 of `bytes` in base64url, where it is known. */
+  readonly bodyHash?: string;
+  /** Of `bytes`, where they are known. */
+  readonly header?: HeaderFacts;
+  readonly authors?: Authors;
+  readonly commitMsMax?: number;
+}
+
+export interface Submitted extends Taken {
+  /** The events of the recipients that get no copy, such as suppressed ones. */
+  readonly leftOut: readonly Outcome[];
+}
+
+const resolveMsMax = 20_000;
+
+/**
+ * One commit for all recipients or none. Local ones, aliases, forwards and remote ones are resolved here.
+ * @throws {OperationError} `unknownRecipient`, `recipientOverQuota` (transient), `aliasLoops`, `aliasTooWide`,
+ * `badAddress`, `addressTooLong`, `addressLiteral`, each naming the recipient; and what refuses the commit
+ */
+export async function submit(context: SubmitContext, submission: Submission): Promise<Submitted> {
+  if (submission.span === undefined) {
+    const span = tracer.root('submit', {});
+    return endAfter(span, submit(context, { ...submission, span }));
+  }
+  const options: AskOptions = { principal: submission.principal, timeoutMs: resolveMsMax };
+  const router = new RecipientRouter(context.core, routeLimits, options, null);
+  const span = submission.span?.child('route recipients');
+  const routed = await endAfter(span, Promise.all(submission.recipients.map((each) => resolve(router, each))));
+  return submitResolved(context, submission, { routed });
+}
+
+/** As `submit`, for recipients that were resolved one by one (`resolved.routed`, not `submission.recipients`). */
+export async function submitResolved(
+  { core, clock, random, sendLimiter, tracker, correspondents, sign = signatureLines }: SubmitContext,
+  submission: Submission,
+  { routed: named, bodyHash, header, authors, commitMsMax }: Resolved,
+): Promise<Submitted> {
+  if (named.length === 0)
+    throw refused('noRecipients', { problem: 'The message has no recipients.', fix: 'add at least one recipient.' });
+  const { bytes: given, reversePath, submitter, dsn, smtpUtf8, sentCopy, stream = null, tags = [] } = submission;
+  const tracking = (await tracker?.trackingOf(submission)) ?? null;
+  const nowMs = clock.nowMs();
+  const givenKey = bodyHash ?? hash('sha256', given, 'base64url');
+  // Before signing: a server that broke the lines later would break the signature too.
+  const bytes = named.some(({ remote }) => remote.length > 0) ? withSendableLines(given) : given;
+  const bodyKey = bytes === given ? givenKey : hash('sha256', bytes, 'base64url');
+  const message: IncomingMessage = {
+    mailId: timeOrderedId(nowMs, random),
+    body: { hash: bodyKey, sizeBytes: bytes.length },
+    header: header ?? headerFacts(given).facts,
+    envelope: tracedEnvelope(
+      { reversePath, submitter, tenant: null, stream, tags, ...(tracking && { tracking }) },
+      submission.span,
+    ),
+    receivedAtMs: nowMs,
+  };
+  const { suppressionReasons } = submission;
+  const tracked =
+    tracking === null ? undefined : await tracker?.screen({ message, tracking, bytes, suppressionReasons }, named);
+  const routed = tracked?.kept ?? named;
+  const mail: CopiedMail = { message, contentHash: submission.contentHash ?? givenKey, dsn };
+  const received = (recipient: string | null): string => receivedOf(submission.received, message.mailId, recipient);
+  const fields = tracked?.ownFields;
+  const local = localCopies(mail, routed, (to, index = -1) => received(to) + (fields?.get(index) ?? ''), 'INBOX');
+  const shares = remoteShares(mail, routed);
+  if (submission.account !== undefined) await sendLimiter?.charge(submission.account, shares);
+  const isSuppressed = routed.length === 0 && tracked?.leftOut.every(({ type }) => type === 'suppressed');
+  if (sentCopy !== null && !isSuppressed) local.push(sentCopyOf(mail, sentCopy));
+  const signatureOf = (whole: Uint8Array, knownHash?: string): Promise<string> =>
+    submission.signs
+      ? endAfter(
+          submission.span?.child('DKIM sign'),
+          sign(core, signingDomain(authors ?? authorsOf(given)), whole, nowMs, knownHash),
+        )
+      : Promise.resolve('');
+  let signed: Promise<string> | undefined;
+  const signature = (): Promise<string> => (signed ??= signatureOf(bytes));
+  const trace = received(onlyRecipient(routed, shares)) + seenByLine(message.header.messageId, routed);
+  const remote =
+    fields === undefined ? shares : await withOwnFields(shares, { fields, bytes, trace, sign: signatureOf });
+  const trackedParts = tracked && {
+    message: { ...message, acceptance: tracked.acceptance(local, remote, mail.contentHash) },
+    home: homeOf(message.envelope, named, sentCopy !== null),
+  };
+  const isPrefixShared = remote.some(({ recipients }) => recipients.some((each) => each.prefix === undefined));
+  const prefix = headerLines((isPrefixShared ? await signature() : '') + trace);
+  const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
+  const taken = await dispatch(
+    core,
+    { ...mail, ...trackedParts, local, remote, outgoing },
+    { random, bytes, smtpUtf8, signature, isSenderKnown: true },
+    {
+      principal: submission.principal,
+      trace: message.mailId,
+      bodies: [{ hash: bodyKey, bytes }],
+      ...(commitMsMax === undefined ? {} : { timeoutMs: commitMsMax }),
+    },
+  );
+  submission.span?.set({ 'messaging.message.id': taken.mailId });
+  // An automatic reply has the null sender, and does not mean that the user knows the recipient.
+  if (submission.account !== undefined && reversePath !== '')
+    correspondents?.record(submission.account.mailboxId, routed);
+  return { ...taken, leftOut: tracked?.leftOut ?? [] };
+}
+
+/** A forced line break inside an address would change the author after the check of who may send as whom. */
+function withSendableLines(given: Uint8Array<ArrayBuffer>): Uint8Array<ArrayBuffer> {
+  const bytes = withShortLines(given);
+  if (bytes === given || isDeepStrictEqual(authorsOf(bytes), authorsOf(given))) return bytes;
+  throw refused('notAField', {
+    problem: 'A From or Sender line is longer than 998 bytes and has no space at which to fold it.',
+    fix: 'shorten the line.',
+  });
+}
+
+async function resolve(router: RecipientRouter, recipient: Submission['recipients'][number]): Promise<RoutedRecipient> {
+  const { address: given, notify, orcpt } = recipient;
+  const address = parseRecipient(given);
+  const route = await router.route(address);
+  if (route.kind === 'refused') throw refusalOf(given, route.why);
+  const destinations = route.kind === 'taken' ? route : { mailboxIds: [], remote: [remoteAddress(given, address)] };
+  return { ...destinations, given, normalised: address.normalised, notify, orcpt };
+}
+
+/** With % and !: it is the other server's affair what they mean, and whoever submits is known here. */
+function parseRecipient(given: string): ReturnType<typeof parseSender> {
+  try {
+    return parseSender(given);
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    throw new OperationError({ ...error.data, text: `Recipient ${printable(given)}: ${error.message}` });
+  }
+}
+
+function refusalOf(given: string, why: RouteRefusal): OperationError {
+  const address = printable(given);
+  switch (why) {
+    case 'unknownUser':
+      return refused('unknownRecipient', {
+        problem: `Unknown recipient ${address}.`,
+        fix: 'check the spelling, or remove the recipient.',
+      });
+    case 'full':
+      return tryLater('recipientOverQuota', {
+        problem: `The mailbox of ${address} is over quota.`,
+        fix: 'try again later, or remove the recipient.',
+      });
+    case 'aliasLoops':
+      return refused('aliasLoops', {
+        problem: `${address} is an alias loop or has too many levels of aliases.`,
+        fix: 'ask an operator to shorten the alias chain.',
+      });
+    case 'aliasTooWide':
+      return refused('aliasTooWide', {
+        problem: `${address} expands to too many mailboxes.`,
+        fix: 'ask an operator to split the alias.',
+      });
+  }
+}
+
+function receivedOf(line: ReceivedLine | null, mailId: string, recipient: string | null): string {
+  return typeof line === 'function' ? line(mailId, recipient) : (line ?? '');
+}
+
+/** RFC 5321 §7.6: what goes to several tells none of them of another. */
+function onlyRecipient(routed: readonly RoutedRecipient[], remote: readonly RemoteShare[]): string | null {
+  const [first] = routed;
+  return routed.length === 1 && first !== undefined && remote.length > 0 ? first.given : null;
+}
+
+/** RFC 7489 §3.1: the domain that the reader of a mail sees as its author's. '' when there is none. */
+function signingDomain({ from }: Authors): string {
+  const author = from?.[0] ?? '';
+  return author.slice(author.lastIndexOf('@') + 1);
+}
+
+const printable = (text: string): string => text.replace(/\p{Cc}+/gu, '_').slice(0, 320);

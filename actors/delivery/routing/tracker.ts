@@ -1,0 +1,165 @@
+/**
+ * Decides whether a submission is tracked, numbers its recipients, and runs the steps of `tracked-steps.ts`. A thread has one.
+ *
+ * Every recipient gets a final event. It comes from the queue or the mailbox that has the recipient's index, or else from here.
+ */
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { type Acceptance, logPolicyOf, type Outcome } from '../../tracking/event-log/protocol.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { LiveSettings } from '../../base/live-settings.ts';
+import { conformantAddress } from '../../mail/address.ts';
+import { spoolFingerprintOf } from '../../mail/fingerprint.ts';
+import type { Recipient } from '../../mail/message.ts';
+import { sendTimeOf } from '../../mail/send-time.ts';
+import { isBulk, type Tracking, type TrackingRequest } from '../../mail/tracking.ts';
+import type { RemoteShare } from '../spool/protocol.ts';
+import type { RoutedRecipient } from './copies.ts';
+import { assignedPool } from './pool-choice.ts';
+import type { Submission } from './submit.ts';
+import { isListApplied } from './suppression-step.ts';
+import { type TrackedMail, type TrackedRecipient, type TrackedStep, trackedSteps } from './tracked-steps.ts';
+
+const featureName = 'sendingAtScale';
+/** Every queue item and event repeats the tags, and one turn writes hundreds of those. */
+const tagBytesMax = 4_096;
+
+/** A tracked message whose recipients have passed the steps. */
+export interface Screened {
+  readonly kept: readonly TrackedRecipient[];
+  /** The events of the recipients that get no copy. */
+  readonly leftOut: readonly Outcome[];
+  /** Header lines that only one recipient gets, by its index. */
+  readonly ownFields: ReadonlyMap<number, string>;
+  acceptance(local: readonly Recipient[], remote: readonly RemoteShare[], contentHash: string): Acceptance;
+}
+
+export class Tracker {
+  readonly #core: CoreApi;
+  readonly #clock: Clock;
+  readonly #feature: FeatureCheck;
+  readonly #settings: LiveSettings;
+  readonly #steps: readonly TrackedStep[];
+
+  /** @param ownOrigin as in `StepContext` */
+  constructor(core: CoreApi, clock: Clock, random: Random, steps = trackedSteps, ownOrigin = '') {
+    this.#core = core;
+    this.#clock = clock;
+    this.#feature = new FeatureCheck(core, clock, featureName);
+    this.#settings = new LiveSettings(core);
+    this.#steps = steps.map((create) => create({ core, clock, random, setting: this.#settings.read, ownOrigin }));
+  }
+
+  /** False until all nodes support tracking and suppression. */
+  isOn(): Promise<boolean> {
+    return this.#feature.isOn();
+  }
+
+  /**
+   * Returns null if the submission is not tracked.
+   * @throws {OperationError} `tagsTooLarge`, `badSendTime`; `featureOff` if it asks for something that untracked mail cannot have
+   */
+  async trackingOf(submission: Submission): Promise<Tracking | null> {
+    const { submitter, account, reversePath, stream = null } = submission;
+    // Neither the server's own mail nor inbound mail from a trusted gateway has a sender here.
+    if (submitter === null || (submission.tracking === undefined && !submission.signs)) return null;
+    const notBeforeMs = submission.tracking?.notBeforeMs ?? sendTimeOf(submission.bytes, this.#clock.nowMs());
+    const request: TrackingRequest | undefined =
+      notBeforeMs === null ? submission.tracking : { origin: 'smtp', ...submission.tracking, notBeforeMs };
+    if (!(await this.#feature.isOn())) {
+      if (request?.origin !== 'ses' && request?.notBeforeMs === undefined && request?.pool === undefined) return null;
+      await clusterPort.requireFeature.call(this.#core, featureName);
+    }
+    await this.#settings.load();
+    if (request === undefined && !isBulk({ stream }) && this.#settings.read('events.track') !== 'all') return null;
+    checkTags(request?.tags);
+    const { pool: asked, ...rest } = request ?? {};
+    const pool = assignedPool(this.#settings.read, { reversePath, stream }, asked);
+    return {
+      origin: 'smtp',
+      ...rest,
+      ...(pool !== undefined && { pool }),
+      sender: submitter,
+      ...(account && { account: account.address }),
+    };
+  }
+
+  /** @throws {OperationError} if a step refuses the message */
+  async screen(mail: TrackedMail, routed: readonly RoutedRecipient[]): Promise<Screened> {
+    let kept = numbered(routed);
+    const recipients = kept.map(({ given }) => given);
+    const { envelope, header } = mail.message;
+    const leftOut: Outcome[] = [];
+    for (const step of this.#steps) {
+      const found = (await step.screen?.(mail, kept)) ?? [];
+      if (found.length === 0) continue;
+      for (const { index, outcomes } of found) {
+        leftOut.push(...outcomes.map((outcome) => ({ ...outcome, index, recipient: recipients[index]! })));
+      }
+      const indexes = new Set(found.map(({ index }) => index));
+      kept = kept.filter(({ index }) => !indexes.has(index));
+    }
+    const ownFields = new Map<number, string>();
+    for (const step of this.#steps) {
+      for (const [index, lines] of (await step.ownFields?.(mail, kept)) ?? []) {
+        ownFields.set(index, (ownFields.get(index) ?? '') + lines);
+      }
+    }
+    const { tracking, suppressionReasons: reasons } = mail;
+    const isRechecked = tracking.notBeforeMs !== undefined && isListApplied(envelope, this.#settings.read);
+    return {
+      kept,
+      leftOut,
+      ownFields,
+      acceptance: (local, remote, contentHash) => ({
+        recipients,
+        fingerprint: spoolFingerprintOf({
+          reversePath: envelope.reversePath,
+          messageId: header.messageId,
+          contentHash,
+          recipients,
+        }),
+        outcomes: [...leftOut, ...deliveredAtOnce(kept, [...local, ...remote.flatMap((share) => share.recipients)])],
+        policy: logPolicyOf(this.#settings.read),
+        ...(isRechecked && { recheck: reasons === undefined ? {} : { reasons } }),
+      }),
+    };
+  }
+
+  stop(): void {
+    this.#settings.stop();
+  }
+}
+
+/** The numbers follow the sorted addresses, because a resend may list the recipients in another order. */
+function numbered(routed: readonly RoutedRecipient[]): TrackedRecipient[] {
+  const byAddress = new Map(routed.toReversed().map((recipient) => [identityOf(recipient), recipient]));
+  return [...byAddress.keys()].sort().map((address, index) => ({ ...byAddress.get(address)!, index }));
+}
+
+/** Two spellings that lead to one RCPT command are one recipient. Otherwise the second would count as delivered at once. */
+function identityOf({ given, normalised, remote }: RoutedRecipient): string {
+  const direct = remote.find((each) => each.via === undefined && each.normalised === normalised);
+  // A relay host gets the local part as it was given, and may tell its cases apart.
+  return direct?.isRelayed === true && given.includes('@') ? conformantAddress(given) : (direct?.address ?? given);
+}
+
+/** A hosted address without a copy of its own, such as a forward, counts as delivered when it is accepted. */
+function deliveredAtOnce(kept: readonly TrackedRecipient[], copies: readonly Pick<Recipient, 'index'>[]): Outcome[] {
+  const carried = new Set(copies.map(({ index }) => index));
+  return kept
+    .filter(({ index }) => !carried.has(index))
+    .map(({ index, given }) => ({ type: 'delivered', index, recipient: given }));
+}
+
+function checkTags(tags: Readonly<Record<string, string>> = {}): void {
+  const bytes = Buffer.byteLength(Object.entries(tags).flat().join(''));
+  if (bytes <= tagBytesMax) return;
+  throw refused('tagsTooLarge', {
+    problem: `The names and values of the tags have ${bytes} bytes, but at most ${tagBytesMax} are allowed.`,
+    fix: 'use fewer or shorter tags.',
+  });
+}

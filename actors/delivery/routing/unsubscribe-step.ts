@@ -1,0 +1,42 @@
+/**
+ * Gives each recipient of bulk mail a one-click unsubscribe link of its own (RFC 8058).
+ *
+ * A message that has a List-Unsubscribe field is left alone, because its sender manages the list. An alias or a forward gets no
+ * link, because one reader could unsubscribe all the others.
+ */
+import { headerFields } from '../../mail/header-fields.ts';
+import { isBulk } from '../../mail/tracking.ts';
+import type { StepContext, TrackedRecipient, TrackedStep } from './tracked-steps.ts';
+import { sealingKeySource } from './unsubscribe-keys.ts';
+import { sealToken, unsubscribePath } from './unsubscribe-token.ts';
+
+/** RFC 5322 §2.1.1. Only an address far beyond the 254 bytes of RFC 5321 makes a longer line. */
+const lineBytesMax = 998;
+
+export function unsubscribeStep({ core, clock, random, setting, ownOrigin }: StepContext): TrackedStep {
+  const sealingKey = sealingKeySource(core, clock, random);
+  const count = (result: string, by: number): void => core.count('ringpost_unsubscribe_links_total', { result }, by);
+  return {
+    async ownFields({ message: { envelope, mailId }, tracking: { sender }, bytes }, recipients) {
+      const fields = new Map<number, string>();
+      if (!isBulk(envelope) || recipients.length === 0 || setting('unsubscribe.addLinks') === 'false') return fields;
+      const names = new Set(headerFields(bytes).fields.map(({ name }) => name));
+      const origin = setting('unsubscribe.url') || setting('auth.publicUrl') || ownOrigin;
+      if (names.has('list-unsubscribe') || origin === '') {
+        count(names.has('list-unsubscribe') ? 'own' : 'noUrl', recipients.length);
+        return fields;
+      }
+      const key = await sealingKey();
+      const post = names.has('list-unsubscribe-post') ? '' : 'List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n';
+      for (const { index, normalised: address } of recipients.filter(hasOneReader)) {
+        const line = `List-Unsubscribe: <${origin}${unsubscribePath}${sealToken(key, { sender, address, mailId, index })}>`;
+        if (line.length <= lineBytesMax) fields.set(index, `${line}\r\n${post}`);
+      }
+      count('added', fields.size);
+      return fields;
+    },
+  };
+}
+
+const hasOneReader = ({ mailboxIds, remote, normalised }: TrackedRecipient): boolean =>
+  normalised.includes('@') && mailboxIds.length + remote.length === 1 && remote.every(({ via }) => via === undefined);

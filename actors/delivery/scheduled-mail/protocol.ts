@@ -1,0 +1,65 @@
+/**
+ * The protocol of the scheduled-mail actor, which holds accepted messages until their time and then passes each to its spool.
+ *
+ * No queue or mailbox knows of a message before that, so its age, its events and its limits count from the time of sending. The
+ * partition follows the spool's key, so that a resend reaches the actor that holds the original.
+ */
+import { hash } from 'node:crypto';
+import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { SpoolCommand } from '../spool/protocol.ts';
+import type { Suppression } from '../../tracking/suppression/protocol.ts';
+
+export interface ScheduledMessage {
+  readonly mailId: string;
+  readonly sendAtMs: number;
+  readonly acceptedAtMs: number;
+  readonly sender: string;
+  readonly recipientCount: number;
+  readonly sizeBytes: number;
+}
+
+export type ScheduledMailCommand =
+  | { readonly kind: 'hold'; readonly sendAtMs: number; readonly spoolKey: string; readonly accept: SpoolCommand }
+  /** With `submitter`, only a message of that account is cancelled. */
+  | { readonly kind: 'cancel'; readonly mailId: string; readonly submitter?: string };
+
+/** In the order of sending. */
+export type ScheduledMailQuery = {
+  readonly kind: 'list';
+  readonly after: Pick<ScheduledMessage, 'sendAtMs' | 'mailId'> | null;
+  readonly limit: number;
+};
+
+export interface ScheduledMailAnswers {
+  /** For a resend, `mailId` is that of the original, which keeps its time. */
+  hold: { readonly mailId: string; readonly resend: boolean };
+  /** Null if this partition does not hold the message. */
+  cancel: ScheduledMessage | null;
+  list: readonly ScheduledMessage[];
+}
+
+export interface ScheduledMailProtocol {
+  command: ScheduledMailCommand;
+  query: ScheduledMailQuery;
+  /** The answer of one partition of the suppression list to `check`. */
+  notice: {
+    readonly kind: 'checked';
+    readonly mailId: string;
+    readonly partition: number;
+    readonly entries: readonly Suppression[];
+  };
+  answers: ScheduledMailAnswers;
+}
+
+export const scheduledMail = defineActor<ScheduledMailProtocol>('scheduled-mail');
+
+/** Stored data depends on this number. */
+const partitionCount = 16;
+
+export const schedulePartitions: readonly ActorRef<ScheduledMailProtocol>[] = Array.from(
+  { length: partitionCount },
+  (_, partition) => scheduledMail.ref(String(partition)),
+);
+
+export const scheduleOf = (spoolKey: string): ActorRef<ScheduledMailProtocol> =>
+  schedulePartitions[hash('sha256', spoolKey, 'buffer').readUInt8() % partitionCount]!;

@@ -1,0 +1,60 @@
+/** Leaves out the recipients of a scheduled message that were suppressed while it waited. Pure. */
+import type { Outcome } from '../../mail/outcome.ts';
+import type { SpoolCommand } from '../spool/protocol.ts';
+import {
+  stopsMail,
+  suppressedFormOrNull,
+  type Suppression,
+  suppressionReasons,
+} from '../../tracking/suppression/protocol.ts';
+
+/** Returns, by index, the addresses to look up: those of the recipients whose copies can be removed without affecting others. */
+export function addressesToCheck({
+  message: { acceptance },
+  recipients,
+  remote = [],
+}: SpoolCommand): Map<number, string> {
+  const addresses = new Map<number, string>();
+  if (acceptance?.recheck === undefined) return addresses;
+  const outbound = remote.flatMap((share) => share.recipients);
+  // A forward has no index, and a recipient without a copy of its own may share that of another one.
+  const sharesCopies =
+    outbound.some(({ index }) => index === undefined) ||
+    acceptance.outcomes.some(({ type, isSimulated }) => type === 'delivered' && isSimulated !== true);
+  for (const { index } of sharesCopies ? outbound : [...outbound, ...recipients]) {
+    if (index === undefined) continue;
+    const address = suppressedFormOrNull(acceptance.recipients[index]!);
+    if (address !== null) addresses.set(index, address);
+  }
+  return addresses;
+}
+
+/** Returns the message without the recipients that these entries stop, and with a `suppressed` event for each. */
+export function withoutSuppressed(accept: SpoolCommand, entries: readonly Suppression[]): SpoolCommand {
+  const { message, recipients, remote = [] } = accept;
+  const { acceptance } = message;
+  if (acceptance?.recheck === undefined || entries.length === 0) return accept;
+  const rank = ({ reason }: Suppression): number => suppressionReasons.indexOf(reason);
+  const stopping = entries.filter((entry) => stopsMail(entry, message.envelope, acceptance.recheck?.reasons));
+  const byAddress = Map.groupBy(
+    stopping.toSorted((a, b) => rank(a) - rank(b)),
+    ({ address }) => address,
+  );
+  const outcomes = [...addressesToCheck(accept)].flatMap(([index, address]): Outcome[] => {
+    const entry = byAddress.get(address)?.[0];
+    if (entry === undefined) return [];
+    const scope = entry.accountId === null ? 'global' : 'sender';
+    return [{ type: 'suppressed', reason: entry.reason, scope, index, recipient: acceptance.recipients[index]! }];
+  });
+  const indexes = new Set<number | undefined>(outcomes.map(({ index }) => index));
+  // Only the first copy for an alias has its index, but all have its address.
+  const named = new Set(outcomes.map(({ recipient }) => recipient));
+  return {
+    ...accept,
+    message: { ...message, acceptance: { ...acceptance, outcomes: [...acceptance.outcomes, ...outcomes] } },
+    recipients: recipients.filter(({ address }) => !named.has(address)),
+    remote: remote
+      .map((share) => ({ ...share, recipients: share.recipients.filter(({ index }) => !indexes.has(index)) }))
+      .filter((share) => share.recipients.length > 0),
+  };
+}

@@ -1,0 +1,39 @@
+/**
+ * Adjusts scheduled mail that was restored from a backup. The lost cluster has probably sent the messages whose time has passed, so
+ * they enter the queue as held. The others keep their time.
+ */
+import type { ActorRestore, RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { bodiesOf, dueKey, type HeldRow, knownKey, releaseTimer, summaryOf, wakeKey } from './rows.ts';
+
+export const scheduledMailRestore: ActorRestore = {
+  async actor(actor) {
+    // The index is built again, in case it has lost rows or names messages that are lost. Checks of the suppression list begin again.
+    for (const name of ['d', 'c', 'r']) for await (const { key } of actor.rows([name])) actor.delete(key);
+    for await (const { key, value } of actor.rows<HeldRow>(['m'])) {
+      if (!keepBodies(actor, value)) {
+        actor.delete(key);
+        continue;
+      }
+      actor.put(dueKey(value.sendAtMs, value.accept.message.mailId), summaryOf(value));
+      if (value.sendAtMs <= actor.nowMs) actor.put(key, { ...value, accept: { ...value.accept, isHeld: true } });
+    }
+    actor.put(wakeKey, actor.nowMs);
+    actor.setTimer(releaseTimer, actor.nowMs);
+  },
+
+  bodyOf([name], row: HeldRow) {
+    const [first] = name === 'm' ? bodiesOf(row.accept) : [];
+    return first === undefined ? null : { hash: first.body.hash, tag: first.tag };
+  },
+};
+
+function keepBodies(actor: RestoredActor, { accept, spoolKey }: HeldRow): boolean {
+  if (!actor.isDamaged || bodiesOf(accept).every(({ body, tag }) => actor.keepBody(body, tag))) return true;
+  const { mailId, envelope } = accept.message;
+  actor.delete(knownKey(spoolKey));
+  actor.lost({
+    kind: 'queueEntry',
+    text: `Scheduled message ${mailId} from <${envelope.reversePath}>: its body is lost.`,
+  });
+  return false;
+}

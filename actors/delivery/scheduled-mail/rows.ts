@@ -1,0 +1,53 @@
+/** The stored rows of one partition of the scheduled mail. */
+import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
+import type { SpoolCommand } from '../spool/protocol.ts';
+import type { Suppression } from '../../tracking/suppression/protocol.ts';
+import type { ScheduledMessage } from './protocol.ts';
+
+export interface HeldRow {
+  readonly sendAtMs: number;
+  readonly spoolKey: string;
+  readonly accept: SpoolCommand;
+}
+
+export const heldKey = (mailId: string) => ['m', mailId];
+/** Its value is the `ScheduledMessage`. */
+export const dueKey = (sendAtMs: number, mailId: string) => ['d', sendAtMs, mailId];
+/** Present from the time of sending until the suppression list has answered. The `dueKey` is gone meanwhile. */
+export interface CheckRow {
+  /** The partitions of the list that have not answered. */
+  readonly partitions: readonly number[];
+  readonly entries: readonly Suppression[];
+  /** When they are asked again, because a recovery from the loss of quorum can lose a notice. */
+  readonly repeatAtMs: number;
+}
+
+export const checkKey = (mailId: string) => ['c', mailId];
+export const repeatKey = (atMs: number, mailId: string) => ['r', atMs, mailId];
+/** Its value is the mail id. It outlives the message by a day, to recognise a late resend. */
+export const knownKey = (spoolKey: string) => ['k', spoolKey];
+export const forgetKey = (atMs: number, spoolKey: string) => ['x', atMs, spoolKey];
+/** When the timer fires. Absent while it is not set. */
+export const wakeKey = ['w'];
+
+export const releaseTimer = 'release';
+
+/** Returns the message's body and those that Sieve scripts made of it, each with the tag of its reference. */
+export function bodiesOf({ message, recipients }: SpoolCommand): { readonly body: BodyRef; readonly tag: string }[] {
+  const all = [message.body, ...recipients.flatMap((recipient) => bodiesOfDelivery(message, recipient))];
+  const distinct = new Map(all.map((body) => [body.hash, body]));
+  return [...distinct.values()].map((body, at) => ({ body, tag: `${message.mailId} ${at}` }));
+}
+
+export function summaryOf({ sendAtMs, accept: { message, recipients, remote = [] } }: HeldRow): ScheduledMessage {
+  const copies = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
+  return {
+    mailId: message.mailId,
+    sendAtMs,
+    acceptedAtMs: message.receivedAtMs,
+    sender: message.envelope.reversePath,
+    recipientCount: Math.max(copies, message.acceptance?.recipients.length ?? 0),
+    sizeBytes: message.body.sizeBytes,
+  };
+}

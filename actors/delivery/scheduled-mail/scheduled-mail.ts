@@ -1,0 +1,185 @@
+/**
+ * One partition of the scheduled mail. A message leaves it and enters the notice to its spool in the same commit.
+ *
+ * Before that, the suppression list is asked again by notices, because a recipient may have unsubscribed while the message waited.
+ */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { limits } from '../../../runtime/base/limits.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
+import { type SpoolCommand, spools } from '../spool/protocol.ts';
+import { partitionOfAddress, type Suppression, suppressionPartition } from '../../tracking/suppression/protocol.ts';
+import {
+  type ScheduledMailAnswers,
+  type ScheduledMailCommand,
+  type ScheduledMailProtocol,
+  type ScheduledMailQuery,
+  type ScheduledMessage,
+  scheduledMail,
+} from './protocol.ts';
+import { addressesToCheck, withoutSuppressed } from './recheck.ts';
+import {
+  bodiesOf,
+  checkKey,
+  type CheckRow,
+  dueKey,
+  forgetKey,
+  type HeldRow,
+  heldKey,
+  knownKey,
+  releaseTimer,
+  repeatKey,
+  summaryOf,
+  wakeKey,
+} from './rows.ts';
+
+/** A turn releases messages until it has passed this many recipients, so that its notices fit into one log entry. */
+const recipientsPerTurn = 100;
+const forgottenPerTurnMax = 500;
+const listedMax = 1_000;
+const repeatCheckMs = hourMs;
+
+const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> = {
+  hold(turn, { sendAtMs, spoolKey, accept }) {
+    const known = turn.get<string>(knownKey(spoolKey));
+    if (known !== undefined) return { mailId: known, resend: true };
+    checkFitsSpool(accept);
+    const { mailId, envelope, body, header } = accept.message;
+    const row: HeldRow = { sendAtMs, spoolKey, accept };
+    const summary = summaryOf(row);
+    turn.put(heldKey(mailId), row);
+    turn.put(dueKey(sendAtMs, mailId), summary);
+    turn.put(knownKey(spoolKey), mailId);
+    for (const each of bodiesOf(accept)) turn.holdBody(each.body, each.tag);
+    if (sendAtMs < (turn.get<number>(wakeKey) ?? Number.POSITIVE_INFINITY)) wakeAt(turn, sendAtMs);
+    const detail = {
+      from: envelope.reversePath,
+      sizeBytes: body.sizeBytes,
+      recipients: summary.recipientCount,
+      submitter: envelope.submitter,
+      messageId: header.messageId,
+      sendAt: new Date(sendAtMs).toISOString(),
+    };
+    turn.record({ subject: mailId, kind: 'scheduled', detail });
+    return { mailId, resend: false };
+  },
+
+  cancel(turn, { mailId, submitter }) {
+    const row = turn.get<HeldRow>(heldKey(mailId));
+    if (row === undefined || (submitter !== undefined && row.accept.message.envelope.submitter !== submitter))
+      return null;
+    remove(turn, row);
+    // The sender may schedule the same message again.
+    turn.delete(knownKey(row.spoolKey));
+    const detail = { from: row.accept.message.envelope.reversePath, by: `${turn.principal.kind}:${turn.principal.id}` };
+    turn.record({ subject: mailId, kind: 'cancelled', detail });
+    return summaryOf(row);
+  },
+};
+
+export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
+  kind: scheduledMail.kind,
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: list,
+  notice: checked,
+  timer(turn) {
+    releaseDue(turn);
+    forget(turn);
+    const times = ['d', 'r', 'x'].flatMap((index) =>
+      turn.range({ prefix: [index], limit: 1 }).map(({ key }) => Number(key[1])),
+    );
+    if (times.length === 0) turn.delete(wakeKey);
+    else wakeAt(turn, Math.min(...times));
+  },
+};
+
+function list(view: View, { after, limit }: ScheduledMailQuery): ScheduledMessage[] {
+  const from = after === null ? {} : { from: dueKey(after.sendAtMs, after.mailId) };
+  const rows = view.range<ScheduledMessage>({ prefix: ['d'], ...from, limit: Math.min(limit, listedMax) });
+  return rows.map(({ value }) => value);
+}
+
+function wakeAt(turn: Turn, atMs: number): void {
+  const dueMs = Math.max(atMs, turn.nowMs + 1);
+  turn.put(wakeKey, dueMs);
+  turn.setTimer(releaseTimer, dueMs);
+}
+
+function releaseDue(turn: Turn): void {
+  let recipients = 0;
+  for (const index of ['d', 'r']) {
+    for (const { key } of turn.range({ prefix: [index], to: [index, turn.nowMs + 1], limit: recipientsPerTurn })) {
+      if (recipients >= recipientsPerTurn) return;
+      const row = turn.get<HeldRow>(heldKey(String(key[2])))!;
+      recipients += summaryOf(row).recipientCount;
+      turn.delete(key);
+      if (!askSuppressionList(turn, row)) release(turn, row, []);
+    }
+  }
+}
+
+/** Returns false if there is nothing to ask. */
+function askSuppressionList(turn: Turn, { accept }: HeldRow): boolean {
+  const { mailId, envelope } = accept.message;
+  const shares = Map.groupBy(new Set(addressesToCheck(accept).values()), partitionOfAddress);
+  if (shares.size === 0) return false;
+  const check = { kind: 'check', schedule: turn.key, mailId, accountId: envelope.tracking!.sender } as const;
+  for (const [partition, addresses] of shares) turn.tell(suppressionPartition(partition), { ...check, addresses });
+  const repeatAtMs = turn.nowMs + repeatCheckMs;
+  turn.put(checkKey(mailId), { partitions: [...shares.keys()], entries: [], repeatAtMs } satisfies CheckRow);
+  turn.put(repeatKey(repeatAtMs, mailId), null);
+  return true;
+}
+
+function checked(turn: Turn, { mailId, partition, entries: found }: ScheduledMailProtocol['notice']): void {
+  const check = turn.get<CheckRow>(checkKey(mailId));
+  // The message was cancelled, or this answers a repeated question.
+  if (check?.partitions.includes(partition) !== true) return;
+  const partitions = check.partitions.filter((each) => each !== partition);
+  const entries = [...check.entries, ...found];
+  if (partitions.length > 0) turn.put(checkKey(mailId), { ...check, partitions, entries } satisfies CheckRow);
+  else release(turn, turn.get<HeldRow>(heldKey(mailId))!, entries);
+}
+
+function release(turn: Turn, row: HeldRow, entries: readonly Suppression[]): void {
+  const accept = withoutSuppressed(row.accept, entries);
+  const bodies = bodiesOf(accept).map(({ body }) => body);
+  // A mailbox shows this time as the arrival.
+  turn.tell(spools.ref(row.spoolKey), { ...accept, message: { ...accept.message, receivedAtMs: turn.nowMs } }, bodies);
+  remove(turn, row);
+  // After a check, the timer is still set for its repetition, which is sooner than this.
+  turn.put(forgetKey(turn.nowMs + dayMs, row.spoolKey), null);
+}
+
+function forget(turn: Turn): void {
+  for (const { key } of turn.range({ prefix: ['x'], to: ['x', turn.nowMs + 1], limit: forgottenPerTurnMax })) {
+    turn.delete(key);
+    turn.delete(knownKey(String(key[2])));
+  }
+}
+
+function remove(turn: Turn, { sendAtMs, accept }: HeldRow): void {
+  const { mailId } = accept.message;
+  turn.delete(heldKey(mailId));
+  turn.delete(dueKey(sendAtMs, mailId));
+  const check = turn.get<CheckRow>(checkKey(mailId));
+  if (check !== undefined) {
+    turn.delete(checkKey(mailId));
+    turn.delete(repeatKey(check.repeatAtMs, mailId));
+  }
+  for (const { body, tag } of bodiesOf(accept)) turn.releaseBody(body.hash, tag);
+}
+
+/** The spool cannot refuse a message whose sender has been acknowledged. It also sends one notice to the event log. */
+function checkFitsSpool({ message, recipients, remote = [] }: SpoolCommand): void {
+  const partMax = enqueueRecipientsMaxOf(message.envelope);
+  const parts = remote.reduce((sum, share) => sum + Math.ceil(share.recipients.length / partMax), 0);
+  if (recipients.length + parts < limits.turnNoticesMax) return;
+  throw refused('tooManyRecipients', {
+    problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
+    fix: 'split the recipients across several messages.',
+  });
+}

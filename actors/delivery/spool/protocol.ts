@@ -1,0 +1,43 @@
+/**
+ * The protocol of the spool actor, which accepts a message for several recipients in one commit.
+ *
+ * The key is the message's fingerprint, so that a resend reaches the same actor. Without a fingerprint it is the message id.
+ */
+import { defineActor } from '../../../runtime/actor/actor.ts';
+import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import type { OutgoingMessage, RemoteRecipient } from '../../mail/outgoing.ts';
+
+/** The recipients of one remote domain. */
+export interface RemoteShare {
+  /** Key of the delivery domain. */
+  readonly domain: string;
+  readonly recipients: readonly RemoteRecipient[];
+}
+
+export type SpoolCommand = {
+  readonly kind: 'accept';
+  readonly message: IncomingMessage;
+  /** At most one per folder of a mailbox. A sender who is also a recipient appears twice, once for Sent. */
+  readonly recipients: readonly Recipient[];
+  /** At most one per domain. `recipients` and `remote` must not both be empty. */
+  readonly remote?: readonly RemoteShare[];
+  /** Required with `remote`. */
+  readonly outgoing?: Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
+  /** The message was restored from a backup, so it enters the queues as held. */
+  readonly isHeld?: true;
+};
+
+export interface SpoolAnswers {
+  /** For a resend, `mailId` is the id under which the message was first accepted. */
+  accept: { readonly mailId: string; readonly resend: boolean };
+}
+
+export interface SpoolProtocol {
+  command: SpoolCommand;
+  query: never;
+  /** From the scheduled mail, when the time of a message has come. */
+  notice: SpoolCommand;
+  answers: SpoolAnswers;
+}
+
+export const spools = defineActor<SpoolProtocol>('spool');

@@ -1,0 +1,125 @@
+/**
+ * The spool actor accepts a message for several mailboxes and remote domains in one commit, then notifies each of them.
+ *
+ * Either all recipients get the message or none does. For 24 hours, a resend gets the original answer and no mailbox is
+ * notified again. Delivery domains are notified again: they skip recipients that are delivered or queued, and retry those that
+ * have failed since. The notices hold the body until they are delivered.
+ */
+import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
+import { limits } from '../../../runtime/base/limits.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
+import { recordInspection } from '../../mail/inspection-record.ts';
+import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
+import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import type { OutgoingMessage } from '../../mail/outgoing.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { tellAccepted } from '../../tracking/client/tell-events.ts';
+import type { RemoteShare, SpoolAnswers, SpoolCommand, SpoolProtocol } from './protocol.ts';
+
+interface AcceptedRow {
+  readonly mailId: string;
+}
+
+const acceptedKey = ['r'];
+const forgetTimer = 'forget';
+/** How long a resend is recognised. */
+const keptMs = 24 * 3_600_000;
+/** Limit on the total size of the MIME structures in one log entry, where each notice carries its own copy. */
+const structureCharactersMax = 1024 * 1024;
+
+const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
+  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing, isHeld }) {
+    const known = turn.get<AcceptedRow>(acceptedKey);
+    // Unlike a deliberate resend, the retry of an API call does not go to the recipients that failed or were left out.
+    if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
+    const message = known === undefined ? given : { ...given, mailId: known.mailId };
+    const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
+    checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1));
+    // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
+    if (known === undefined && message.header.messageId !== null) {
+      turn.put(acceptedKey, { mailId: message.mailId } satisfies AcceptedRow);
+      turn.setTimer(forgetTimer, turn.nowMs + keptMs);
+    }
+    const delivered = withoutRepeats(message, recipients.length);
+    for (const recipient of known === undefined ? recipients : []) {
+      turn.tell(
+        mailboxes.ref(recipient.mailboxId),
+        { kind: 'deliver', message: delivered, recipient },
+        bodiesOfDelivery(message, recipient),
+      );
+    }
+    if (remote.length > 0) {
+      if (outgoing === undefined)
+        throw refused('noOutgoing', 'A message with remote recipients requires its outgoing header lines.');
+      // Only mailboxes need the MIME structure.
+      const { structure: _shown, ...mail } = message;
+      const leaving: OutgoingMessage = { ...mail, ...outgoing };
+      for (const { domain, recipients: there } of parts) {
+        turn.tell(
+          deliveryDomains.ref(domain),
+          { kind: 'enqueue', message: leaving, recipients: there, ...(isHeld && { isHeld }) },
+          [message.body],
+        );
+      }
+    }
+    if (known !== undefined) return { mailId: known.mailId, resend: true };
+    const { reversePath, submitter } = message.envelope;
+    const { messageId } = message.header;
+    const { sizeBytes } = message.body;
+    const count = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
+    const detail = { from: reversePath, sizeBytes, recipients: count, submitter, messageId };
+    tellAccepted(turn, message, acceptance);
+    recordInspection(turn, message.mailId, inspection);
+    turn.record({ subject: message.mailId, kind: 'accepted', detail: withTraceId(detail, message.envelope) });
+    return { mailId: message.mailId, resend: false };
+  },
+};
+
+export const spool: ActorKind<SpoolProtocol> = {
+  kind: 'spool',
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: () => null,
+  notice: (turn, notice) => void runCommand(commands, turn, notice),
+  timer: (turn) => turn.delete(acceptedKey),
+};
+
+/** Omits a MIME structure that would be too large when repeated in every notice. IMAP then computes it on demand. */
+function withoutRepeats(message: IncomingMessage, times: number): IncomingMessage {
+  const characters = (message.structure?.length ?? 0) * times;
+  return characters <= structureCharactersMax ? message : { ...message, structure: null };
+}
+
+/** Splits a share into parts that each fit into one turn of the delivery domain. */
+function inParts({ domain, recipients }: RemoteShare, partMax: number): RemoteShare[] {
+  const parts: RemoteShare[] = [];
+  for (let from = 0; from < recipients.length; from += partMax) {
+    parts.push({ domain, recipients: recipients.slice(from, from + partMax) });
+  }
+  return parts;
+}
+
+/** @param others the notices to delivery domains and the event log. Tracked mail whose recipients are all suppressed has only the last. */
+function checkRecipients(recipients: readonly Recipient[], remote: readonly RemoteShare[], others: number): void {
+  const notices = recipients.length + others;
+  if (notices === 0 || remote.some((share) => share.recipients.length === 0)) {
+    throw refused('noRecipients', 'The message has no recipients.');
+  }
+  // All recipients are accepted in one turn, and a turn can send only a limited number of notices.
+  if (notices > limits.turnNoticesMax) {
+    throw refused('tooManyRecipients', {
+      problem: `A message can go to at most ${limits.turnNoticesMax} mailboxes and domains.`,
+      fix: 'split the recipients across several messages.',
+    });
+  }
+  // The folder is part of the key: a sender who is also a recipient gets one copy in Sent and one in INBOX.
+  if (new Set(recipients.map(({ mailboxId, folder }) => `${mailboxId} ${folder}`)).size < recipients.length) {
+    throw refused('sameMailboxTwice', 'The recipients list the same folder of a mailbox twice.');
+  }
+  if (new Set(remote.map(({ domain }) => domain)).size < remote.length) {
+    throw refused('sameDomainTwice', 'The recipients list the same remote domain twice.');
+  }
+}

@@ -1,0 +1,44 @@
+/** Stores the MTA-STS policy of one remote domain in a single row, which a timer deletes when the policy expires. */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import {
+  type StsCacheAnswers,
+  type StsCacheCommand,
+  type StsCacheProtocol,
+  type StsCacheQuery,
+  stsCaches,
+  type StsPolicy,
+} from './protocol.ts';
+
+interface PolicyRow {
+  readonly id: string;
+  readonly policy: StsPolicy;
+  readonly fetchedMs: number;
+}
+
+const rowKey = ['p'];
+
+const commands: CommandTable<Turn, StsCacheCommand, StsCacheAnswers> = {
+  store(turn, { id, policy, ageMs }) {
+    const fetchedMs = turn.nowMs - Math.round(ageMs);
+    if (fetchedMs < (turn.get<PolicyRow>(rowKey)?.fetchedMs ?? -Infinity)) return {};
+    turn.put(rowKey, { id, policy, fetchedMs } satisfies PolicyRow);
+    turn.setTimer('expire', Math.max(turn.nowMs, fetchedMs + policy.maxAgeSeconds * 1_000));
+    return {};
+  },
+};
+
+const queries: CommandTable<View, StsCacheQuery, StsCacheAnswers> = {
+  cached(view) {
+    const row = view.get<PolicyRow>(rowKey);
+    return row == null ? null : { id: row.id, policy: row.policy, ageMs: Math.max(0, view.nowMs - row.fetchedMs) };
+  },
+};
+
+export const stsCache: ActorKind<StsCacheProtocol> = {
+  kind: stsCaches.kind,
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: (view, query) => runCommand(queries, view, query),
+  timer: (turn) => turn.delete(rowKey),
+};

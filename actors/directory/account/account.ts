@@ -1,0 +1,270 @@
+/**
+ * The account actor: stores an account and its credentials.
+ *
+ * Callers hash and verify passwords outside the core thread, because that takes longer than a turn may.
+ */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import { isKeyText } from '../../../runtime/store/keys.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { foreignHashProblem, isArgon2 } from './hash-formats.ts';
+import {
+  type AccountAnswers,
+  type AccountCommand,
+  type AccountFacts,
+  type AccountProtocol,
+  type AccountQuery,
+  type Credential,
+  isArgon2id,
+  renameUnfinished,
+  type Scope,
+  sendAsMax,
+  type SetAppPasswordsOnly,
+} from './protocol.ts';
+import { beginRequest, finishRequest, forgetRequests, releaseRequest } from './request-keys.ts';
+import { isTokenHash } from './token.ts';
+
+/** `savesSent` is missing in rows from before there was submission. */
+type AccountRow = Omit<AccountFacts, 'exists' | 'accountId' | 'savesSent'> & Partial<Pick<AccountFacts, 'savesSent'>>;
+type NewCredential = Omit<Credential, 'id' | 'createdMs'>;
+
+export const accountKey = ['f'];
+const factorsRevisionKey = ['v'];
+const credentialKey = (id: string): readonly string[] => ['k', id];
+/** A row of its own, so that no answer that contains a credential can contain its secret. */
+const secretKey = (id: string): readonly string[] => ['ks', id];
+
+/** Each is tried in turn at a login, and trying one is slow by design. */
+const credentialsMax = 100;
+const labelCharactersMax = 256;
+
+const commands: CommandTable<Turn, AccountCommand, AccountAnswers> = {
+  create(turn, { address, mailboxId, displayName, credential }) {
+    const there = turn.get<AccountRow>(accountKey);
+    if (there !== undefined) {
+      if (there.address === address && there.mailboxId === mailboxId) return { created: false };
+      throw refused('accountExists', `This account already exists as ${there.address}.`);
+    }
+    turn.put(accountKey, {
+      address,
+      mailboxId,
+      displayName,
+      enabled: true,
+      createdMs: turn.nowMs,
+    } satisfies AccountRow);
+    if (credential !== null) keep(turn, credential);
+    return { created: true };
+  },
+
+  addCredential(turn, { credential, replaceKind, signingSecret }) {
+    accountOf(turn);
+    const others = credentialsOf(turn);
+    const replaced = replaceKind ? others.filter(({ kind }) => kind === credential.kind) : [];
+    if (others.length - replaced.length >= credentialsMax) {
+      throw refused('tooManyCredentials', {
+        problem: `An account can have at most ${credentialsMax} credentials.`,
+        fix: 'revoke a token or an app password first.',
+      });
+    }
+    for (const { id } of replaced) removeCredential(turn, id);
+    const credentialId = keep(turn, credential);
+    if (signingSecret !== undefined) turn.put(secretKey(credentialId), signingSecret);
+    return { credentialId };
+  },
+
+  rehash(turn, { credentialId, hash }) {
+    if (!isArgon2id(hash)) throw badHash();
+    // A new password is a credential with a new id, so a late rehash cannot bring the old password back.
+    const stored = isKeyText(credentialId) ? turn.get<Credential>(credentialKey(credentialId)) : undefined;
+    if (stored?.isImported !== true) return { replaced: false };
+    const { isImported: _cleared, ...rest } = stored;
+    turn.put(credentialKey(credentialId), { ...rest, hash } satisfies Credential);
+    return { replaced: true };
+  },
+
+  removeCredential(turn, { credentialId }) {
+    accountOf(turn);
+    const key = credentialKey(credentialId);
+    // Ids are made here; a text that can be no part of a key is none of them.
+    if (!isKeyText(credentialId) || turn.get(key) === undefined) return { removed: false };
+    removeCredential(turn, credentialId);
+    return { removed: true };
+  },
+
+  setEnabled(turn, { enabled }) {
+    turn.put(accountKey, {
+      ...accountOf(turn),
+      enabled,
+      ...(enabled ? {} : { disabledMs: turn.nowMs }),
+    } satisfies AccountRow);
+    return {};
+  },
+
+  setAppPasswordsOnly(turn, command) {
+    setAppPasswordsOnly(turn, accountOf(turn), command);
+    return {};
+  },
+
+  setSavesSent(turn, { savesSent }) {
+    turn.put(accountKey, { ...accountOf(turn), savesSent } satisfies AccountRow);
+    return {};
+  },
+
+  setSendLimit(turn, { period, limit }) {
+    const row = accountOf(turn);
+    const { [period]: _replaced, ...others } = row.sendLimits ?? {};
+    const sendLimits = limit === null ? others : { ...others, [period]: limit };
+    turn.put(accountKey, { ...row, sendLimits } satisfies AccountRow);
+    return {};
+  },
+
+  setDisplayName(turn, { displayName }) {
+    turn.put(accountKey, { ...accountOf(turn), displayName } satisfies AccountRow);
+    return {};
+  },
+
+  changeSendAs(turn, { grant, revoke }) {
+    const row = accountOf(turn);
+    const sendAs = [...new Set([...(row.sendAs ?? []), ...grant])].filter((one) => !revoke.includes(one)).sort();
+    if (sendAs.length > sendAsMax) {
+      throw refused('tooManyGrants', {
+        problem: `The account ${row.address} can have at most ${sendAsMax} send-as permissions.`,
+        fix: 'revoke some, or grant a whole domain as @DOMAIN instead.',
+      });
+    }
+    turn.put(accountKey, { ...row, sendAs } satisfies AccountRow);
+    return { sendAs };
+  },
+
+  beginRename(turn, { from, to }) {
+    const row = accountOf(turn);
+    if (row.address === to && row.renamedFrom === from) return {};
+    if (row.renamedFrom !== undefined) throw renameUnfinished(row.renamedFrom, row.address);
+    if (row.address !== from) throw refused('accountExists', `This account already exists as ${row.address}.`);
+    turn.put(accountKey, { ...row, address: to, renamedFrom: from } satisfies AccountRow);
+    return {};
+  },
+
+  finishRename(turn, { from }) {
+    const { renamedFrom, ...rest } = accountOf(turn);
+    if (renamedFrom === from) turn.put(accountKey, rest satisfies AccountRow);
+    return {};
+  },
+
+  beginRequest(turn, command) {
+    accountOf(turn);
+    return beginRequest(turn, command);
+  },
+
+  finishRequest,
+
+  releaseRequest,
+
+  remove(turn) {
+    if (turn.get(accountKey) === undefined) return { removed: false };
+    for (const { id } of credentialsOf(turn)) removeCredential(turn, id);
+    turn.delete(accountKey);
+    turn.delete(factorsRevisionKey);
+    return { removed: true };
+  },
+};
+
+const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
+  facts: factsOf,
+
+  credentials(view, { scope, isBrowser = false }) {
+    const row = view.get<AccountRow>(accountKey);
+    if (!row?.enabled) return [];
+    return credentialsOf(view).filter(
+      (credential) =>
+        hasScope(credential, scope) &&
+        !isExpired(credential, view.nowMs) &&
+        !(credential.kind === 'token' && isTokenHash(credential.hash)) &&
+        (isBrowser || isForMailClients(credential, row)),
+    );
+  },
+
+  credential: (view, { credentialId }) => validCredential(view, credentialId),
+
+  signingKey(view, { credentialId }) {
+    const credential = validCredential(view, credentialId);
+    if (credential === null) return null;
+    const secret = view.get<string>(secretKey(credentialId));
+    return secret === undefined ? null : { facts: factsOf(view), credential, secret };
+  },
+
+  credentialList: (view) => credentialsOf(view).map(({ hash: _kept, ...listed }) => listed),
+};
+
+export const account: ActorKind<AccountProtocol> = {
+  kind: 'account',
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: (view, query) => runCommand(queries, view, query),
+  notice(turn, notice) {
+    // The account may have been removed since the notice was sent.
+    const row = turn.get<AccountRow>(accountKey);
+    if (row !== undefined) setAppPasswordsOnly(turn, row, notice);
+  },
+  timer: (turn) => forgetRequests(turn),
+};
+
+function setAppPasswordsOnly(turn: Turn, row: AccountRow, { isOn, revision = 0 }: SetAppPasswordsOnly): void {
+  if (revision < (turn.get<number>(factorsRevisionKey) ?? 0)) return;
+  if (revision > 0) turn.put(factorsRevisionKey, revision);
+  const { appPasswordsOnly: _replaced, ...rest } = row;
+  turn.put(accountKey, (isOn ? { ...rest, appPasswordsOnly: true } : rest) satisfies AccountRow);
+}
+
+function factsOf(view: View): AccountFacts {
+  const row = view.get<AccountRow>(accountKey);
+  const none = { address: '', mailboxId: '', displayName: '', enabled: false, createdMs: 0 };
+  return { exists: row !== undefined, accountId: view.key, savesSent: false, ...(row ?? none) };
+}
+
+function validCredential(view: View, id: string): Credential | null {
+  const row = view.get<AccountRow>(accountKey);
+  if (!isKeyText(id) || !row?.enabled) return null;
+  const credential = view.get<Credential>(credentialKey(id));
+  if (credential === undefined || isExpired(credential, view.nowMs)) return null;
+  return isForMailClients(credential, row) ? credential : null;
+}
+
+function removeCredential(turn: Turn, id: string): void {
+  turn.delete(credentialKey(id));
+  if (turn.get(secretKey(id)) !== undefined) turn.delete(secretKey(id));
+}
+
+function accountOf(turn: Turn): AccountRow {
+  const row = turn.get<AccountRow>(accountKey);
+  if (row === undefined) throw refused('noSuchAccount', 'The account does not exist.');
+  return row;
+}
+
+const credentialsOf = (view: View): Credential[] =>
+  view.range<Credential>({ prefix: ['k'], limit: credentialsMax }).map(({ value }) => value);
+
+const badHash = (): OperationError => refused('badCredential', 'A credential must be an argon2id hash in PHC format.');
+
+function keep(turn: Turn, credential: NewCredential): string {
+  const { kind, label, scopes, hash, expiresMs } = credential;
+  const isImported = credential.isImported === true && (isArgon2(hash) || foreignHashProblem(hash) === null);
+  // A plain password must never be stored. A hash that is quick to guess against is stored only until the next login.
+  if (!isArgon2id(hash) && !isImported && !(kind !== 'password' && isTokenHash(hash))) throw badHash();
+  if (scopes.length === 0) throw refused('badCredential', 'A credential must have at least one scope.');
+  if (label.length > labelCharactersMax)
+    throw refused('badCredential', `A label can have at most ${labelCharactersMax} characters.`);
+  const id = turn.newId();
+  const row: Credential = { id, kind, label, scopes, hash, createdMs: turn.nowMs, expiresMs };
+  turn.put(credentialKey(id), isImported ? { ...row, isImported } : row);
+  return id;
+}
+
+const hasScope = ({ scopes }: Credential, wanted: Scope | null): boolean =>
+  wanted === null || scopes.includes(wanted) || scopes.includes('all');
+
+/** The actor decides this, so it holds for every listener and for the sessions that are already open. */
+const isForMailClients = ({ kind }: Credential, row: AccountRow): boolean =>
+  kind !== 'password' || row.appPasswordsOnly !== true;
+
+const isExpired = ({ expiresMs }: Credential, nowMs: number): boolean => expiresMs !== null && expiresMs <= nowMs;

@@ -1,0 +1,40 @@
+/**
+ * Authenticates a client by an API token alone. The caller checks the returned scopes.
+ *
+ * A wrong token is delayed like a wrong password from the same client. A valid token always succeeds at once, because it cannot
+ * be guessed: one application with a stale token does not lock out others behind the same address.
+ */
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { Authentication } from './authenticate.ts';
+import type { LoginThrottle } from './login-throttle.ts';
+import type { LoginRefusal } from './throttled-login.ts';
+import { parseToken } from './token.ts';
+import { matchToken } from './token-match.ts';
+
+/** @throws {OperationError} transient: the core cannot be asked */
+export async function authenticateToken(
+  core: CoreApi,
+  login: { readonly token: string; readonly clientAddress: string },
+  throttle: LoginThrottle,
+): Promise<Authentication> {
+  const token = parseToken(login.token);
+  const found = token === null ? null : await matchToken(core, token);
+  if (found !== null) {
+    const { facts, credential } = found;
+    return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
+  }
+  return await refuseToken(throttle, login.clientAddress, token?.credentialId ?? '');
+}
+
+/** Counts and delays a failure. It is not counted under the account, so that guessing tokens cannot lock its owner out. */
+export async function refuseToken(
+  throttle: LoginThrottle,
+  clientAddress: string,
+  tokenId: string,
+): Promise<LoginRefusal> {
+  const attempt = await throttle.start(clientAddress, `token ${tokenId}`);
+  if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
+  attempt.failed();
+  await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));
+  return { kind: 'refused' };
+}

@@ -1,0 +1,178 @@
+/**
+ * Authenticates a client by name and password, for all protocols.
+ *
+ * A wrong password, an unknown or disabled account and a credential without the scope give the same result after the throttle's
+ * delay, so neither text nor timing distinguishes them. No password is compared for a client or account that is locked out. The
+ * caller chooses the protocol reply and decides when to disconnect.
+ */
+import type { Principal } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { addresses } from '../address/protocol.ts';
+import { parseAddress } from '../../mail/address.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { isAppPassword } from './app-password.ts';
+import { refuseToken } from './authenticate-token.ts';
+import type { LoginThrottle } from './login-throttle.ts';
+import { verifyPassword } from './password.ts';
+import { type AccountFacts, accounts, type Credential, type Scope } from './protocol.ts';
+import { rehashIfImported } from './rehash.ts';
+import { findSesKey, isAccessKeyId, isSmtpPassword } from './ses-key.ts';
+import { throttledLogin } from './throttled-login.ts';
+import { isTokenHash, parseToken, type Token } from './token.ts';
+import { matchToken } from './token-match.ts';
+
+export interface Login {
+  /** An address of the account, the local part of one in `auth.defaultDomain`, the account's id, or an SES access key id. */
+  readonly login: string;
+  readonly password: string;
+  /** What it is for: a credential must have this scope, or `all`. Null: whoever asks looks at its scopes. */
+  readonly scope: Scope | null;
+  /** IP address. */
+  readonly clientAddress: string;
+  /** A sign-in to the web pages accepts only the main password. The caller then asks for the second factor. */
+  readonly isBrowser?: boolean;
+}
+
+export type Authentication =
+  | {
+      readonly kind: 'authenticated';
+      /** Of the account, for all that is asked in its name. */
+      readonly principal: Principal;
+      readonly facts: AccountFacts;
+      /** The one that matched. */
+      readonly credential: Credential;
+    }
+  | { readonly kind: 'refused' }
+  | { readonly kind: 'tooManyFailures'; readonly retryAfterMs: number };
+
+const asker: Principal = { kind: 'anonymous', id: 'login' };
+const askMsMax = 20_000;
+/** As `timeOrderedId` makes them. */
+const accountIdShape = /^[0-9a-z]{26}$/;
+const none = { facts: null, credentials: [] };
+
+/**
+ * @param throttle one for all log-ins of a thread
+ * @throws {OperationError} transient: the core cannot be asked, or too many passwords are being compared
+ */
+export async function authenticate(core: CoreApi, login: Login, throttle: LoginThrottle): Promise<Authentication> {
+  if (login.scope === 'submit' && isAccessKeyId(login.login)) return await authenticateSesKey(core, login, throttle);
+  const { clock } = throttle;
+  const beganMs = clock.monotonicMs();
+  const waitMs = throttle.clientWaitMs(login.clientAddress);
+  if (waitMs > 0) return { kind: 'tooManyFailures', retryAfterMs: waitMs };
+  const name = nameOf(await withDefaultDomain(core, login.login));
+  // Counted under its id, so that an account with many addresses cannot be guessed at so many times.
+  const accountId = name === null ? null : await accountIdOf(core, name);
+  const counted = accountId ?? name ?? login.login.slice(0, 320).toLowerCase();
+  const { clientAddress } = login;
+  const result = await throttledLogin(core, throttle, { clientAddress, counted, beganMs }, () =>
+    match(core, accountId, login),
+  );
+  if (result.kind === 'authenticated') await rehashIfImported(core, result, login);
+  return result;
+}
+
+/** The SMTP password of an SES access key cannot be guessed, so it is throttled like a token. */
+async function authenticateSesKey(core: CoreApi, login: Login, throttle: LoginThrottle): Promise<Authentication> {
+  const key = await findSesKey(core, login.login);
+  if (key === null || !isSmtpPassword(key.secret, login.password))
+    return await refuseToken(throttle, login.clientAddress, login.login);
+  const { facts, credential } = key;
+  return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
+}
+
+async function match(
+  core: CoreApi,
+  accountId: string | null,
+  { password, scope, clientAddress, isBrowser = false }: Login,
+): Promise<Extract<Authentication, { kind: 'authenticated' }> | null> {
+  const token = isBrowser ? null : parseToken(password);
+  if (token !== null) return await matchTokenOf(core, token, accountId, scope);
+  const { facts, credentials } = accountId === null ? none : await accountOf(core, accountId, scope, isBrowser);
+  const usable = credentials.filter(({ kind }) => !isBrowser || kind === 'password');
+  const credential = await findCredential(usable, password, clientAddress);
+  if (facts === null || credential === null) return null;
+  return { kind: 'authenticated', principal: { kind: 'account', id: facts.accountId }, facts, credential };
+}
+
+async function findCredential(
+  credentials: readonly Credential[],
+  password: string,
+  clientAddress: string,
+): Promise<Credential | null> {
+  const appPassword = credentials.find(({ hash }) => isTokenHash(hash) && isAppPassword(hash, password));
+  if (appPassword !== undefined) return appPassword;
+  const slow = credentials.filter(({ hash }) => !isTokenHash(hash));
+  // At least one comparison, so that a missing account takes as long as one with a password.
+  if (slow.length === 0) await verifyPassword(null, password, clientAddress);
+  for (const credential of slow) if (await verifyPassword(credential.hash, password, clientAddress)) return credential;
+  return null;
+}
+
+/** A token in the place of a password: as good as one for its own account. */
+async function matchTokenOf(core: CoreApi, token: Token, accountId: string | null, scope: Scope | null) {
+  if (token.accountId !== accountId) return null;
+  const found = await matchToken(core, token);
+  if (found === null) return null;
+  const { scopes } = found.credential;
+  if (scope !== null && !scopes.includes(scope) && !scopes.includes('all')) return null;
+  return { kind: 'authenticated', principal: { kind: 'account', id: accountId }, ...found } as const;
+}
+
+/** Returns the id of the account that a login name stands for, or null. */
+export async function accountIdOfLogin(core: CoreApi, login: string): Promise<string | null> {
+  const name = nameOf(await withDefaultDomain(core, login));
+  return name === null ? null : await accountIdOf(core, name);
+}
+
+/** Qualifies a login without a domain, so that both spellings find one account and share one failure count. */
+async function withDefaultDomain(core: CoreApi, login: string): Promise<string> {
+  if (login.includes('@')) return login;
+  const options = { principal: asker, timeoutMs: askMsMax };
+  // An id wins over a local part of the same shape. Logins by id then do not depend on the settings.
+  if (
+    accountIdShape.test(login) &&
+    (await core.query(accounts.ref(login), { kind: 'facts' } as const, options)).exists
+  ) {
+    return login;
+  }
+  // Not the query for one setting: a leader of an earlier version refuses a key that it does not know.
+  const settings = await core.query(clusterSettings, { kind: 'all' } as const, options);
+  const domain = settings['auth.defaultDomain']?.value ?? '';
+  return domain === '' ? login : `${login}@${domain}`;
+}
+
+/** The spelling under which it is looked for; null when it can be no account's. */
+function nameOf(login: string): string | null {
+  if (accountIdShape.test(login)) return login;
+  try {
+    return parseAddress(login).normalised;
+  } catch (error) {
+    if (error instanceof OperationError) return null;
+    throw error;
+  }
+}
+
+async function accountIdOf(core: CoreApi, name: string): Promise<string | null> {
+  if (!name.includes('@')) return name;
+  const options = { principal: asker, timeoutMs: askMsMax };
+  const found = await core.query(addresses.ref(name), { kind: 'resolve' }, options);
+  return found.known && found.target.type === 'mailbox' ? found.target.accountId : null;
+}
+
+async function accountOf(
+  core: CoreApi,
+  accountId: string,
+  scope: Scope | null,
+  isBrowser: boolean,
+): Promise<{ readonly facts: AccountFacts | null; readonly credentials: readonly Credential[] }> {
+  const options = { principal: asker, timeoutMs: askMsMax };
+  const ref = accounts.ref(accountId);
+  const [facts, credentials] = await Promise.all([
+    core.query(ref, { kind: 'facts' } as const, options),
+    core.query(ref, { kind: 'credentials', scope, isBrowser } as const, options),
+  ]);
+  return facts.enabled ? { facts, credentials } : none;
+}

@@ -1,0 +1,18 @@
+/** Metrics of the limits on logins and on sending. */
+import type { MetricTable } from '../../../runtime/observe/metric-table.ts';
+
+export const accountMetrics = {
+  counters: {
+    ringpost_send_limit_refusals_total: {
+      help: 'Messages deferred because their account had reached a sending limit.',
+      label: 'period',
+      values: ['hour', 'day'],
+    },
+    ringpost_login_throttle_errors_total: {
+      help: 'Failures to read or write the cluster-wide count of failed logins. Only the count of the thread then applies.',
+      label: 'code',
+    },
+  },
+  histograms: {},
+  gauges: {},
+} as const satisfies MetricTable;

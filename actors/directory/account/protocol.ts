@@ -1,0 +1,182 @@
+/** The protocol of the account actor. Its key is the account id, which never changes. Callers do the password hashing. */
+import { defineActor } from '../../../runtime/actor/actor.ts';
+import { type OperationError, refused } from '../../../runtime/base/errors.ts';
+import type { Period, PerPeriod } from '../send-limit/protocol.ts';
+
+export type Scope = 'mail' | 'submit' | 'api' | 'all' | 'ses';
+
+export interface Credential {
+  readonly id: string;
+  readonly kind: 'password' | 'appPassword' | 'token';
+  readonly label: string;
+  readonly scopes: readonly Scope[];
+  /** argon2id in PHC string form, `$sha256$…` for a token (`token.ts`) or an app password, or an imported hash (`hash-formats.ts`). */
+  readonly hash: string;
+  /** Set while the hash is that of another server. The next login replaces it. */
+  readonly isImported?: true;
+  readonly createdMs: number;
+  /** null: never. */
+  readonly expiresMs: number | null;
+}
+
+/**
+ * OWASP's first choice for argon2id: 19 MiB, two passes, one lane, or about 20 ms. More memory would let fewer logins run at a
+ * time, and more passes would slow us down as much as an attacker.
+ */
+export const ownArgon2Cost = { memoryCost: 19_456, timeCost: 2, parallelism: 1 } as const;
+
+/** Returns true for the only scheme that nodes of the first release can verify. */
+export const isArgon2id = (hash: string): boolean => hash.startsWith('$argon2id$');
+
+/** Returns true if hashing the password again would give a hash of the same strength. */
+export function hasOwnCost(hash: string): boolean {
+  const { memoryCost, timeCost, parallelism } = ownArgon2Cost;
+  return hash.startsWith(`$argon2id$v=19$m=${memoryCost},t=${timeCost},p=${parallelism}$`);
+}
+
+/** What operators and the owner may see of it. */
+export type ListedCredential = Omit<Credential, 'hash'>;
+
+export interface AccountFacts {
+  readonly exists: boolean;
+  readonly accountId: string;
+  readonly address: string;
+  readonly mailboxId: string;
+  readonly displayName: string;
+  readonly enabled: boolean;
+  readonly createdMs: number;
+  /** A copy of each mail that it submits goes into its folder `Sent`. */
+  readonly savesSent: boolean;
+  /** Further senders that it may use: normalised addresses, and `@domain` for all addresses of a domain. */
+  readonly sendAs?: readonly string[];
+  /** Replaces the sending limits of the cluster. */
+  readonly sendLimits?: Partial<PerPeriod>;
+  /** The previous address, while a rename is unfinished. */
+  readonly renamedFrom?: string;
+  /** Set while the account has a second factor. Its main password is then valid only in the browser. */
+  readonly appPasswordsOnly?: true;
+  /** When it was last disabled. Browser sessions from before stay invalid after it is enabled again. */
+  readonly disabledMs?: number;
+}
+
+/** The credential id of a session that logged in with an OpenID Connect token. No such credential is stored. */
+export const bearerCredentialId = 'oidc';
+
+export const sendAsMax = 200;
+
+export const renameUnfinished = (from: string, to: string): OperationError =>
+  refused('renameUnfinished', {
+    problem: `The rename of ${from} to ${to} is not finished.`,
+    fix: `run "ringpost account rename ${from} ${to}" first.`,
+  });
+
+/** The sign-in actor sends it as a notice, which is certain to arrive. A request also sends it as a command, which is sooner. */
+export interface SetAppPasswordsOnly {
+  readonly kind: 'setAppPasswordsOnly';
+  readonly isOn: boolean;
+  /** The `FactorFacts.revision` that `isOn` was derived from. The account ignores an earlier one than it has seen. */
+  readonly revision?: number;
+}
+
+export type AccountCommand =
+  /** Creates it, or repeats an equal creation (then nothing changes, the credential neither). */
+  | {
+      readonly kind: 'create';
+      readonly address: string;
+      readonly mailboxId: string;
+      readonly displayName: string;
+      readonly credential: Omit<Credential, 'id' | 'createdMs'> | null;
+    }
+  /** Adds one; `replaceKind` drops all others of its kind first (a new password). */
+  | {
+      readonly kind: 'addCredential';
+      readonly credential: Omit<Credential, 'id' | 'createdMs'>;
+      readonly replaceKind: boolean;
+      /** The secret of an SES access key. Needs the feature `sendingAtScale`. Only the query `signingKey` returns it. */
+      readonly signingSecret?: string;
+    }
+  /** Replaces the imported hash of a credential, which keeps its id. Does nothing if it is gone or was replaced already. */
+  | { readonly kind: 'rehash'; readonly credentialId: string; readonly hash: string }
+  | { readonly kind: 'removeCredential'; readonly credentialId: string }
+  | { readonly kind: 'setEnabled'; readonly enabled: boolean }
+  /** Needs the feature `accessControl`. Turning it on also ends the mail sessions that used the main password. */
+  | SetAppPasswordsOnly
+  | { readonly kind: 'setSavesSent'; readonly savesSent: boolean }
+  /** A null limit returns to the setting of the cluster. */
+  | { readonly kind: 'setSendLimit'; readonly period: Period; readonly limit: number | null }
+  | { readonly kind: 'setDisplayName'; readonly displayName: string }
+  | { readonly kind: 'changeSendAs'; readonly grant: readonly string[]; readonly revoke: readonly string[] }
+  /** Changes the address, or repeats that. Refused with `renameUnfinished` during another rename. */
+  | { readonly kind: 'beginRename'; readonly from: string; readonly to: string }
+  | { readonly kind: 'finishRename'; readonly from: string }
+  /**
+   * A request under a key of the client's own (`request-keys.ts`). `key` and `payloadHash` are digests. Refused with
+   * `requestKeyReused` when the key stands for another payload, for a day.
+   */
+  | { readonly kind: 'beginRequest'; readonly key: string; readonly payloadHash: string }
+  | {
+      readonly kind: 'finishRequest';
+      readonly key: string;
+      readonly mailId: string;
+      readonly suppressed?: SuppressedRecipients;
+    }
+  | { readonly kind: 'releaseRequest'; readonly key: string }
+  | { readonly kind: 'remove' };
+
+/** Kept with an idempotency key, so that a replay names the same recipients. Absent if there were none. */
+export type SuppressedRecipients = readonly { readonly address: string; readonly reason: string }[];
+
+export type AccountQuery =
+  | { readonly kind: 'facts' }
+  /**
+   * For `authenticate`: enabled, unexpired credentials that have the scope (null: any) and are not tokens. Never leaves
+   * the server. With `isBrowser`, the answer has the main password even if the account has `appPasswordsOnly`.
+   */
+  | { readonly kind: 'credentials'; readonly scope: Scope | null; readonly isBrowser?: boolean }
+  /** Returns null unless the credential is valid for mail clients now. Never leaves the server. */
+  | { readonly kind: 'credential'; readonly credentialId: string }
+  /** Returns null unless the credential is an SES access key that is valid now. Never leaves the server. */
+  | { readonly kind: 'signingKey'; readonly credentialId: string }
+  /** All of them, also those that are expired or of a disabled account. */
+  | { readonly kind: 'credentialList' };
+
+export interface AccountAnswers {
+  create: { readonly created: boolean };
+  addCredential: { readonly credentialId: string };
+  rehash: { readonly replaced: boolean };
+  removeCredential: { readonly removed: boolean };
+  setEnabled: Record<string, never>;
+  setAppPasswordsOnly: Record<string, never>;
+  setSavesSent: Record<string, never>;
+  setSendLimit: Record<string, never>;
+  setDisplayName: Record<string, never>;
+  changeSendAs: { readonly sendAs: readonly string[] };
+  beginRename: Record<string, never>;
+  finishRename: Record<string, never>;
+  /** `seed` and `atMs` are the same at every repetition; `mailId` is null until the request is finished. */
+  beginRequest: {
+    readonly isNew: boolean;
+    readonly seed: string;
+    readonly atMs: number;
+    readonly mailId: string | null;
+    readonly suppressed?: SuppressedRecipients;
+  };
+  /** The id that was told first. */
+  finishRequest: { readonly mailId: string };
+  releaseRequest: Record<string, never>;
+  remove: { readonly removed: boolean };
+  facts: AccountFacts;
+  credentials: readonly Credential[];
+  credential: Credential | null;
+  signingKey: { readonly facts: AccountFacts; readonly credential: Credential; readonly secret: string } | null;
+  credentialList: readonly ListedCredential[];
+}
+
+export interface AccountProtocol {
+  command: AccountCommand;
+  query: AccountQuery;
+  notice: SetAppPasswordsOnly;
+  answers: AccountAnswers;
+}
+
+export const accounts = defineActor<AccountProtocol>('account');

@@ -1,0 +1,162 @@
+/**
+ * The address actor: stores the target of one address.
+ *
+ * `routing/` follows aliases, and `local-domain/` lists the addresses of a domain.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { hasRoute, parseSender } from '../../mail/address.ts';
+import { addressRoute } from '../../mail/refusals.ts';
+import {
+  type AddressAnswers,
+  type AddressCommand,
+  type AddressNotice,
+  type AddressProtocol,
+  type AddressQuery,
+  type AddressTarget,
+  mailboxBehind,
+  type Resolution,
+} from './protocol.ts';
+
+interface TargetRow {
+  readonly target: AddressTarget;
+  /** What the mailbox behind it said last. */
+  readonly full: boolean;
+  /** Mail for this mailbox goes to `address` at a relay host instead. */
+  readonly relayed?: { readonly mailboxId: string; readonly address: string };
+  /** The mailbox that last reported that its mail is filtered. */
+  readonly filteredBy?: string;
+}
+
+const rowKey = ['t'];
+/** As many as the smallest limit of recipients that RFC 5321 §4.5.3.1.8 allows, ten times over. */
+const targetsMax = 1000;
+
+const commands: CommandTable<Turn, AddressCommand, AddressAnswers> = {
+  claim(turn, { target, relayAs }) {
+    checkTarget(turn.key, target);
+    const there = turn.get<TargetRow>(rowKey);
+    if (there !== undefined && !isDeepStrictEqual(there.target, target)) {
+      throw refused('addressExists', {
+        problem: `The address ${turn.key} already exists with another target.`,
+        fix: `run "ringpost address remove ${turn.key}" first, or choose another address.`,
+      });
+    }
+    const mailboxId = mailboxBehind(target);
+    const mark = relayAs === undefined || mailboxId === null ? {} : { relayed: { mailboxId, address: relayAs } };
+    if (there === undefined) turn.put(rowKey, { target, full: false, ...mark } satisfies TargetRow);
+    return { created: there === undefined };
+  },
+
+  retarget(turn, { target }) {
+    checkTarget(turn.key, target);
+    const there = turn.get<TargetRow>(rowKey);
+    if (there === undefined) throw refused('noSuchAddress', `The address ${turn.key} does not exist.`);
+    // Another mailbox speaks up itself, when it is told of this address (`addAddress`).
+    const full = there.full && mailboxBehind(there.target) === mailboxBehind(target);
+    turn.put(rowKey, { ...there, target, full } satisfies TargetRow);
+    return {};
+  },
+
+  setRelayAs(turn, { mailboxId, relayAs }) {
+    const there = turn.get<TargetRow>(rowKey);
+    if (there === undefined) return { changed: false };
+    const { relayed, ...rest } = there;
+    const before = relayed?.mailboxId === mailboxId ? relayed.address : null;
+    if (before === relayAs) return { changed: false };
+    const mark = relayAs === null ? {} : { relayed: { mailboxId, address: relayAs } };
+    turn.put(rowKey, { ...rest, ...mark } satisfies TargetRow);
+    return { changed: true };
+  },
+
+  amendMailbox(turn, command) {
+    const there = turn.get<TargetRow>(rowKey);
+    if (there?.target.type !== 'mailbox' || there.target.mailboxId !== command.mailboxId) return {};
+    const { forward: stored, ...rest } = there.target;
+    const { primary = rest.primary, forward = stored } = command;
+    const target = { ...rest, primary, ...(forward && { forward }) };
+    checkTarget(turn.key, target);
+    turn.put(rowKey, { ...there, target } satisfies TargetRow);
+    return {};
+  },
+
+  replaceTarget(turn, { from, to }) {
+    const there = turn.get<TargetRow>(rowKey);
+    if (there === undefined) return {};
+    const replaced = <Holder extends { readonly targets: readonly string[] }>(holder: Holder): Holder => ({
+      ...holder,
+      targets: [...new Set(holder.targets.map((one) => (one === from ? to : one)))],
+    });
+    const { target: old } = there;
+    const target =
+      old.type === 'mailbox' ? { ...old, ...(old.forward && { forward: replaced(old.forward) }) } : replaced(old);
+    turn.put(rowKey, { ...there, target } satisfies TargetRow);
+    return {};
+  },
+
+  markFiltered(turn, { mailboxId }) {
+    setFiltered(turn, mailboxId, true);
+    return {};
+  },
+
+  release(turn) {
+    const there = turn.get<TargetRow>(rowKey);
+    if (there !== undefined) turn.delete(rowKey);
+    return { released: there?.target ?? null };
+  },
+};
+
+const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
+  resolve(view): Resolution {
+    const row = view.get<TargetRow>(rowKey);
+    if (row === undefined) return { known: false };
+    const { target, full, relayed, filteredBy } = row;
+    const mailboxId = mailboxBehind(target);
+    return {
+      known: true,
+      target,
+      full,
+      ...(relayed?.mailboxId === mailboxId && { relayAs: relayed.address }),
+      ...(filteredBy === mailboxId && { isFiltered: true }),
+    };
+  },
+};
+
+export const address: ActorKind<AddressProtocol> = {
+  kind: 'address',
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: (view, query) => runCommand(queries, view, query),
+
+  notice(turn: Turn, notice: AddressNotice) {
+    if (notice.kind === 'filter') return setFiltered(turn, notice.mailboxId, notice.filtered);
+    const { full, mailboxId } = notice;
+    const row = turn.get<TargetRow>(rowKey);
+    if (row === undefined || row.full === full || mailboxBehind(row.target) !== mailboxId) return;
+    turn.put(rowKey, { ...row, full } satisfies TargetRow);
+  },
+};
+
+function setFiltered(turn: Turn, mailboxId: string, filtered: boolean): void {
+  const row = turn.get<TargetRow>(rowKey);
+  if (row === undefined || mailboxBehind(row.target) !== mailboxId) return;
+  const { filteredBy, ...rest } = row;
+  if ((filteredBy === mailboxId) === filtered) return;
+  turn.put(rowKey, (filtered ? { ...rest, filteredBy: mailboxId } : rest) satisfies TargetRow);
+}
+
+/** @throws {OperationError} `badTarget`, `addressRoute`, and what `parseSender` throws */
+function checkTarget(own: string, target: AddressTarget): void {
+  const { targets } = (target.type === 'mailbox' ? target.forward : target) ?? {};
+  if (targets === undefined) return;
+  if (targets.length === 0) throw refused('badTarget', `${own} needs at least one target.`);
+  if (targets.length > targetsMax) throw refused('badTarget', `An address can have at most ${targetsMax} targets.`);
+  for (const text of targets) {
+    const parsed = parseSender(text);
+    if (hasRoute(parsed)) throw addressRoute();
+    // Longer loops are found by whoever follows the aliases.
+    if (parsed.normalised === own) throw refused('badTarget', `${own} cannot be its own target.`);
+  }
+}

@@ -1,0 +1,92 @@
+/** The address actor: where mail to one address goes. Its key is the normalised address (`mail/address.ts`). */
+import { defineActor } from '../../../runtime/actor/actor.ts';
+
+/** The forward of an account. Needs the feature `accountChanges`. */
+export interface AccountForward {
+  readonly targets: readonly string[];
+  readonly keepsCopy: boolean;
+}
+
+export type AddressTarget =
+  /** A mailbox here. `primary` is true for the account's own address. */
+  | {
+      readonly type: 'mailbox';
+      readonly mailboxId: string;
+      readonly accountId: string;
+      readonly primary: boolean;
+      readonly forward?: AccountForward;
+    }
+  /** Other addresses, here or elsewhere, each resolved in its turn. */
+  | { readonly type: 'alias'; readonly targets: readonly string[] }
+  /** Sent on to addresses elsewhere, optionally with a copy kept in a mailbox. */
+  | { readonly type: 'forward'; readonly targets: readonly string[]; readonly keepIn: string | null };
+
+/** The mailbox that gets mail to it at once. */
+export function mailboxBehind(target: AddressTarget): string | null {
+  if (target.type === 'mailbox') return target.mailboxId;
+  return target.type === 'forward' ? target.keepIn : null;
+}
+
+/** Returns the addresses to which a target passes mail on. */
+export const onwardTargets = (target: AddressTarget | null): readonly string[] =>
+  (target?.type === 'mailbox' ? target.forward?.targets : target?.targets) ?? [];
+
+/** `full`: its mailbox is over quota, so RCPT answers 452. The mailbox tells the address when that changes. */
+export type Resolution =
+  | {
+      readonly known: true;
+      readonly target: AddressTarget;
+      readonly full: boolean;
+      /** Set while the mailbox's account still gets its mail at the relay host of its domain: its address there. */
+      readonly relayAs?: string;
+      /** Set while its mailbox has an active Sieve script or a vacation notice. */
+      readonly isFiltered?: true;
+    }
+  | { readonly known: false };
+
+export type AddressCommand =
+  /** Creates the address, or repeats an equal creation. Refused with `addressExists` when it goes elsewhere. */
+  | { readonly kind: 'claim'; readonly target: AddressTarget; readonly relayAs?: string }
+  /** Changes where an existing address goes. Refused with `noSuchAddress`. */
+  | { readonly kind: 'retarget'; readonly target: AddressTarget }
+  /** Sets or clears `relayAs` for one mailbox. It survives `retarget`. Needs the feature `relayDomains`. */
+  | { readonly kind: 'setRelayAs'; readonly mailboxId: string; readonly relayAs: string | null }
+  /** Changes the given fields if the target is this mailbox, and else nothing. Needs the feature `accountChanges`. */
+  | {
+      readonly kind: 'amendMailbox';
+      readonly mailboxId: string;
+      readonly primary?: boolean;
+      readonly forward?: AccountForward | null;
+    }
+  /** Replaces one target of an alias or forward, if it has it. Needs the feature `accountChanges`. */
+  | { readonly kind: 'replaceTarget'; readonly from: string; readonly to: string }
+  /** Has the effect of the `filter` notice without its delay. Needs the feature `sieve`. */
+  | { readonly kind: 'markFiltered'; readonly mailboxId: string }
+  | { readonly kind: 'release' };
+
+export type AddressQuery = { readonly kind: 'resolve' };
+
+/** `mailboxId` tells who says so: a mailbox that the address does not lead to any more is not listened to. */
+export type AddressNotice =
+  | { readonly kind: 'quota'; readonly full: boolean; readonly mailboxId: string }
+  | { readonly kind: 'filter'; readonly filtered: boolean; readonly mailboxId: string };
+
+export interface AddressAnswers {
+  claim: { readonly created: boolean };
+  retarget: Record<string, never>;
+  setRelayAs: { readonly changed: boolean };
+  amendMailbox: Record<string, never>;
+  replaceTarget: Record<string, never>;
+  markFiltered: Record<string, never>;
+  release: { readonly released: AddressTarget | null };
+  resolve: Resolution;
+}
+
+export interface AddressProtocol {
+  command: AddressCommand;
+  query: AddressQuery;
+  notice: AddressNotice;
+  answers: AddressAnswers;
+}
+
+export const addresses = defineActor<AddressProtocol>('address');

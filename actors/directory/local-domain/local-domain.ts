@@ -1,0 +1,191 @@
+/**
+ * The local-domain actor: a domain for which this cluster accepts mail.
+ *
+ * `postmaster` has a target as long as the domain has an account (RFC 5321 §4.5.1). `address/` stores the target of each
+ * address, and `settings/` lists the domains.
+ */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { refused } from '../../../runtime/base/errors.ts';
+import { isKeyText } from '../../../runtime/store/keys.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { parseAddress, parseDomain } from '../../mail/address.ts';
+import { formatHostPort, parseHostPort } from '../../mail/host-port.ts';
+import { deleteKeys, keyCommands, keyQueries } from './keys.ts';
+import type {
+  DomainAddress,
+  DomainPolicy,
+  DomainRelay,
+  LocalDomainAnswers,
+  LocalDomainCommand,
+  LocalDomainProtocol,
+  LocalDomainQuery,
+} from './protocol.ts';
+import { relayCommands, relayQueries } from './relay-recipients.ts';
+
+const policyKey = ['p'];
+const addressKey = (address: string): readonly string[] => ['a', address];
+/** Addresses that are accounts, so that the next postmaster is found without passing all aliases. */
+const accountKey = (address: string): readonly string[] => ['u', address];
+
+const addressesPerPageMax = 1000;
+/** No normalised address is longer (`mail/address.ts`). */
+const afterCharactersMax = 320;
+const tenantCharactersMax = 128;
+
+const firstPolicy: DomainPolicy = { catchAll: null, postmaster: null, detailSeparator: '+', tenant: null };
+
+const commands: CommandTable<Turn, LocalDomainCommand, LocalDomainAnswers> = {
+  create(turn, { policy }) {
+    if (parseDomain(turn.key) !== turn.key)
+      throw refused('badDomain', `The domain ${turn.key} must be written in lower-case A-labels.`);
+    if (turn.get(policyKey) !== undefined) return { created: false };
+    turn.put(policyKey, withChanges(firstPolicy, policy));
+    return { created: true };
+  },
+
+  setPolicy(turn, { policy }) {
+    const next = withChanges(policyOf(turn), policy);
+    turn.put(policyKey, next);
+    return next;
+  },
+
+  remove(turn) {
+    if (turn.get(policyKey) === undefined) return { removed: false };
+    const [first] = turn.range({ prefix: ['a'], limit: 1 });
+    if (first !== undefined) {
+      throw refused('domainInUse', {
+        problem: `Cannot remove ${turn.key}: it still has addresses, such as ${first.key[1]}.`,
+        fix: `run "ringpost address list ${turn.key}" to see them; only a domain without addresses can be removed.`,
+      });
+    }
+    turn.delete(policyKey);
+    deleteKeys(turn);
+    return { removed: true };
+  },
+
+  reserve(turn, { address, type, ids: known }) {
+    const policy = policyOf(turn);
+    const { normalised, domain } = parseAddress(address);
+    if (domain !== turn.key) throw refused('wrongDomain', `${normalised} is not an address of ${turn.key}.`);
+    const there = turn.get<DomainAddress>(addressKey(normalised));
+    if (there !== undefined) return { entry: there, isNew: false };
+    const isAccount = type === 'account';
+    const ids = isAccount
+      ? (known ?? { accountId: turn.newId(), mailboxId: turn.newId() })
+      : { accountId: null, mailboxId: null };
+    const entry: DomainAddress = { address: normalised, type, ...ids };
+    turn.put(addressKey(normalised), entry);
+    if (isAccount) turn.put(accountKey(normalised), true);
+    if (isAccount && policy.postmaster === null) turn.put(policyKey, { ...policy, postmaster: normalised });
+    return { entry, isNew: true };
+  },
+
+  retype(turn, { address, type, ids }) {
+    // An entry that is already an alias, or was removed or reused since, stays as it is.
+    if (type === 'alias' && turn.get<DomainAddress>(addressKey(address))?.accountId !== ids.accountId) return {};
+    const policy = policyOf(turn);
+    const holder = type === 'account' ? ids : { accountId: null, mailboxId: null };
+    turn.put(addressKey(address), { address, type, ...holder } satisfies DomainAddress);
+    if (type === 'alias') turn.delete(accountKey(address));
+    else turn.put(accountKey(address), true);
+    if (type === 'account' && policy.postmaster === null) turn.put(policyKey, { ...policy, postmaster: address });
+    return {};
+  },
+
+  forget(turn, { address }) {
+    const policy = policyOf(turn);
+    const { normalised } = parseAddress(address);
+    if (turn.get(addressKey(normalised)) === undefined) return { forgotten: false };
+    turn.delete(addressKey(normalised));
+    turn.delete(accountKey(normalised));
+    if (policy.postmaster === normalised) turn.put(policyKey, { ...policy, postmaster: firstAccount(turn) });
+    return { forgotten: true };
+  },
+
+  ...relayCommands,
+
+  noteVerified(turn, command) {
+    // A callout may end after the domain has stopped relaying, and nothing would delete its row.
+    return turn.get<DomainPolicy>(policyKey)?.relay == null ? {} : relayCommands.noteVerified(turn, command);
+  },
+
+  ...keyCommands,
+
+  addKeys(turn, command) {
+    // Keys of a domain that is not ours would stay behind for ever.
+    policyOf(turn);
+    return keyCommands.addKeys(turn, command);
+  },
+};
+
+const queries: CommandTable<View, LocalDomainQuery, LocalDomainAnswers> = {
+  policy(view) {
+    const policy = view.get<DomainPolicy>(policyKey);
+    return { exists: policy !== undefined, policy: policy ?? firstPolicy };
+  },
+
+  addresses(view, { after, limit }) {
+    const rowsMax = Math.max(1, Math.min(addressesPerPageMax, limit));
+    // Whoever asks may begin anywhere, not only behind an address that is there.
+    if (after !== null && (after.length > afterCharactersMax || !isKeyText(after))) {
+      throw refused('badAddress', 'The page cursor must be an address.');
+    }
+    const from = after === null ? {} : { from: addressKey(after) };
+    const rows = view.range<DomainAddress>({ prefix: ['a'], ...from, limit: rowsMax });
+    const next = rows.length < rowsMax ? null : (rows.at(-1)?.value.address ?? null);
+    return { addresses: rows.map(({ value }) => value), next };
+  },
+
+  ...keyQueries,
+  ...relayQueries,
+};
+
+export const localDomain: ActorKind<LocalDomainProtocol> = {
+  kind: 'local-domain',
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: (view, query) => runCommand(queries, view, query),
+};
+
+function policyOf(turn: Turn): DomainPolicy {
+  const policy = turn.get<DomainPolicy>(policyKey);
+  if (policy === undefined)
+    throw refused('noSuchDomain', {
+      problem: `${turn.key} is not a domain of this server.`,
+      fix: `run "ringpost domain add ${turn.key}".`,
+    });
+  return policy;
+}
+
+function firstAccount(turn: Turn): string | null {
+  const [first] = turn.range({ prefix: ['u'], limit: 1 });
+  return first === undefined ? null : String(first.key[1]);
+}
+
+/** @throws {OperationError} `badPolicy`, and what `parseAddress` throws */
+function withChanges(policy: DomainPolicy, changes: Partial<DomainPolicy>): DomainPolicy {
+  const { catchAll, postmaster, detailSeparator, tenant, relay } = { ...policy, ...changes };
+  // RFC 5233 §4: any character will do, but one that a local part may hold without quotes and that names do not use.
+  if (detailSeparator !== null && !/^[-+=_#.]$/.test(detailSeparator)) {
+    throw refused('badPolicy', 'The detail separator must be one of - + = _ # . or none.');
+  }
+  if (tenant !== null && (tenant === '' || tenant.length > tenantCharactersMax)) {
+    throw refused('badPolicy', `A tenant must have 1 to ${tenantCharactersMax} characters, or be unset.`);
+  }
+  const next = { catchAll: normalised(catchAll), postmaster: normalised(postmaster), detailSeparator, tenant };
+  return relay == null ? next : { ...next, relay: checkedRelay(relay) };
+}
+
+function checkedRelay({ to, verify, newAccounts }: DomainRelay): DomainRelay {
+  const host = parseHostPort(to);
+  if (host === null) {
+    throw refused('badPolicy', {
+      problem: `The relay host "${to}" is not a host with a port.`,
+      fix: 'write it as old.example.org:25, 192.0.2.1:25 or [2001:db8::1]:25.',
+    });
+  }
+  return { to: formatHostPort(host), verify, newAccounts };
+}
+
+const normalised = (address: string | null): string | null =>
+  address === null ? null : parseAddress(address).normalised;

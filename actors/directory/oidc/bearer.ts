@@ -1,0 +1,96 @@
+/**
+ * Verifies the access tokens that mail clients present with OAUTHBEARER and XOAUTH2.
+ *
+ * A JWT is verified with the provider's keys. Any other token is sent to its introspection endpoint (RFC 7662). Both must name
+ * `oidc.audience`, so that a token which was issued for another application does not open the mailbox.
+ */
+import { createRemoteJWKSet, errors, jwtVerify, type JWTVerifyGetKey } from 'jose';
+import * as client from 'openid-client';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import type { AccountFacts } from '../account/protocol.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
+import { accessControlFeature } from '../operators/protocol.ts';
+import { mergeClaims } from './code-flow.ts';
+import { oidcUnavailable } from './codes.ts';
+import { accountOfIdentity, claimOf, type Identity } from './identity.ts';
+import { providerOf, readOidcSettings } from './provider.ts';
+
+type Claims = Identity['claims'];
+
+export interface BearerAccount {
+  readonly facts: AccountFacts;
+  /** Null if the provider did not report an expiry. */
+  readonly expiresMs: number | null;
+}
+
+/** RFC 6750 §2.1. */
+const tokenForm = /^[\w.~+/-]{1,16384}=*$/;
+const jwtForm = /^[\w-]+\.[\w-]+\.[\w-]*$/;
+const clockToleranceSeconds = 30;
+/** These mean that the provider's keys could not be read. All other errors of jose are about the token. */
+const providerErrors: readonly string[] = [errors.JOSEError.code, errors.JWKSTimeout.code, errors.JWKSInvalid.code];
+
+const keySets = new WeakMap<client.Configuration, JWTVerifyGetKey>();
+
+/**
+ * Returns the enabled account that the token opens, or null.
+ * @throws {OperationError} transient, if the provider or the cluster cannot be reached
+ */
+export async function accountOfBearerToken(core: CoreApi, clock: Clock, token: string): Promise<BearerAccount | null> {
+  const setting = await readOidcSettings(core);
+  const audience = setting('oidc.audience');
+  if (setting('oidc.issuer') === '' || audience === '' || !tokenForm.test(token)) return null;
+  if (!(await new FeatureCheck(core, clock, accessControlFeature).isOn())) return null;
+  const provider = await providerOf(core, clock, setting);
+  const claims = jwtForm.test(token)
+    ? await verifyJwt(provider, token, audience, clock.nowMs())
+    : await introspect(provider, token, audience);
+  // `cnf` binds a token to a key (RFC 7800), which SASL cannot prove.
+  if (typeof claims?.sub !== 'string' || claims.cnf !== undefined) return null;
+  const identity = { issuer: provider.serverMetadata().issuer, subject: claims.sub, claims };
+  const hasAddress = claimOf(identity, setting('oidc.addressClaim')) !== undefined;
+  const info = hasAddress ? {} : await userInfo(provider, token, claims.sub);
+  const facts = await accountOfIdentity(core, { ...identity, claims: mergeClaims(claims, info) }, setting);
+  return facts === null ? null : { facts, expiresMs: typeof claims.exp === 'number' ? claims.exp * 1_000 : null };
+}
+
+async function verifyJwt(
+  provider: client.Configuration,
+  token: string,
+  audience: string,
+  nowMs: number,
+): Promise<Claims | null> {
+  const { issuer, jwks_uri: keysUrl } = provider.serverMetadata();
+  if (keysUrl === undefined || (issuer.startsWith('https:') && !keysUrl.startsWith('https:'))) return null;
+  const keys = keySets.get(provider) ?? createRemoteJWKSet(new URL(keysUrl));
+  keySets.set(provider, keys);
+  try {
+    const checks = { issuer, audience, requiredClaims: ['exp', 'sub'], clockTolerance: clockToleranceSeconds };
+    return (await jwtVerify(token, keys, { ...checks, currentDate: new Date(nowMs) })).payload;
+  } catch (error) {
+    if (error instanceof errors.JOSEError && !providerErrors.includes(error.code)) return null;
+    throw oidcUnavailable(error);
+  }
+}
+
+async function introspect(provider: client.Configuration, token: string, audience: string): Promise<Claims | null> {
+  if (provider.serverMetadata().introspection_endpoint === undefined) return null;
+  try {
+    const claims = await client.tokenIntrospection(provider, token, { token_type_hint: 'access_token' });
+    return claims.active && [claims.aud].flat().includes(audience) ? claims : null;
+  } catch (error) {
+    throw oidcUnavailable(error);
+  }
+}
+
+async function userInfo(provider: client.Configuration, token: string, subject: string): Promise<Claims> {
+  if (provider.serverMetadata().userinfo_endpoint === undefined) return {};
+  try {
+    return await client.fetchUserInfo(provider, token, subject);
+  } catch (error) {
+    // Many providers refuse a token that was issued for another resource.
+    if (error instanceof client.WWWAuthenticateChallengeError) return {};
+    throw oidcUnavailable(error);
+  }
+}

@@ -1,0 +1,102 @@
+/** Cluster-wide settings of OpenID Connect. */
+import { choice, permission, secret, type SettingKind, type SettingTable, text } from '../../base/setting-kinds.ts';
+import { formatRoleRules, parseRoleRules } from './role-rules.ts';
+
+/** Stored as it was typed, because issuers are compared as text. */
+const issuerOrNone: SettingKind = {
+  what: 'the https URL of an issuer (http only on loopback), or none',
+  canonical(given) {
+    if (/^(?:none)?$/i.test(given)) return '';
+    const url = /^[^\s?#]{1,1000}$/.test(given) ? URL.parse(given) : null;
+    if (url === null || url.username !== '' || url.password !== '' || url.pathname.includes('/.well-known/'))
+      return null;
+    const isLocal = url.protocol === 'http:' && /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(url.hostname);
+    return url.protocol === 'https:' || isLocal ? given : null;
+  },
+};
+
+const roleRules: SettingKind = {
+  what: 'rules such as "mail-admins=admin; shop-it=domain-admin:shop.example" (domain-admin needs domains), or none',
+  canonical(given) {
+    if (/^none$/i.test(given)) return '';
+    const rules = given.length <= 8_000 ? parseRoleRules(given) : null;
+    return rules === null ? null : formatRoleRules(rules);
+  },
+};
+
+const shortText = text('a text of at most 500 characters', 500);
+
+export const oidcSettings: SettingTable = {
+  'oidc.issuer': {
+    is: issuerOrNone,
+    byDefault: '',
+    does: 'Issuer of the OpenID Connect provider, without /.well-known/openid-configuration. With none, OpenID Connect is off.',
+    permission,
+  },
+  'oidc.clientId': {
+    is: shortText,
+    byDefault: '',
+    does: 'Client ID of Ringpost at the provider. Register https://HOST/auth/oidc/callback as its redirect URI.',
+    permission,
+  },
+  'oidc.clientSecret': {
+    is: secret('a secret of at most 1,000 characters without control characters', 1_000),
+    byDefault: '',
+    does: 'Client secret. Leave it empty for a public client. It is never displayed.',
+    permission,
+  },
+  'oidc.label': {
+    is: text('a name of at most 60 characters', 60),
+    byDefault: 'single sign-on',
+    does: 'Name of the provider on the sign-in page.',
+    permission,
+  },
+  'oidc.scopes': {
+    is: shortText,
+    byDefault: 'openid email profile',
+    does: 'Scopes to request, separated by spaces. Some providers send groups only with the scope groups.',
+    permission,
+  },
+  'oidc.roles': {
+    is: roleRules,
+    byDefault: '',
+    does:
+      'Rules of the form GROUP=ROLE[,ROLE][:DOMAIN[,DOMAIN]], separated by semicolons, that make the members of a ' +
+      'group operators. They apply at each sign-in. With none, no operator can sign in through the provider.',
+    permission,
+  },
+  'oidc.groupsClaim': {
+    is: shortText,
+    byDefault: 'groups',
+    does: 'Claim that lists the groups of a user. Dots lead into objects, as in realm_access.roles.',
+    permission,
+  },
+  'oidc.accounts': {
+    is: choice('off', 'verified', 'trusted'),
+    byDefault: 'verified',
+    does:
+      'Whether users of the provider may sign in to the mail account that oidc.addressClaim names. verified requires ' +
+      'the claim email_verified. Choose trusted only if users cannot change their address at the provider.',
+    permission,
+  },
+  'oidc.addressClaim': {
+    is: shortText,
+    byDefault: 'email',
+    does: "Claim that holds the main address of a user's mail account. Any claim but email needs oidc.accounts set to trusted.",
+    permission,
+  },
+  'oidc.secondFactor': {
+    is: choice('claim', 'provider', 'ringpost'),
+    byDefault: 'claim',
+    does:
+      'Who checks the second factor of a sign-in through the provider. claim: Ringpost does, unless the amr claim ' +
+      'reports one. provider: the provider always does. ringpost: Ringpost always does.',
+    permission,
+  },
+  'oidc.audience': {
+    is: shortText,
+    byDefault: '',
+    does: 'Audience that an access token must have for OAUTHBEARER and XOAUTH2 in mail clients. If empty, both are off.',
+    permission,
+  },
+};

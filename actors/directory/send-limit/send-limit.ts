@@ -1,0 +1,105 @@
+/**
+ * Counts recipients in five-minute slots, so that a limit holds over every hour or day and not only over those of the calendar.
+ * A slot counts until all of it has left the period.
+ */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import {
+  type Period,
+  type SendLimitAnswers,
+  type SendLimitCommand,
+  type SendLimitProtocol,
+  type SendLimitQuery,
+  sendLimits,
+} from './protocol.ts';
+
+type Slot = readonly [endMs: number, recipients: number];
+
+/**
+ * A counted message. Its free retries are limited in number and time, because the queue really sends a repeat to recipients that
+ * have failed, and to all of them after a day.
+ */
+interface CountedMessage {
+  readonly fingerprint: string;
+  readonly untilMs: number;
+  readonly retriesLeft: number;
+}
+
+interface UsageRow {
+  /** Oldest first. */
+  readonly slots: readonly Slot[];
+  /** Newest first. */
+  readonly messages: readonly CountedMessage[];
+}
+
+const rowKey = ['u'];
+const expiryTimer = 'expire';
+const slotMs = 5 * 60_000;
+const periodMs: Readonly<Record<Period, number>> = { hour: 3_600_000, day: 24 * 3_600_000 };
+const messagesMax = 16;
+const freeRetriesMax = 3;
+
+const commands: CommandTable<Turn, SendLimitCommand, SendLimitAnswers> = {
+  charge(turn, { recipients, fingerprint, limits }) {
+    const slots = slotsOf(turn, 'day');
+    const messages = (turn.get<UsageRow>(rowKey)?.messages ?? []).filter(
+      ({ untilMs, retriesLeft }) => untilMs > turn.nowMs && retriesLeft > 0,
+    );
+    const retried = messages.find((each) => each.fingerprint === fingerprint);
+    if (retried !== undefined) {
+      const used = { ...retried, retriesLeft: retried.retriesLeft - 1 };
+      turn.put(rowKey, { slots, messages: messages.with(messages.indexOf(retried), used) } satisfies UsageRow);
+      return { exceeded: null };
+    }
+    for (const period of ['day', 'hour'] as const) {
+      const retryAfterMs = limits[period] === 0 ? 0 : waitMs(turn, period, limits[period] - recipients);
+      if (retryAfterMs > 0) return { exceeded: period, retryAfterMs };
+    }
+    const endMs = (Math.floor(turn.nowMs / slotMs) + 1) * slotMs;
+    const last = slots.at(-1);
+    const isSameSlot = last?.[0] === endMs;
+    const free = { untilMs: turn.nowMs + periodMs.day, retriesLeft: freeRetriesMax };
+    turn.put(rowKey, {
+      slots: isSameSlot ? slots.with(slots.length - 1, [endMs, last[1] + recipients]) : [...slots, [endMs, recipients]],
+      messages: fingerprint === null ? messages : [{ fingerprint, ...free }, ...messages].slice(0, messagesMax),
+    } satisfies UsageRow);
+    if (!isSameSlot) turn.setTimer(expiryTimer, endMs + periodMs.day);
+    return { exceeded: null };
+  },
+
+  reset(turn) {
+    turn.delete(rowKey);
+    turn.clearTimer(expiryTimer);
+    return {};
+  },
+};
+
+const queries: CommandTable<View, SendLimitQuery, SendLimitAnswers> = {
+  usage: (view) => ({ hour: total(slotsOf(view, 'hour')), day: total(slotsOf(view, 'day')) }),
+};
+
+export const sendLimit: ActorKind<SendLimitProtocol> = {
+  kind: sendLimits.kind,
+  rowVersion: 1,
+  command: (turn, command) => runCommand(commands, turn, command),
+  query: (view, query) => runCommand(queries, view, query),
+  timer: (turn) => turn.delete(rowKey),
+};
+
+function slotsOf(view: View, period: Period): readonly Slot[] {
+  return (view.get<UsageRow>(rowKey)?.slots ?? []).filter(([endMs]) => endMs + periodMs[period] > view.nowMs);
+}
+
+const total = (slots: readonly Slot[]): number => slots.reduce((sum, [, recipients]) => sum + recipients, 0);
+
+/** Returns the time until the period holds at most `allowed` recipients. */
+function waitMs(view: View, period: Period, allowed: number): number {
+  const slots = slotsOf(view, period);
+  let used = total(slots);
+  if (used <= allowed) return 0;
+  for (const [endMs, recipients] of slots) {
+    used -= recipients;
+    if (used <= allowed) return endMs + periodMs[period] - view.nowMs;
+  }
+  return periodMs[period];
+}

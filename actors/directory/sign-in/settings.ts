@@ -1,0 +1,38 @@
+/** Cluster-wide settings of browser sign-in. */
+import { duration, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+
+/** Stored as '' when there is none. */
+const originOrNone: SettingKind = {
+  what: 'an https URL without a path, such as https://mail.example.org, or none',
+  canonical(text) {
+    if (/^(?:none)?$/i.test(text)) return '';
+    const url = URL.parse(text);
+    return url?.protocol === 'https:' && url.href === `${url.origin}/` ? url.origin : null;
+  },
+};
+
+export const signInSettings: SettingTable = {
+  'auth.publicUrl': {
+    is: originOrNone,
+    byDefault: '',
+    does:
+      'Address at which browsers reach /console and /account. One-time links use it. Sign-in needs it only behind ' +
+      'a proxy that changes the Host header.',
+    permission,
+  },
+  'auth.sessionIdle': {
+    is: duration('a duration from 5m to 30d', 5 * minuteMs, 720 * hourMs),
+    byDefault: String(hourMs),
+    does: 'A browser session ends after this time without activity. A change applies to new sessions.',
+    permission,
+  },
+  'auth.sessionLifetime': {
+    is: duration('a duration from 5m to 30d', 5 * minuteMs, 720 * hourMs),
+    byDefault: String(12 * hourMs),
+    does: 'A browser session ends this long after the sign-in, even if it is in use. A change applies to new sessions.',
+    permission,
+  },
+};

@@ -1,0 +1,54 @@
+/** Keeps the most recent correspondents of a mailbox. Each expires, so nothing stays of a removed account. */
+import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
+import { correspondents, type CorrespondentsProtocol } from './protocol.ts';
+
+const dayMs = 24 * 3_600_000;
+const keptDays = 730;
+const correspondentsMax = 5_000;
+const expiredPerTurnMax = 100;
+
+const countKey = ['n'];
+/** The day of the latest message to the address. */
+const addressKey = (digest: string) => ['a', digest];
+const ageKey = (day: number, digest: string) => ['o', day, digest];
+const expiryTimer = 'expire';
+
+export const correspondentsKind: ActorKind<CorrespondentsProtocol> = {
+  kind: correspondents.kind,
+  rowVersion: 1,
+  command(turn, { digests }) {
+    const today = Math.floor(turn.nowMs / dayMs);
+    let added = 0;
+    for (const digest of digests) {
+      const day = turn.get<number>(addressKey(digest));
+      if (day === today) continue;
+      if (day === undefined) added++;
+      else turn.delete(ageKey(day, digest));
+      turn.put(addressKey(digest), today);
+      turn.put(ageKey(today, digest), true);
+    }
+    if (added > 0) trim(turn, (turn.get<number>(countKey) ?? 0) + added);
+    return {};
+  },
+  query: (view, { digest }) => view.get(addressKey(digest)) !== undefined,
+  timer: (turn) => trim(turn, turn.get<number>(countKey) ?? 0),
+};
+
+/** Removes the oldest addresses while they are expired or too many, and sets the timer for the next. */
+function trim(turn: Turn, count: number): void {
+  let left = count;
+  let nextMs = turn.nowMs;
+  for (const { key } of turn.range({ prefix: ['o'], limit: expiredPerTurnMax })) {
+    const expiresMs = (Number(key[1]) + keptDays) * dayMs;
+    if (left <= correspondentsMax && expiresMs > turn.nowMs) {
+      nextMs = expiresMs;
+      break;
+    }
+    turn.delete(key);
+    turn.delete(addressKey(String(key[2])));
+    left--;
+  }
+  if (left === 0) return turn.delete(countKey);
+  turn.put(countKey, left);
+  turn.setTimer(expiryTimer, nextMs);
+}

@@ -1,0 +1,199 @@
+/**
+ * Verifies the DKIM signatures (RFC 6376) and the ARC chain (RFC 8617) of a message.
+ *
+ * mailauth's verifier is driven directly instead of through its stream. That bounds the signatures before any is hashed, avoids
+ * a header parser that is quadratic in the number of folds, and lets parsed public keys be reused between messages.
+ */
+import { createPublicKey } from 'node:crypto';
+import { arc } from 'mailauth/lib/arc/index.js';
+import { DkimVerifier, type ParsedField, type SignatureResult } from 'mailauth/lib/dkim/dkim-verifier.js';
+import { getPublicKey } from 'mailauth/lib/tools.js';
+import { LruCache } from '../../../../runtime/base/lru-cache.ts';
+import type { HeaderFields } from '../../../mail/header-fields.ts';
+import type { DkimResult } from '../findings.ts';
+import { domainOrNull, isAligned } from './domains.ts';
+import { type DnsContext, type Lookups, withLookups } from './lookups.ts';
+
+export interface DkimCheck {
+  readonly result: DkimResult;
+  /** Empty if the signature names no valid domain. */
+  readonly domain: string;
+  readonly selector: string;
+  /** The start of the `b=` tag, which tells signatures apart (RFC 6008). */
+  readonly signatureStart: string;
+  readonly comment: string | null;
+}
+
+export interface ArcCheck {
+  readonly result: 'none' | 'pass' | 'fail';
+  /** The domain of the newest seal. It is only a claim unless the result is `pass`. */
+  readonly sealer: string | null;
+  /** The domains that were authenticated when the message reached that sealer, according to the sealer. */
+  readonly vouchedDomains: readonly string[];
+  readonly hasDnsFailure: boolean;
+}
+
+export interface Signatures {
+  readonly dkim: readonly DkimCheck[];
+  readonly arc: ArcCheck;
+}
+
+/** Each signature can cost a lookup and a pass over the body. */
+const signaturesMax = 6;
+const arcSetsMax = 10;
+const signatureBytesMax = 8 * 1024;
+const limits = { lookupsMax: signaturesMax + arcSetsMax + 1, msMax: 15_000 };
+/** Other sessions of the thread run between two chunks of the body. */
+const chunkBytes = 128 * 1024;
+const keysMax = 1_000;
+const arcFieldNames = new Set(['arc-seal', 'arc-message-signature', 'arc-authentication-results']);
+const noArc: ArcCheck = { result: 'none', sealer: null, vouchedDomains: [], hasDnsFailure: false };
+
+export class SignatureVerifier {
+  readonly #context: DnsContext;
+  /** By the text of the record, so that a changed or revoked key takes effect as soon as the DNS cache has it. */
+  readonly #keys = new LruCache<string, object>(keysMax);
+
+  constructor(context: DnsContext) {
+    this.#context = context;
+  }
+
+  async verify(message: Buffer, { fields, end }: HeaderFields, authorDomains: readonly string[]): Promise<Signatures> {
+    if (!fields.some(({ name }) => name === 'dkim-signature' || arcFieldNames.has(name)))
+      return { dkim: [], arc: noArc };
+    const all = fields.map(({ name, from, to }) => ({
+      key: name,
+      casedKey: message.toString('latin1', from, from + name.length),
+      line: message.subarray(from, message[to - 2] === 0x0d ? to - 2 : to),
+    }));
+    const arcFields = all.filter(({ key }) => arcFieldNames.has(key));
+    const isArcTooLarge =
+      arcFields.length > 3 * arcSetsMax || arcFields.some(({ line }) => line.length > signatureBytesMax);
+    const parsed = withinSignatureLimit(all, authorDomains).filter(
+      ({ key }) => !isArcTooLarge || !arcFieldNames.has(key),
+    );
+    return await withLookups(this.#context, limits, async (lookups) => {
+      const verifier = await this.#run(parsed, message.subarray(end + 2), lookups);
+      return {
+        dkim: verifier.results.filter(({ status }) => status.result !== 'none').map(dkimCheckOf),
+        arc: isArcTooLarge ? { ...noArc, result: 'fail' } : await checkArc(verifier.arc, lookups),
+      };
+    });
+  }
+
+  async #run(parsed: readonly ParsedField[], body: Buffer, lookups: Lookups): Promise<DkimVerifier> {
+    const { clock } = this.#context;
+    // The sender is not used in verification. Without one, mailauth would parse Return-Path.
+    const options = {
+      strict: true,
+      resolver: lookups.resolve,
+      curTime: new Date(clock.nowMs()),
+      sender: '<>',
+    } as const;
+    const verifier = new DkimVerifier(options);
+    // The keys are requested together, so that one slow name server does not use up the time of the other signatures.
+    const requests = new Map<string, Promise<readonly unknown[]>>();
+    const recordsAt = (name: string) => requests.get(name) ?? lookups.resolve(name, 'TXT');
+    for (const name of parsed.flatMap(keyNameOf)) {
+      const request = recordsAt(name);
+      requests.set(name, request);
+      // The verifier reports the failure if it needs the key.
+      request.catch(() => null);
+    }
+    verifier.keyCache = {
+      get: async (type, name, _bitsMin, wanted) => {
+        const records = await recordsAt(domainOrNull(name) ?? name);
+        return await this.#keyOf(type, name, records, wanted);
+      },
+    };
+    await verifier.messageHeaders({ parsed });
+    for (let from = 0; from < body.length; ) {
+      if (from > 0) await new Promise<void>((resolve) => clock.soon(resolve));
+      // Chunks end with a line, because mailauth would scan an unfinished line again with each chunk.
+      const to = body.indexOf(0x0a, from + chunkBytes) + 1 || body.length;
+      await verifier.nextChunk(body.subarray(from, to));
+      from = to;
+    }
+    await verifier.finalChunk();
+    return verifier;
+  }
+
+  async #keyOf(type: string, name: string, records: readonly unknown[], wanted: { hashAlgo: string }): Promise<object> {
+    const id = `${wanted.hashAlgo} ${(records[0] as readonly string[]).join('')}`;
+    const known = this.#keys.get(id);
+    if (known !== undefined) return known;
+    const found = await getPublicKey(type, name, undefined, () => Promise.resolve(records), wanted);
+    const key = { ...found, publicKey: createPublicKey(found.publicKey) };
+    if (id.length <= signatureBytesMax) this.#keys.set(id, key);
+    return key;
+  }
+}
+
+/** Drops the signatures beyond the limit. Those that can make DMARC pass are kept first. */
+function withinSignatureLimit(
+  fields: readonly ParsedField[],
+  authorDomains: readonly string[],
+): readonly ParsedField[] {
+  const signatures = fields.filter(({ key, line }) => key === 'dkim-signature' && line.length <= signatureBytesMax);
+  const isOfAuthor = (field: ParsedField): boolean =>
+    authorDomains.some((domain) => isAligned(domain, domainOrNull(tagOf(field, 'd')) ?? ''));
+  const ranked = signatures.length > signaturesMax ? [...signatures.filter(isOfAuthor), ...signatures] : signatures;
+  const kept = [...new Set(ranked)].slice(0, signaturesMax);
+  return fields.filter((field) => field.key !== 'dkim-signature' || kept.includes(field));
+}
+
+function tagOf({ line }: ParsedField, tag: 'd' | 's'): string {
+  const pattern = tag === 'd' ? /[:;]\s*d\s*=\s*([^;\s]*)/ : /[:;]\s*s\s*=\s*([^;\s]*)/;
+  return pattern.exec(line.toString('utf8'))?.[1] ?? '';
+}
+
+function keyNameOf(field: ParsedField): readonly string[] {
+  const name = field.key === 'dkim-signature' && domainOrNull(`${tagOf(field, 's')}._domainkey.${tagOf(field, 'd')}`);
+  return typeof name === 'string' ? [name] : [];
+}
+
+function dkimCheckOf({ status, signingDomain, selector = '', signature = '' }: SignatureResult): DkimCheck {
+  // RFC 6376 §8.2: anyone can append text to a body that is only partly signed.
+  const isPartial = status.result === 'pass' && (status.underSized ?? 0) > 0;
+  return {
+    result: isPartial ? 'policy' : (status.result as DkimResult),
+    domain: domainOrNull(signingDomain) ?? '',
+    selector: selector.slice(0, 253),
+    signatureStart: String(signature).slice(0, 8),
+    comment: isPartial ? 'body is not fully signed' : (status.comment ?? null),
+  };
+}
+
+interface SealedResult {
+  readonly result?: string;
+  readonly header?: { readonly from?: unknown; readonly d?: unknown; readonly i?: unknown };
+  readonly smtp?: { readonly mailfrom?: unknown };
+}
+
+interface SealedResults {
+  readonly dmarc?: SealedResult;
+  readonly spf?: SealedResult;
+  readonly dkim?: readonly SealedResult[];
+}
+
+async function checkArc(data: DkimVerifier['arc'], lookups: Lookups): Promise<ArcCheck> {
+  if (data.chain === false && data.error === undefined) return noArc;
+  // mailauth's types describe neither the verifier's data nor the parsed results.
+  const checked = await arc(data as never, { resolver: lookups.resolve, strict: true } as never);
+  const isPass = checked.status.result === 'pass';
+  return {
+    result: isPass ? 'pass' : 'fail',
+    sealer: domainOrNull(data.lastEntry?.['arc-seal'].parsed.d?.value),
+    vouchedDomains: isPass ? vouchedDomainsOf((checked.authenticationResults ?? {}) as SealedResults) : [],
+    hasDnsFailure: !isPass && lookups.hasFailed,
+  };
+}
+
+function vouchedDomainsOf({ dmarc, spf, dkim = [] }: SealedResults): readonly string[] {
+  if (dmarc?.result === 'fail') return [];
+  return [dmarc, spf, ...dkim].flatMap((each) => {
+    const identity = each?.header?.from ?? each?.header?.d ?? each?.header?.i ?? each?.smtp?.mailfrom;
+    if (each?.result !== 'pass' || typeof identity !== 'string') return [];
+    return domainOrNull(identity.slice(identity.lastIndexOf('@') + 1)) ?? [];
+  });
+}

@@ -1,0 +1,11 @@
+/** Cluster-wide settings of the Bayesian classifier. */
+import { choice, permission, type SettingTable } from '../../../base/setting-kinds.ts';
+
+export const bayesSettings: SettingTable = {
+  'spam.bayes': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does: 'Whether the Bayesian classifier scores mail and learns from users. With false it keeps what it has learned.',
+    permission,
+  },
+};

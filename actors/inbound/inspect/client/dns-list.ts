@@ -1,0 +1,69 @@
+/** DNS block and allow lists (RFC 5782): their notation, which is that of Postfix's postscreen, their queries and their answers. */
+import { reverseName } from '../../../base/dns/reverse-name.ts';
+
+type Range = readonly [min: number, max: number];
+
+export interface DnsList {
+  readonly zone: string;
+  /** For each of the four octets, the values that count as a listing. Null: any answer does. */
+  readonly filter: readonly (readonly Range[])[] | null;
+  /** Negative for an allow list. */
+  readonly weight: number;
+}
+
+export type ListAnswer = 'listed' | 'notListed' | 'refused' | 'invalid';
+
+export const hiddenKey = '[redacted]';
+
+const defaultWeight = 5;
+/** The name of an IPv6 query has 64 characters before the zone, and 253 in all. */
+const zoneCharactersMax = 189;
+const entryPattern = /^((?:[\w-]{1,63}\.)+[a-z][\w-]{0,62})\.?(?:=([^*]+))?(?:\*([+-]?\d{1,3}(?:\.\d)?))?$/;
+const octetPattern = String.raw`(\d+|\[[\d.;]+\])`;
+const filterPattern = new RegExp(`^(127)${String.raw`\.${octetPattern}`.repeat(3)}$`);
+
+/** Parses `ZONE[=REPLY][*WEIGHT]`. Returns null for anything else. */
+export function parseDnsList(entry: string): DnsList | null {
+  const [, zone, reply, weight] = entryPattern.exec(entry.toLowerCase()) ?? [];
+  if (zone === undefined || zone.length > zoneCharactersMax) return null;
+  const filter = reply === undefined ? null : filterPattern.exec(reply)?.slice(1).map(rangesOf);
+  // An invalid range has NaN bounds, which fail the comparison.
+  if (filter === undefined || filter?.flat().every(([min, max]) => min <= max && max <= 255) === false) return null;
+  return { zone, filter, weight: Number(weight ?? defaultWeight) };
+}
+
+/** @param setting the value of `spam.dnsbl` */
+export const dnsListsOf = (setting: string): DnsList[] =>
+  setting.split(' ').flatMap((entry) => parseDnsList(entry) ?? []);
+
+/**
+ * Hides the access keys in a zone, or in a value of `spam.dnsbl`. Providers put the key in a label before their own domain, in
+ * no common format, so every long label there counts as one.
+ */
+export const withoutAccessKeys = (zones: string): string =>
+  zones.replaceAll(/(?<![\w-])[\w-]{10,}(?=(?:\.[\w-]+){2})/g, hiddenKey);
+
+function rangesOf(octet: string): Range[] {
+  const ranges = octet.replace(/[[\]]/g, '').split(';');
+  return ranges.map((range) => {
+    const [, min, max = min] = /^(\d+)(?:\.\.(\d+))?$/.exec(range) ?? [];
+    return [Number(min), Number(max)];
+  });
+}
+
+/** Returns the name to look up: the reversed octets (§2.1) or nibbles (§2.4) of the address, then the zone. */
+export const queryName = (address: string, zone: string): string =>
+  reverseName(address).replace(/(?:in-addr|ip6)\.arpa$/, zone);
+
+/** @param records the A records that the list returned */
+export function judgeAnswer({ filter }: Pick<DnsList, 'filter'>, records: readonly string[]): ListAnswer {
+  // An expired list, or a resolver that rewrites NXDOMAIN, answers every query with the address of a web server.
+  if (records.some((record) => !record.startsWith('127.'))) return 'invalid';
+  // Lists answer so to public resolvers and beyond their free quota. A few use 127.0.0.1 for listings, which a filter can select.
+  const isRefusal = (record: string): boolean =>
+    record.startsWith('127.255.255.') || record === '127.0.0.255' || (record === '127.0.0.1' && !matches(record));
+  const matches = (record: string): boolean =>
+    record.split('.').every((octet, i) => filter?.[i]?.some(([min, max]) => min <= +octet && +octet <= max));
+  if (records.some(isRefusal)) return 'refused';
+  return records.some((record) => filter === null || matches(record)) ? 'listed' : 'notListed';
+}

@@ -1,0 +1,80 @@
+/**
+ * Looks up the client in the DNS lists of `spam.dnsbl`, and adds their weights to the spam score.
+ *
+ * The lookups start at connect and run while the client sends its message. A list that has not answered `waitMsMax` after the
+ * connect is left out, so it delays a connection by at most that time.
+ */
+import { networkMatcher } from '../../../../runtime/base/ip-networks.ts';
+import type { Answer } from '../../../base/dns/resolver.ts';
+import type { InspectorContext } from '../inspector-row.ts';
+import type { Inspector, Reason } from '../inspector.ts';
+import { WindowCounter } from '../window-counter.ts';
+import { type DnsList, dnsListsOf, judgeAnswer, queryName, withoutAccessKeys } from './dns-list.ts';
+
+export const waitMsMax = 2_000;
+const warnEveryMs = 600_000;
+
+/** Some lists include these as unroutable, and a query would reveal them. */
+const isPrivate = networkMatcher([
+  '0.0.0.0/8',
+  '10.0.0.0/8',
+  '100.64.0.0/10',
+  '169.254.0.0/16',
+  '172.16.0.0/12',
+  '192.168.0.0/16',
+  'fc00::/7',
+  'fe80::/10',
+]);
+
+interface Lookup {
+  readonly list: DnsList;
+  /** Null while it is pending. */
+  answer: Answer<string> | null;
+}
+
+export function dnsblInspector({ resolver, clock, log, setting }: InspectorContext): Inspector {
+  const warnings = new WindowCounter(clock, warnEveryMs);
+
+  function reasonsOf({ list, answer }: Lookup): Reason[] {
+    const { weight } = list;
+    // Reasons reach traces, logs and the header of the message.
+    const zone = withoutAccessKeys(list.zone);
+    const records = answer?.status === 'found' ? answer.records : [];
+    const result = answer === null ? 'timeout' : answer.status === 'failed' ? 'error' : judgeAnswer(list, records);
+    if (result === 'notListed') return [];
+    const detail = [zone, ...records].join(' ');
+    if (result === 'listed') return [{ check: weight < 0 ? 'dnswl' : 'dnsbl', result, score: weight, detail }];
+    if (warnings.add(list.zone) === 1) {
+      log.warn({ zone, result, records }, 'a DNS list gave no usable answer; run "ringpost doctor --only dnsbl"');
+    }
+    return [{ check: 'dnsbl', result, detail }];
+  }
+
+  return {
+    name: 'dnsbl',
+    open({ address }) {
+      if (isPrivate(address)) return {};
+      let lookups: readonly Lookup[] = [];
+      const ready = Promise.withResolvers<unknown>();
+      return {
+        connect({ findings }) {
+          if (findings.isAllowed !== true) {
+            lookups = dnsListsOf(setting('spam.dnsbl')).map((list) => ({ list, answer: null }));
+          }
+          const answers = lookups.map(async (lookup) => {
+            lookup.answer = await resolver.addresses(queryName(address, lookup.list.zone), 4);
+          });
+          const cancel = clock.after(waitMsMax, () => ready.resolve(null));
+          void Promise.allSettled(answers).then(ready.resolve).finally(cancel);
+          return null;
+        },
+        async data() {
+          await ready.promise;
+          const reasons = lookups.flatMap(reasonsOf);
+          const isClean = lookups.length > 0 && reasons.length === 0;
+          return { kind: 'accept', reasons: isClean ? [{ check: 'dnsbl', result: 'none' }] : reasons };
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,86 @@
+/** Cluster-wide settings of the checks of the client: allow lists, rate limits and DNS block lists. */
+import { formatNetwork, networkBase, parseNetwork } from '../../../../runtime/base/ip-networks.ts';
+import { OperationError } from '../../../../runtime/base/errors.ts';
+import { parseAddress } from '../../../mail/address.ts';
+import { count, domainOrNone, permission, type SettingKind, type SettingTable } from '../../../base/setting-kinds.ts';
+import { parseDnsList, withoutAccessKeys } from './dns-list.ts';
+
+/** A list that is stored with spaces between its entries, and as '' when it is empty. */
+function listOf(what: string, entriesMax: number, canonical: (entry: string) => string | null): SettingKind {
+  const entriesOf = (text: string): string[] => (/^none$/i.test(text) ? [] : (text.match(/[^\s,]+/g) ?? []));
+  return {
+    what: `up to ${entriesMax} ${what}, separated by spaces or commas, or none`,
+    canonical(text) {
+      const entries = [...new Set(entriesOf(text).map(canonical))];
+      return entries.length > entriesMax || entries.includes(null) ? null : entries.join(' ');
+    },
+    warning(text) {
+      const invalid = entriesOf(text).find((entry) => canonical(entry) === null);
+      return invalid === undefined ? null : `The entry ${JSON.stringify(invalid.slice(0, 100))} is not valid.`;
+    },
+  };
+}
+
+/** Refuses `192.0.2.7/8`, which is more likely a typing error than a wish to allow 192.0.0.0/8. */
+function canonicalNetwork(entry: string): string | null {
+  const network = parseNetwork(entry);
+  return network === null || networkBase(network) !== network.address ? null : formatNetwork(network);
+}
+
+function canonicalSender(entry: string): string | null {
+  // An IP address belongs in the other list, and a wildcard would silently match nothing.
+  if (entry.includes('*') || parseNetwork(entry) !== null) return null;
+  if (entry.lastIndexOf('@') <= 0) return domainOrNone.canonical(entry) || null;
+  try {
+    return parseAddress(entry).normalised;
+  } catch (error) {
+    if (error instanceof OperationError) return null;
+    throw error;
+  }
+}
+
+const perMinute = (byDefault: number, what: string) => ({
+  is: count(0, 10_000_000),
+  byDefault: String(byDefault),
+  does:
+    `${what} per minute that one client (an IPv4 address or an IPv6 /64) may have at each SMTP thread. Beyond that it is told ` +
+    'to try later. 0 means no limit.',
+  permission,
+});
+
+export const clientCheckSettings: SettingTable = {
+  'inbound.allowClients': {
+    is: listOf('IP addresses or networks, such as 192.0.2.7 or 2001:db8::/32', 1000, canonicalNetwork),
+    byDefault: '',
+    does:
+      'Networks whose mail passes DMARC, rate limits, greylisting and the spam score, such as a backup MX. It is still scanned ' +
+      'for viruses, and these clients cannot relay.',
+    permission,
+  },
+  'inbound.allowSenders': {
+    is: listOf('addresses or domains, such as news@example.net or example.com', 1000, canonicalSender),
+    byDefault: '',
+    does:
+      'Senders whose mail passes greylisting and the spam score. An entry applies only if SPF or DKIM confirms the sender, and ' +
+      'never overrides DMARC. A domain does not include its subdomains.',
+    permission,
+  },
+  'inbound.connectionsPerMinuteMax': perMinute(1200, 'Connections that end without an accepted message'),
+  'inbound.messagesPerMinuteMax': perMinute(0, 'Messages'),
+  'inbound.unknownRecipientsPerMinuteMax': perMinute(300, 'Unknown recipients'),
+  'spam.dnsbl': {
+    is: {
+      ...listOf(
+        'lists as ZONE[=REPLY][*WEIGHT], such as bl.example.net, bl.example.net=127.0.0.[2..11]*3 or wl.example.net*-2',
+        20,
+        (entry) => (parseDnsList(entry) === null ? null : entry.toLowerCase()),
+      ),
+      redact: withoutAccessKeys,
+    },
+    byDefault: '',
+    does:
+      'DNS lists in which the address of each client is looked up. A listing adds the weight (default 5) to the spam score. ' +
+      'Check the lists with "ringpost doctor --only dnsbl".',
+    permission,
+  },
+};

@@ -1,0 +1,34 @@
+/**
+ * The inspectors, in the order in which they run at each stage: cheap checks of the client first, then sender authentication,
+ * then the checks that use its findings.
+ */
+import { allowedClientsRow, allowedSendersRow, dnsblRow, rateLimitsRow } from './client/rows.ts';
+import { greylistRow } from './greylist/row.ts';
+import type { InspectorRow } from './inspector-row.ts';
+import { scannerRows } from './scanners/rows.ts';
+
+export const inspectorTable: readonly InspectorRow[] = [
+  allowedClientsRow,
+  rateLimitsRow,
+  dnsblRow,
+  {
+    isOn: (setting) => setting('inbound.authentication') === 'true',
+    load: async (context) => new (await import('./authentication/authentication.ts')).SenderAuthentication(context),
+  },
+  {
+    isOn: (setting) => setting('reports.receive') === 'true' || setting('reports.sendDmarc') === 'true',
+    load: async (context) => (await import('../../delivery/reports/inspector.ts')).reportInspector(context),
+  },
+  allowedSendersRow,
+  greylistRow,
+  {
+    isOn: (setting) => setting('spam.bayes') === 'true',
+    load: async (context) => new (await import('./bayes/inspector.ts')).BayesInspector(context),
+  },
+  ...scannerRows,
+  // It stays last, because it needs the final score.
+  {
+    isOn: (setting) => setting('inbound.authentication') === 'true',
+    load: async (context) => (await import('./correspondents/inspector.ts')).correspondentsInspector(context),
+  },
+];

@@ -1,0 +1,115 @@
+/** Cluster-wide settings of the external content filters: ClamAV, rspamd and milters. */
+import { choice, count, duration, permission, secret, type SettingKind, size } from '../../../base/setting-kinds.ts';
+import type { SettingTable } from '../../../base/setting-kinds.ts';
+import { formatSocketAddress, parseSocketAddress } from './address.ts';
+
+/** Also the prefix of the filter's settings. */
+export type ScannerName = 'clamav' | 'rspamd' | 'milter';
+
+const miltersMax = 8;
+const isNone = (text: string): boolean => /^(?:none)?$/i.test(text);
+
+function canonicalAddress(text: string): string | null {
+  const address = parseSocketAddress(text);
+  return address === null ? null : formatSocketAddress(address);
+}
+
+const addressOrNone: SettingKind = {
+  what: 'HOST:PORT or unix:/PATH, such as 127.0.0.1:3310 or unix:/run/clamav/clamd.ctl, or none',
+  canonical: (text) => (isNone(text) ? '' : canonicalAddress(text)),
+};
+
+const addressList: SettingKind = {
+  what: `up to ${miltersMax} of inet:HOST:PORT, inet:PORT@HOST or unix:/PATH, separated by commas or spaces, or none`,
+  canonical(text) {
+    if (isNone(text)) return '';
+    const words = text.split(/[\s,]+/).filter((word) => word !== '');
+    const addresses = [...new Set(words.map(canonicalAddress))];
+    return addresses.includes(null) || addresses.length > miltersMax ? null : addresses.join(' ');
+  },
+};
+
+const urlOrNone = (example: string): SettingKind => ({
+  what: `a URL without a password or query, such as ${example}, or unix:/PATH, or none`,
+  canonical(text) {
+    if (isNone(text)) return '';
+    if (!/^https?:\/\//i.test(text)) {
+      const address = parseSocketAddress(text);
+      return address === null ? null : `${'path' in address ? '' : 'http://'}${formatSocketAddress(address)}`;
+    }
+    const url = URL.parse(text);
+    if (url === null || `${url.username}${url.password}${url.search}${url.hash}` !== '') return null;
+    return url.origin + url.pathname.replace(/(?:\/(?:checkv2)?)+$/, '');
+  },
+});
+
+function commonSettings(name: ScannerName, peer: string, step: string): SettingTable {
+  return {
+    [`${name}.timeout`]: {
+      is: duration('a duration from 100 ms to 2 minutes, such as 30s', 100, 120_000),
+      byDefault: '30000',
+      does: `How long ${peer} may take for ${step}, including the wait for a free slot.`,
+      permission,
+    },
+    [`${name}.onFailure`]: {
+      is: choice('defer', 'accept'),
+      byDefault: 'defer',
+      does: `What happens to a message when ${peer} fails or times out: defer replies 451, and accept goes on without this check.`,
+      permission,
+    },
+    [`${name}.concurrency`]: {
+      is: count(1, 1000),
+      byDefault: '16',
+      does: `How many requests each SMTP thread sends to ${peer} at once. Further requests wait.`,
+      permission,
+    },
+  };
+}
+
+export const scannerSettings: SettingTable = {
+  'clamav.address': {
+    is: addressOrNone,
+    byDefault: '',
+    does: 'Where each node reaches clamd. Inbound mail with a virus is refused. With none, mail is not scanned for viruses.',
+    permission,
+  },
+  ...commonSettings('clamav', 'clamd', 'one message'),
+  'clamav.sizeMax': {
+    is: size('a size from 1 KiB to 1 GiB, such as 25MiB', 1024, 2 ** 30),
+    byDefault: String(25 * 2 ** 20),
+    does: 'The largest message that is sent to clamd. Keep it at or below StreamMaxLength and MaxFileSize of clamd.conf.',
+    permission,
+  },
+  'clamav.onOversize': {
+    is: choice('refuse', 'junk', 'accept'),
+    byDefault: 'refuse',
+    does: 'What happens to a message that is too large for clamd to scan.',
+    permission,
+  },
+  'rspamd.url': {
+    is: urlOrNone('http://127.0.0.1:11333'),
+    byDefault: '',
+    does: 'Where each node reaches the normal worker of rspamd, which then checks inbound mail.',
+    permission,
+  },
+  'rspamd.controllerUrl': {
+    is: urlOrNone('http://127.0.0.1:11334'),
+    byDefault: '',
+    does: 'Where each node reaches the controller of rspamd, which then learns the messages that users move into or out of Junk.',
+    permission,
+  },
+  'rspamd.password': {
+    is: secret('a password of at most 1,000 characters without control characters', 1_000),
+    byDefault: '',
+    does: 'The password that is sent to rspamd. Learning needs the enable_password of its controller.',
+    permission,
+  },
+  ...commonSettings('rspamd', 'rspamd', 'one message'),
+  'milter.addresses': {
+    is: addressList,
+    byDefault: '',
+    does: 'The milters that check inbound mail, in the order in which they run.',
+    permission,
+  },
+  ...commonSettings('milter', 'a milter', 'one SMTP command or message'),
+};

@@ -1,0 +1,29 @@
+/** Cluster-wide settings of the inspection pipeline. */
+import { choice, count, permission, type SettingTable } from '../../base/setting-kinds.ts';
+import { clientCheckSettings } from './client/settings.ts';
+import { greylistSettings } from './greylist/settings.ts';
+
+export const inspectionSettings: SettingTable = {
+  'inbound.enforce': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does:
+      'Whether the inbound checks refuse, defer and file mail as junk. With false they only add header fields and record what they ' +
+      'would have done. A new cluster starts with true.',
+    permission,
+  },
+  'spam.junkScore': {
+    is: count(1, 1000),
+    byDefault: '5',
+    does: 'Spam score from which a message goes to Junk. A lower value catches more spam, and more wanted mail.',
+    permission,
+  },
+  'spam.rejectScore': {
+    is: count(0, 1000),
+    byDefault: '0',
+    does: 'Spam score from which a message is refused with 550. With 0, no message is refused for its score.',
+    permission,
+  },
+  ...clientCheckSettings,
+  ...greylistSettings,
+};

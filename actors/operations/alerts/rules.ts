@@ -1,0 +1,293 @@
+/**
+ * The table of built-in alerts. Each rule is a pure function of the facts of one check; `evaluator.ts` adds the waiting times.
+ *
+ * A rule with a threshold uses a lower one while its alert fires, so that a value near the threshold does not make it flap.
+ */
+import { formatSize } from '../../../runtime/base/sizes.ts';
+import { formatCount, formatDuration, formatPlural } from '../../../runtime/cli/units.ts';
+import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
+import type { SenderState } from '../../tracking/senders/protocol.ts';
+import type { Bulletin, Reading } from './bulletin.ts';
+import type { alertSettings } from './settings.ts';
+import type { WindowTotals } from './window.ts';
+
+export type AlertSetting = keyof typeof alertSettings;
+
+export interface Facts {
+  readonly setting: (key: AlertSetting) => number;
+  /** As `cluster status` finds them. */
+  readonly problems: readonly ClusterProblem[];
+  /** Of the nodes that are up and report them. */
+  readonly readings: ReadonlyMap<string, Reading>;
+  readonly canaries: ReadonlyMap<string, Bulletin['canary']>;
+  /** Members without a current reading. */
+  readonly unmeasured: readonly string[];
+  /** False if a node that is up has not reported its queues. */
+  readonly areQueuesKnown: boolean;
+  readonly window: WindowTotals;
+  /** The senders that were paused for their rates. Absent or null if that is unknown. */
+  readonly pausedSenders?: readonly SenderState[] | null;
+}
+
+export interface Finding {
+  readonly node: string | null;
+  readonly summary: string;
+  readonly fix: string;
+  /** The waiting time runs for each cause separately. */
+  readonly causes?: readonly string[];
+}
+
+export interface Rule {
+  readonly severity: 'critical' | 'warning';
+  readonly isPerNode?: true;
+  readonly waits?: AlertSetting;
+  find(facts: Facts, isFiring: (node: string | null) => boolean): readonly Finding[];
+  /** Whether the absence of a finding proves that the condition is over. Missing facts never resolve an alert. */
+  isKnown(facts: Facts, node: string | null): boolean;
+}
+
+const withCode = ({ problems }: Facts, ...codes: readonly string[]): ClusterProblem[] =>
+  problems.filter(({ code }) => codes.includes(code));
+
+const quorumProblems = (facts: Facts): ClusterProblem[] =>
+  withCode(facts, 'shardsStopped', 'shardsLeaderless', 'metadataLeaderless', 'mapUnknown');
+
+export const hasQuorum = (facts: Facts): boolean => quorumProblems(facts).length === 0;
+
+const regionProblems = (facts: Facts): ClusterProblem[] => withCode(facts, 'secondRegionMissing');
+
+const acceptsMail = (facts: Facts): boolean => hasQuorum(facts) && regionProblems(facts).length === 0;
+
+const isSurveyed = (facts: Facts, node: string | null): boolean =>
+  withCode(facts, 'mapUnknown').length === 0 &&
+  !withCode(facts, 'nodeDown', 'nodeRejected', 'nodeUnanswered', 'nodeNotReady').some(({ nodes }) =>
+    nodes.includes(node ?? ''),
+  );
+
+const areLeadersSurveyed = (facts: Facts): boolean =>
+  hasQuorum(facts) && withCode(facts, 'nodeUnanswered', 'nodeNotReady').length === 0;
+
+const areQueuesKnown = (facts: Facts): boolean => hasQuorum(facts) && facts.areQueuesKnown;
+
+export const levelsOf = ({ readings }: Pick<Facts, 'readings'>, name: string): number[] =>
+  [...readings.values()].map(({ levels }) => levels[name] ?? 0);
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+
+/** Returns one finding for each node, or for the cluster, from its first problem. */
+function findingsOf(problems: readonly ClusterProblem[], isPerNode = false): Finding[] {
+  const groups = Map.groupBy(problems, ({ nodes }) => (isPerNode ? (nodes[0] ?? null) : null));
+  return [...groups].map(([node, [first]]) => ({ node, summary: first!.what, fix: first!.cure }));
+}
+
+interface Rate {
+  readonly bad: 'bounced' | 'errors';
+  readonly all: 'finished' | 'requests';
+  readonly percent: AlertSetting;
+  readonly volumeMin: AlertSetting;
+  readonly words: string;
+  readonly fix: string;
+}
+
+function rateRule({ bad, all, percent, volumeMin, words, fix }: Rate): Rule {
+  return {
+    severity: 'warning',
+    find({ window, setting }, isFiring) {
+      const scale = isFiring(null) ? 0.5 : 1;
+      const rate = (100 * window[bad]) / Math.max(1, window[all]);
+      if (setting(percent) === 0 || window[all] < scale * setting(volumeMin)) return [];
+      if (rate < scale * setting(percent)) return [];
+      const share = `${formatCount(window[bad])} of ${formatCount(window[all])} ${words}`;
+      const summary = `${share} in the last ${formatDuration(setting('alerts.window'))} (${Math.round(rate)} %)`;
+      return [{ node: null, summary, fix }];
+    },
+    isKnown: (facts) => facts.setting(percent) === 0 || (hasQuorum(facts) && facts.window.isCovered),
+  };
+}
+
+const queueFix = 'run "ringpost queue domains" to see which domains wait, and "ringpost queue list" to see why';
+
+export const rules = {
+  NoQuorum: {
+    severity: 'critical',
+    waits: 'alerts.noQuorumAfter',
+    find: (facts) => findingsOf(quorumProblems(facts)),
+    isKnown: () => true,
+  },
+  NoSecondRegion: {
+    severity: 'critical',
+    waits: 'alerts.noQuorumAfter',
+    find: (facts) => findingsOf(regionProblems(facts)),
+    isKnown: areLeadersSurveyed,
+  },
+  NodeDown: {
+    severity: 'critical',
+    isPerNode: true,
+    find: (facts) => findingsOf(withCode(facts, 'nodeDown', 'nodeRejected'), true),
+    isKnown: (facts) => withCode(facts, 'mapUnknown').length === 0,
+  },
+  NoSpareReplica: {
+    severity: 'warning',
+    find(facts) {
+      const shards = sum(levelsOf(facts, 'shardsWithoutSpare'));
+      if (shards === 0) return findingsOf(withCode(facts, 'singleReplica'));
+      // A rolling upgrade has no spare replica for most of its duration, but each time because of another node.
+      const lacking = withCode(facts, 'nodeDown', 'nodeRejected', 'nodeCatchingUp').flatMap(({ nodes }) => nodes);
+      const summary = `no spare replica for ${formatPlural(shards, 'shard')}: another node failure would stop them`;
+      const fix = 'stop no further node, and run "ringpost cluster status" to see which one is down or behind';
+      return [{ node: null, summary, fix, causes: lacking }];
+    },
+    isKnown: areLeadersSurveyed,
+  },
+  StandbyLag: {
+    severity: 'warning',
+    isPerNode: true,
+    find(facts, isFiring) {
+      const lagging = withCode(facts, 'standbyLagging').filter(({ nodes, lagMs = 0 }) => {
+        return lagMs >= facts.setting('alerts.standbyLag') * (isFiring(nodes[0] ?? null) ? 0.5 : 1);
+      });
+      return findingsOf([...lagging, ...withCode(facts, 'standbyIncomplete')], true);
+    },
+    isKnown: isSurveyed,
+  },
+  DiskLow: {
+    severity: 'critical',
+    isPerNode: true,
+    find(facts, isFiring) {
+      const rejecting = findingsOf(withCode(facts, 'lowSpace', 'diskFull'), true);
+      const filling = [...facts.readings].flatMap(([node, { levels }]): Finding[] => {
+        const { diskFreeBytes: free, diskSizeBytes: size } = levels;
+        if (free === undefined || size === undefined || rejecting.some((each) => each.node === node)) return [];
+        const percent = facts.setting('alerts.diskFreePercent') * (isFiring(node) ? 1.2 : 1);
+        if (100 * free >= percent * size) return [];
+        const summary = `${node}: only ${formatSize(free)} of ${formatSize(size)} are free on the data disk`;
+        return [{ node, summary, fix: `on ${node}, free up space or enlarge the disk before the node rejects mail` }];
+      });
+      return [...rejecting, ...filling];
+    },
+    isKnown: isSurveyed,
+  },
+  Canary: {
+    severity: 'critical',
+    isPerNode: true,
+    find(facts) {
+      // NoQuorum or NoSecondRegion already says that mail is refused.
+      const failed = acceptsMail(facts) ? [...facts.canaries].filter(([, { state }]) => state === 'failed') : [];
+      return failed.map(([node, { error }]) => ({
+        node,
+        summary: `${node}: a test message failed: ${error}`,
+        fix: `run "ringpost status" on ${node}, and check its log`,
+      }));
+    },
+    isKnown: (facts, node) =>
+      acceptsMail(facts) &&
+      isSurveyed(facts, node) &&
+      facts.canaries.get(node ?? '')?.state !== 'waiting' &&
+      !facts.unmeasured.includes(node ?? ''),
+  },
+  QueueGrowing: {
+    severity: 'warning',
+    find(facts, isFiring) {
+      const { window, setting } = facts;
+      const queued = sum(levelsOf(facts, 'queued'));
+      const growth = queued - (window.queuedFirst ?? queued);
+      const growthMin = setting('alerts.queueGrowth') * (isFiring(null) ? 0.5 : 1);
+      // A large mailing that is draining is no trouble.
+      const isDraining = !isFiring(null) && queued < 0.9 * window.queuedPeak;
+      if (growthMin === 0 || growth < growthMin || isDraining) return [];
+      const span = formatDuration(setting('alerts.window'));
+      const summary = `the outbound queue grew by ${formatCount(growth)} to ${formatPlural(queued, 'message')} within ${span}`;
+      return [{ node: null, summary, fix: queueFix }];
+    },
+    isKnown: (facts) => areQueuesKnown(facts) && facts.window.isCovered,
+  },
+  QueueOld: {
+    severity: 'warning',
+    find(facts) {
+      const ageMs = 1_000 * Math.max(0, ...levelsOf(facts, 'queueOldestSeconds'));
+      const ageMsMax = facts.setting('alerts.queueAge');
+      if (ageMsMax === 0 || ageMs < ageMsMax) return [];
+      return [
+        { node: null, summary: `the oldest outbound message has waited ${formatDuration(ageMs)}`, fix: queueFix },
+      ];
+    },
+    isKnown: areQueuesKnown,
+  },
+  WebhookBacklog: {
+    severity: 'warning',
+    find(facts) {
+      const fix = 'run "ringpost webhook list", and "ringpost webhook show" for the error of the receiver';
+      const dropAges = [...facts.readings.values()].flatMap(({ levels }) => levels['webhookDropAgeSeconds'] ?? []);
+      if (1_000 * Math.min(...dropAges) < facts.setting('alerts.window')) {
+        return [{ node: null, summary: 'a webhook has dropped events that its receiver never accepted', fix }];
+      }
+      const ageMs = 1_000 * Math.max(0, ...levelsOf(facts, 'webhookDelaySeconds'));
+      const ageMsMax = facts.setting('alerts.webhookBacklogAge');
+      if (ageMsMax === 0 || ageMs < ageMsMax) return [];
+      return [{ node: null, summary: `the oldest event of a webhook has waited ${formatDuration(ageMs)}`, fix }];
+    },
+    isKnown: areQueuesKnown,
+  },
+  BounceRate: rateRule({
+    bad: 'bounced',
+    all: 'finished',
+    percent: 'alerts.bouncePercent',
+    volumeMin: 'alerts.bounceRecipientsMin',
+    words: 'outbound recipients failed permanently',
+    fix: 'look for a stolen account, an outdated mailing list or a blocklist entry; "ringpost doctor" checks the blocklists',
+  }),
+  SenderPaused: {
+    severity: 'warning',
+    find({ pausedSenders }) {
+      const [first, ...others] = pausedSenders ?? [];
+      if (first?.pause == null) return [];
+      const name = first.account ?? first.sender;
+      const what = first.pause.cause === 'complaintRate' ? 'complained' : 'bounced';
+      const more = others.length === 0 ? '' : `; also paused: ${formatPlural(others.length, 'other sender')}`;
+      const summary = `${name} is paused because ${first.pause.percent} % of its recipients ${what}${more}`;
+      const fix = `run "ringpost sender list --paused", correct the mailing list, then run "ringpost sender resume ${name}"`;
+      return [{ node: null, summary, fix }];
+    },
+    isKnown: ({ pausedSenders }) => pausedSenders != null,
+  },
+  ErrorRate: rateRule({
+    bad: 'errors',
+    all: 'requests',
+    percent: 'alerts.errorPercent',
+    volumeMin: 'alerts.errorRequestsMin',
+    words: 'requests failed because of this server',
+    fix: 'run "ringpost cluster status", and check the logs for errors',
+  }),
+  Certificate: {
+    severity: 'warning',
+    isPerNode: true,
+    find({ problems }) {
+      const startingWith = (start: string): ClusterProblem[] => problems.filter(({ code }) => code.startsWith(start));
+      // An order belongs to the cluster: its next attempt may fail on another node.
+      return [...findingsOf(startingWith('certificate'), true), ...findingsOf(startingWith('acme'))];
+    },
+    isKnown: (facts, node) => (node === null ? areLeadersSurveyed(facts) : isSurveyed(facts, node)),
+  },
+  BackupOverdue: {
+    severity: 'warning',
+    find: (facts) => findingsOf(withCode(facts, 'backupOverdue', 'backupVerifyOverdue', 'backupNodeUnknown')),
+    isKnown: areLeadersSurveyed,
+  },
+  DeadLetters: {
+    severity: 'warning',
+    find: (facts) => findingsOf(withCode(facts, 'deadLetters')),
+    isKnown: areLeadersSurveyed,
+  },
+  InDoubt: {
+    severity: 'warning',
+    find(facts) {
+      // With `queue.inDoubt` set to hold or drop, a message never has that state.
+      const count = Math.max(sum(levelsOf(facts, 'inDoubt')), facts.window.inDoubt);
+      const summary = `${formatPlural(count, 'outbound message')} may or may not have been delivered`;
+      return count === 0 ? [] : [{ node: null, summary, fix: 'run "ringpost queue in-doubt"' }];
+    },
+    isKnown: areQueuesKnown,
+  },
+} as const satisfies Record<string, Rule>;
+
+export const ruleList: readonly (readonly [name: string, rule: Rule])[] = Object.entries(rules);

@@ -1,0 +1,161 @@
+/** Cluster-wide settings of the built-in alerts: where notifications go, and the thresholds. */
+import { dayMs, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { parseSender } from '../../mail/address.ts';
+import { count, duration, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
+
+const isNone = (text: string): boolean => /^(?:none)?$/i.test(text.trim());
+
+/** A list that is separated by blanks or commas. Stored with single spaces, and as '' when there is none. */
+function listOf(what: string, countMax: number, canonical: (item: string) => string | null): SettingKind {
+  return {
+    what: `${what}, or none`,
+    canonical(text) {
+      if (isNone(text)) return '';
+      // A URL may contain commas, so only one before a blank or before another URL separates it from the next.
+      const separator = text.includes('://') ? /,?\s+|,(?=https?:\/\/)/ : /[\s,]+/;
+      const items = text.trim().split(separator).map(canonical);
+      return items.length > countMax || items.includes(null) ? null : [...new Set(items)].join(' ');
+    },
+  };
+}
+
+function addressOf(text: string): string | null {
+  try {
+    return /^[!-~]+$/.test(text) ? parseSender(text).normalised : null;
+  } catch (error) {
+    if (error instanceof OperationError) return null;
+    throw error;
+  }
+}
+
+function urlOf(text: string): string | null {
+  const url = text.length > 2_000 ? null : URL.parse(text);
+  if (url === null || !['http:', 'https:'].includes(url.protocol)) return null;
+  // Node decodes the user part for basic authentication, and throws at a stray percent sign.
+  return /%(?![0-9a-f]{2})/i.test(`${url.username}:${url.password}`) ? null : url.href;
+}
+
+/** The path or the user part of such a URL is often a credential. */
+const secretUrls = (what: string, countMax: number): SettingKind => ({
+  ...listOf(what, countMax, urlOf),
+  isSecret: true,
+});
+
+const delay = duration('a duration of up to 1 day, such as 2m, or none', 0, dayMs);
+const timeWindow = duration('a duration from 1 second to 6 hours, such as 15m', 1_000, 6 * hourMs);
+const percent = count(0, 100);
+const volume = count(1, 1_000_000_000);
+
+const anyInterval = duration('a duration from 1 second to 1 day, such as 5m, or none', 0, dayMs);
+const intervalOrNone: SettingKind = {
+  ...anyInterval,
+  canonical(text) {
+    const ms = anyInterval.canonical(text);
+    return ms === '0' || Number(ms) >= 1_000 ? ms : null;
+  },
+};
+
+const setting = (is: SettingKind, byDefault: string | number, does: string) => ({
+  is,
+  byDefault: String(byDefault),
+  does,
+  permission,
+});
+
+export const alertSettings = {
+  'alerts.email': setting(
+    listOf('up to 5 ASCII mail addresses', 5, addressOf),
+    '',
+    'Recipients of alert mail. Include an address outside this cluster: its own mailboxes receive nothing without a quorum.',
+  ),
+  'alerts.emailFrom': setting(
+    listOf('an ASCII mail address', 1, addressOf),
+    '',
+    'Sender of alert mail. With none, it is postmaster at the first local domain.',
+  ),
+  'alerts.webhook': setting(
+    secretUrls('up to 5 http or https URLs', 5),
+    '',
+    'URLs that receive each notification as a JSON POST, which Slack accepts too. They are never displayed.',
+  ),
+  'alerts.alertmanager': setting(
+    secretUrls('up to 5 URLs such as http://alertmanager.example.net:9093', 5),
+    '',
+    'Base URLs of the Alertmanager instances that receive the alerts. They are never displayed.',
+  ),
+  'alerts.heartbeat': setting(
+    secretUrls('an http or https URL', 1),
+    '',
+    'URL that is requested regularly while the cluster works, so that an outside service notices a total outage. It is never displayed.',
+  ),
+  'alerts.heartbeatEvery': setting(timeWindow, minuteMs, 'Time between requests to alerts.heartbeat.'),
+  'alerts.canaryEvery': setting(
+    intervalOrNone,
+    0,
+    'Time between the test messages that each node sends through its own SMTP listener. With none, there are none. ' +
+      '"ringpost setup" sets 5 minutes.',
+  ),
+  'alerts.checkEvery': setting(
+    duration('a duration from 200 milliseconds to 5 minutes, such as 15s', 200, 5 * minuteMs),
+    15_000,
+    'Time between evaluations of the alerts.',
+  ),
+  'alerts.fireAfter': setting(
+    delay,
+    5 * minuteMs,
+    'How long a condition must last before its alert fires, except for NoQuorum. Keep it above the time that a node needs to restart.',
+  ),
+  'alerts.noQuorumAfter': setting(
+    delay,
+    minuteMs,
+    'How long shards must refuse mail before NoQuorum or NoSecondRegion fires.',
+  ),
+  'alerts.resolveAfter': setting(delay, minuteMs, 'How long a condition must be absent before its alert resolves.'),
+  'alerts.window': setting(
+    timeWindow,
+    15 * minuteMs,
+    'The period over which the bounce rate, the error rate and the growth of the queue are measured.',
+  ),
+  'alerts.queueGrowth': setting(
+    count(0, 1_000_000_000),
+    500,
+    'QueueGrowing fires when the outbound queue grows by this many messages within alerts.window. 0 turns it off.',
+  ),
+  'alerts.queueAge': setting(
+    duration('a duration of up to 30 days, such as 4h, or none', 0, 30 * dayMs),
+    4 * hourMs,
+    'QueueOld fires when a message has waited this long for delivery. Held messages do not count. With none, it is off.',
+  ),
+  'alerts.webhookBacklogAge': setting(
+    duration('a duration of up to 30 days, such as 1h, or none', 0, 30 * dayMs),
+    hourMs,
+    'WebhookBacklog fires when an event has waited this long for the receiver of a webhook. With none, only dropped events fire it.',
+  ),
+  'alerts.standbyLag': setting(
+    duration('a duration from 15 seconds to 1 day, such as 1m', 15_000, dayMs),
+    minuteMs,
+    'StandbyLag fires when the recovery point of a standby node is this old.',
+  ),
+  'alerts.bouncePercent': setting(
+    percent,
+    10,
+    'BounceRate fires when this percentage of the finished outbound recipients failed permanently. 0 turns it off.',
+  ),
+  'alerts.bounceRecipientsMin': setting(
+    volume,
+    50,
+    'Finished outbound recipients within alerts.window below which BounceRate does not fire.',
+  ),
+  'alerts.errorPercent': setting(
+    percent,
+    5,
+    'ErrorRate fires when this percentage of the requests failed because of this server. 0 turns it off.',
+  ),
+  'alerts.errorRequestsMin': setting(volume, 100, 'Requests within alerts.window below which ErrorRate does not fire.'),
+  'alerts.diskFreePercent': setting(
+    percent,
+    10,
+    'DiskLow fires when less than this percentage of the data disk is free. With 0, it fires only once a node rejects mail.',
+  ),
+} as const satisfies SettingTable;

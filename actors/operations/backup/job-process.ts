@@ -1,0 +1,88 @@
+/** Runs a `ringpost backup` command as a child process at low priority, so that it uses none of the node's memory and threads. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { constants, setPriority } from 'node:os';
+import { fileURLToPath } from 'node:url';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { type ErrorData, explained, problemOf, refused } from '../../../runtime/base/errors.ts';
+import type { Job, JobOutcome } from './protocol.ts';
+import type { RunningJob } from './runner.ts';
+
+const launcher = fileURLToPath(new URL('../../../bin/scheduled-job.mjs', import.meta.url));
+const killAfterMs = 2_000;
+const outputCharactersMax = 256 * 1024;
+/** An error is stored in the cluster and shown in the status. */
+const errorCharactersMax = 1_000;
+
+export function startJobProcess(job: Job, dataDirectory: string, clock: Clock, script = launcher): RunningJob {
+  let child: ChildProcessWithoutNullStreams | undefined;
+  let cancelKill: (() => void) | undefined;
+  let hasEnded = false;
+  const run = new Promise<JobOutcome>((resolve, reject) => {
+    // The launcher stops when its standard input closes, so a killed node leaves no job behind.
+    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json']);
+    child.on('error', reject);
+    if (child.pid === undefined) return;
+    lowerPriority(child.pid);
+    const output = { stdout: '', stderr: '' };
+    for (const name of ['stdout', 'stderr'] as const) {
+      child[name].setEncoding('utf8').on('data', (text: string) => {
+        output[name] = (output[name] + text).slice(-outputCharactersMax);
+      });
+    }
+    child.on('close', (status, signal) => {
+      if (status === 0) resolve({ kind: 'done', backupId: backupIdIn(output.stdout) });
+      else if (cancelKill !== undefined) resolve({ kind: 'stopped' });
+      else resolve({ kind: 'failed', error: errorIn(output.stderr, signal ?? `exit status ${status}`) });
+    });
+  });
+  return {
+    outcome: run
+      .catch((error: unknown): JobOutcome => ({ kind: 'failed', error: crashed(String(error)) }))
+      .finally(() => {
+        hasEnded = true;
+        cancelKill?.();
+      }),
+    stop() {
+      if (hasEnded || cancelKill !== undefined) return;
+      child?.kill('SIGTERM');
+      cancelKill = clock.after(killAfterMs, () => child?.kill('SIGKILL'));
+    },
+  };
+}
+
+function lowerPriority(pid: number): void {
+  try {
+    setPriority(pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // The node itself runs at a lower priority, which the child has inherited.
+  }
+}
+
+function parsed<T>(json: string): Partial<T> | null {
+  try {
+    return JSON.parse(json) as Partial<T> | null;
+  } catch {
+    return null;
+  }
+}
+
+/** `create` prints the backup, and `verify` prints it as a field. */
+function backupIdIn(stdout: string): string {
+  const result = parsed<{ id: string; backup: { id: string } }>(stdout);
+  return result?.id ?? result?.backup?.id ?? '';
+}
+
+/** A command prints its error as one line of JSON. Without that line it has crashed. */
+function errorIn(stderr: string, end: string): ErrorData {
+  const lines = stderr.trim().split('\n');
+  const error = lines.map((line) => parsed<{ error: ErrorData }>(line)?.error).findLast((each) => each !== undefined);
+  if (error === undefined) return crashed(`${end}. ${lines.slice(-12).join(' ').replaceAll(/\s+/g, ' ')}`.trim());
+  const problem = problemOf(error).slice(0, errorCharactersMax);
+  return { ...error, ...explained(error.fix === undefined ? problem : { problem, fix: error.fix }) };
+}
+
+const crashed = (detail: string): ErrorData =>
+  refused('backupJobCrashed', {
+    problem: `The process of the job ended unexpectedly: ${detail.slice(0, errorCharactersMax)}`,
+    fix: 'check the memory of the node, and run the command by hand to see its full output.',
+  }).data;

@@ -1,0 +1,134 @@
+/**
+ * The backup schedule actor: it decides when a job is due, leases it to one node, and records the latest backup and verified restore.
+ * There is one, with the key `cluster`. Nodes without the backup feature do not know it.
+ */
+import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { ErrorData } from '../../../runtime/base/errors.ts';
+
+export { parseKeepPolicy } from './keep-policy.ts';
+
+/** A job that is not renewed for this long is given to another node. */
+export const leaseMs = 30_000;
+
+/** The `ringpost backup` command that a job runs. */
+export type Job = 'create' | 'verify' | 'prune';
+
+/** The schedule, as a node reads it from the settings and the cluster map. */
+export interface Plan {
+  readonly target: string;
+  readonly everyMs: number;
+  /** 0 means never. */
+  readonly verifyEveryMs: number;
+  readonly prunes: boolean;
+  /** The only node that may run jobs, or null for any. */
+  readonly node: string | null;
+  readonly generation: number;
+  /** Changes with the backup settings, so that a failed job is retried as soon as they are corrected. */
+  readonly settingsHash: string;
+}
+
+export interface BackupRecord {
+  /** The `location` of the object store. */
+  readonly target: string;
+  readonly id: string;
+  readonly startedMs: number;
+  readonly finishedMs: number;
+}
+
+export interface VerifyRecord {
+  /** The `location` of the object store. */
+  readonly target: string;
+  /** The backup that was restored. */
+  readonly id: string;
+  readonly finishedMs: number;
+}
+
+export interface Lease {
+  readonly id: string;
+  readonly job: Job;
+  readonly node: string;
+  readonly startedMs: number;
+  readonly expiresMs: number;
+  readonly settingsHash: string;
+}
+
+export interface Failure {
+  readonly node: string;
+  readonly atMs: number;
+  /** Failures in a row, including this one. */
+  readonly count: number;
+  readonly error: ErrorData;
+  readonly settingsHash: string;
+}
+
+/** The progress of the schedule for one target in one cluster generation. */
+export interface Progress {
+  readonly target: string;
+  readonly generation: number;
+  readonly sinceMs: number;
+  /** No job starts before this time. */
+  readonly notBeforeMs: number;
+  readonly lease: Lease | null;
+  /** The last failure of each job, until that job succeeds. */
+  readonly failures: Readonly<Partial<Record<Job, Failure>>>;
+  readonly isPruneDue: boolean;
+}
+
+export interface ScheduleState {
+  /** The latest of each recently used target, newest first. */
+  readonly backups: readonly BackupRecord[];
+  readonly verifies: readonly VerifyRecord[];
+  /** Null until a schedule has been set. */
+  readonly progress: Progress | null;
+}
+
+/** A finished job, manual or scheduled. Only the schedule reports failures and prunes. */
+export interface Run {
+  readonly job: Job;
+  readonly target: string;
+  /** The backup that was created or verified. */
+  readonly backupId: string | null;
+  /** Null if the command did not report its start. */
+  readonly startedMs: number | null;
+  readonly finishedMs: number;
+  readonly error: ErrorData | null;
+}
+
+export type JobOutcome =
+  /** `backupId` is the backup that the job created or verified. */
+  | { readonly kind: 'done'; readonly backupId: string }
+  | { readonly kind: 'failed'; readonly error: ErrorData }
+  /** The node stopped the job, which is due again at once. */
+  | { readonly kind: 'stopped' };
+
+export type ScheduleCommand =
+  /** Sent for every complete backup, manual or scheduled. */
+  | { readonly kind: 'recordBackup'; readonly backup: BackupRecord }
+  /** Sent for every test restore that found no damage, manual or scheduled. */
+  | { readonly kind: 'recordVerify'; readonly verify: VerifyRecord }
+  /** Adopts the plan, and answers with a lease if a job is due that the node may run. */
+  | { readonly kind: 'claim'; readonly node: string; readonly plan: Plan }
+  /** Answers false if the lease is lost. */
+  | { readonly kind: 'renew'; readonly lease: string }
+  /** Ignored if the lease has been given to another node. */
+  | { readonly kind: 'finish'; readonly lease: string; readonly outcome: JobOutcome };
+
+export interface ScheduleAnswers {
+  recordBackup: null;
+  recordVerify: null;
+  claim: Lease | null;
+  renew: boolean;
+  finish: null;
+  /** `runs` has the latest runs, newest first. An older leader neither records nor returns them. */
+  state: { readonly state: ScheduleState; readonly nowMs: number; readonly runs?: readonly Run[] };
+}
+
+export interface ScheduleProtocol {
+  command: ScheduleCommand;
+  query: { readonly kind: 'state' };
+  notice: never;
+  answers: ScheduleAnswers;
+}
+
+export const backupSchedule: ActorRef<ScheduleProtocol> =
+  defineActor<ScheduleProtocol>('backup-schedule').ref('cluster');

@@ -1,0 +1,128 @@
+/** Cluster-wide settings of the backup schedule and its target. */
+import { isAbsolute } from 'node:path';
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { parseEndpoint, parseTarget } from '../../../runtime/objects/target.ts';
+import {
+  choice,
+  duration,
+  orNone,
+  permission,
+  secret,
+  type SettingKind,
+  type SettingTable,
+  size,
+  word,
+} from '../../base/setting-kinds.ts';
+import { formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
+
+const target = orNone('an absolute directory path or s3://bucket/prefix', (text) => {
+  try {
+    const { kind, location } = parseTarget(text);
+    return kind === 's3' || isAbsolute(text) ? location : null;
+  } catch (error) {
+    if (error instanceof OperationError) return null;
+    throw error;
+  }
+});
+
+const anyDuration = duration('a duration from 10 seconds to 1 year, such as 6h or 1d, or none', 0, 365 * dayMs);
+const interval: SettingKind = {
+  ...anyDuration,
+  canonical(text) {
+    const ms = anyDuration.canonical(text);
+    return ms === '0' || Number(ms) >= 10_000 ? ms : null;
+  },
+};
+
+const keep: SettingKind = {
+  what: 'the numbers of daily, weekly and monthly backups, such as daily=7,weekly=4,monthly=12, or all',
+  canonical(text) {
+    if (text.toLowerCase() === 'all') return 'all';
+    const policy = parseKeepPolicy(text);
+    return policy === null ? null : formatKeepPolicy(policy);
+  },
+};
+
+export const backupSettings: SettingTable = {
+  'backup.target': {
+    is: target,
+    byDefault: '',
+    does: 'Where scheduled backups are stored, and the default target of the backup commands. With none, there is no schedule.',
+    permission,
+  },
+  'backup.every': {
+    is: interval,
+    byDefault: String(dayMs),
+    does: 'Time between the starts of scheduled backups. With none, the schedule is off.',
+    permission,
+  },
+  'backup.verifyEvery': {
+    is: interval,
+    byDefault: String(7 * dayMs),
+    does:
+      'Time between test restores of the newest backup. Each reads the entire target, and needs scratch space for a ' +
+      'restored cluster. With none, the schedule verifies nothing.',
+    permission,
+  },
+  'backup.keep': {
+    is: keep,
+    byDefault: 'daily=7,weekly=4,monthly=12',
+    does:
+      'How many of the latest days, weeks and months keep their newest backup. The schedule prunes the others after ' +
+      'each backup. With all, it never prunes.',
+    permission,
+  },
+  'backup.keyFile': {
+    is: orNone('an absolute file path', (text) => (isAbsolute(text) ? text : null)),
+    byDefault: '',
+    does:
+      'Key file from "ringpost backup keygen" that encrypts the backups. It must exist on every node that may run ' +
+      'the schedule. With none, backups are not encrypted.',
+    permission,
+  },
+  'backup.rate': {
+    is: size('a size per second, such as 20M, or none', 0, 2 ** 40),
+    byDefault: String(64 * 2 ** 20),
+    does: 'Limit on the data that a backup reads from the cluster per second. A lower value takes longer and disturbs clients less.',
+    permission,
+  },
+  'backup.node': {
+    is: word('the name of a node, any'),
+    byDefault: '',
+    does:
+      'The only node that runs the schedule. Set it when the target is a directory that the nodes do not share. With ' +
+      'none or any, every node except a witness may run it; any also declares that the directory is shared.',
+    permission,
+  },
+  'backup.s3.endpoint': {
+    is: orNone('a URL such as https://s3.example.net', parseEndpoint),
+    byDefault: '',
+    does: 'URL of the S3 server, without the bucket. An s3:// target requires it.',
+    permission,
+  },
+  'backup.s3.region': {
+    is: word('a region name such as eu-central-1'),
+    byDefault: '',
+    does: 'Region of the bucket. With none, us-east-1 is used, which most self-hosted servers accept.',
+    permission,
+  },
+  'backup.s3.addressing': {
+    is: choice('auto', 'path', 'virtual'),
+    byDefault: 'auto',
+    does: 'Where requests name the bucket. path: in the path. virtual: in the host name. auto: virtual for Amazon S3, otherwise path.',
+    permission,
+  },
+  'backup.s3.accessKey': {
+    is: word('an access key ID'),
+    byDefault: '',
+    does: 'Access key ID for the S3 server.',
+    permission,
+  },
+  'backup.s3.secretKey': {
+    is: secret('a secret key of at most 1,000 characters without control characters', 1_000),
+    byDefault: '',
+    does: 'Secret access key for the S3 server. It is never displayed.',
+    permission,
+  },
+};

@@ -1,0 +1,60 @@
+/** When each job of the backup schedule is due. The actor, the runner and the status share these pure functions. */
+import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
+import type { Job, Plan, Progress, ScheduleState } from './protocol.ts';
+
+/** Of jobs that are due together, the backup runs last, so that backups that take longer than their interval cannot starve the others. */
+export const jobs: readonly Job[] = ['verify', 'prune', 'create'];
+
+/** The code of the failure that is recorded when a lease expires. */
+export const interruptedCode = 'backupJobInterrupted';
+
+const firstRetryMs = 30_000;
+
+export const recordFor = <T extends { readonly target: string }>(records: readonly T[], target: string): T | null =>
+  records.find((record) => record.target === target) ?? null;
+
+/** Returns the progress that belongs to the plan: the stored one, or a new one if the target or the generation has changed. */
+export function progressUnder({ progress }: ScheduleState, plan: Plan, nowMs: number): Progress {
+  const isNewGeneration = progress !== null && plan.generation > progress.generation;
+  if (progress?.target === plan.target && !isNewGeneration) return progress;
+  return {
+    target: plan.target,
+    generation: Math.max(plan.generation, progress?.generation ?? 0),
+    sinceMs: nowMs,
+    // A restored cluster may be a trial or the wrong backup. The operator gets time to stop it from writing to the target and pruning it.
+    notBeforeMs: isNewGeneration ? nowMs + Math.min(plan.everyMs, hourMs) : 0,
+    lease: null,
+    failures: {},
+    isPruneDue: false,
+  };
+}
+
+/** Returns the time at which the job is due, or infinity if it is not planned. */
+export function dueMs(job: Job, state: ScheduleState, progress: Progress, plan: Plan): number {
+  const plannedMs = plannedMsOf(job, state, progress, plan);
+  const failure = progress.failures[job];
+  if (failure === undefined || plannedMs === Infinity) return Math.max(plannedMs, progress.notBeforeMs);
+  const isFailover = failure.error.code === interruptedCode && failure.count === 1;
+  if (isFailover || failure.settingsHash !== plan.settingsHash) return failure.atMs;
+  // A test restore reads the entire target, which is too expensive to repeat every hour.
+  const delayMsMax = job === 'verify' ? Math.min(plan.verifyEveryMs, dayMs) : Math.min(plan.everyMs, hourMs);
+  return failure.atMs + Math.min(firstRetryMs * 4 ** (failure.count - 1), delayMsMax);
+}
+
+function plannedMsOf(job: Job, state: ScheduleState, progress: Progress, plan: Plan): number {
+  const backup = recordFor(state.backups, plan.target);
+  if (job === 'create') return backup === null ? progress.sinceMs : backup.startedMs + plan.everyMs;
+  if (job === 'prune') {
+    // After a failed test restore, the older backups may be the only intact ones.
+    const isInDoubt = plan.verifyEveryMs > 0 && progress.failures.verify !== undefined;
+    return plan.prunes && progress.isPruneDue && !isInDoubt ? progress.sinceMs : Infinity;
+  }
+  if (backup === null || plan.verifyEveryMs === 0) return Infinity;
+  const verify = recordFor(state.verifies, plan.target);
+  return verify === null ? backup.finishedMs : verify.finishedMs + plan.verifyEveryMs;
+}
+
+/** Returns the earliest time at which a claim can change anything. */
+export function nextClaimMs(state: ScheduleState, progress: Progress, plan: Plan): number {
+  return progress.lease?.expiresMs ?? Math.min(...jobs.map((job) => dueMs(job, state, progress, plan)));
+}

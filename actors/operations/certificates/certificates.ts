@@ -1,0 +1,241 @@
+/**
+ * The certificates actor. At most one lease exists at a time, and every write of an order names its lease. A node that has lost
+ * its lease therefore changes nothing. Waits after failures are stored here, so restarts do not reset them.
+ *
+ * Leaves to others: talking to the CA and checking its certificates (`acme/`), and choosing the names (`renewer.ts`).
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { minuteMs } from '../../../runtime/base/durations.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { acmeInterrupted, nodesOnly } from './codes.ts';
+import {
+  type Account,
+  type CertificatesAnswers,
+  type CertificatesCommand,
+  type CertificatesProtocol,
+  type CertificatesQuery,
+  type CertificatesState,
+  type Challenge,
+  clusterCertificates,
+  type Failure,
+  type IssuedCertificate,
+  type Lease,
+  leaseMs,
+  type NameRecord,
+  namesMax,
+  type NodeOffer,
+  type OrderOutcome,
+  type PendingOrder,
+} from './protocol.ts';
+import { backoffMs, dueMs, emptyRecord, failureUnder, withdrawn } from './timetable.ts';
+
+interface Head extends Pick<CertificatesState, 'lease' | 'caFailure'> {
+  /** Changes with the list of certificates. It is an ID, since a counter could repeat after a restore. */
+  readonly revision: string;
+}
+
+interface StoredOrder extends PendingOrder {
+  readonly directory: string;
+}
+
+interface StoredChallenge {
+  readonly challenge: Challenge;
+  readonly expiresMs: number;
+}
+
+const keys = {
+  head: ['head'],
+  offer: (node: string) => ['offer', node],
+  account: (directory: string) => ['account', directory],
+  name: (name: string) => ['name', name],
+  certificate: (name: string) => ['certificate', name],
+  order: (name: string) => ['order', name],
+  challenge: (name: string) => ['challenge', name],
+};
+
+/** Leaves room for the names that `namesMax` does not limit. */
+const rowsMax = 4 * namesMax;
+/** A challenge outlives its lease, because the CA may be validating it when the node dies. */
+const challengeMs = 10 * minuteMs;
+/** After this many failures in a row, an order is not resumed, and an interrupted attempt is not repeated at once. */
+const quickRetriesMax = 2;
+
+const headOf = (view: View): Head => view.get<Head>(keys.head) ?? { revision: '', lease: null, caFailure: null };
+const recordOf = (view: View, name: string): NameRecord => view.get<NameRecord>(keys.name(name)) ?? emptyRecord(name);
+const rowsOf = <T>(view: View, table: string): T[] =>
+  view.range<T>({ prefix: [table], limit: rowsMax }).map(({ value }) => value);
+
+function changeHead(turn: Turn, change: Partial<Head>): void {
+  turn.put(keys.head, { ...headOf(turn), ...change });
+}
+
+function changeRecord(turn: Turn, name: string, change: Partial<NameRecord>): void {
+  turn.put(keys.name(name), { ...recordOf(turn, name), ...change });
+}
+
+const commands: CommandTable<Turn, CertificatesCommand, CertificatesAnswers> = {
+  offer(turn, { offer, members }) {
+    for (const { node } of rowsOf<NodeOffer>(turn, 'offer')) if (!members.includes(node)) turn.delete(keys.offer(node));
+    const before = turn.get<NodeOffer>(keys.offer(offer.node));
+    if (isDeepStrictEqual(before, offer)) return null;
+    turn.put(keys.offer(offer.node), offer);
+    // A new listener may be the fix for a failed validation.
+    if (before !== undefined && offer.challenges.some((type) => !before.challenges.includes(type))) {
+      for (const { name, failure } of rowsOf<NameRecord>(turn, 'name'))
+        if (failure !== null) changeRecord(turn, name, { failure: withoutWait(failure, turn.nowMs) });
+    }
+    return null;
+  },
+
+  withdraw(turn, { name }) {
+    endExpiredLease(turn);
+    if (headOf(turn).lease?.name === name) return null;
+    const record = withdrawn(recordOf(turn, name), turn.nowMs);
+    turn.delete(keys.order(name));
+    turn.delete(keys.challenge(name));
+    if (record !== null) {
+      turn.put(keys.name(name), record);
+    } else {
+      turn.delete(keys.name(name));
+      turn.delete(keys.certificate(name));
+      changeHead(turn, { revision: turn.newId() });
+    }
+    return null;
+  },
+
+  claim(turn, { node, wanted: { name, source }, plan }) {
+    const { nowMs } = turn;
+    endExpiredLease(turn);
+    const head = headOf(turn);
+    if (head.lease !== null || dueMs(recordOf(turn, name), head.caFailure, plan) > nowMs) return null;
+    const isNew = turn.get(keys.name(name)) === undefined;
+    if (isNew && source === 'domain' && rowsOf(turn, 'name').length >= namesMax) return null;
+    const lease: Lease = { id: turn.newId(), name, node, plan, startedMs: nowMs, expiresMs: nowMs + leaseMs };
+    changeHead(turn, { lease });
+    changeRecord(turn, name, { attemptedMs: nowMs });
+    const stored = turn.get<StoredOrder>(keys.order(name));
+    const order = stored?.directory === plan.directory ? { url: stored.url, keyPem: stored.keyPem } : null;
+    return { lease, account: turn.get<Account>(keys.account(plan.directory)) ?? null, order };
+  },
+
+  extend(turn, { lease: id, progress: { account, order, challenge } }) {
+    const { lease } = headOf(turn);
+    if (lease?.id !== id) return false;
+    const { name, plan } = lease;
+    changeHead(turn, { lease: { ...lease, expiresMs: turn.nowMs + leaseMs } });
+    if (account !== undefined) turn.put(keys.account(plan.directory), account);
+    if (order === null) turn.delete(keys.order(name));
+    else if (order !== undefined) turn.put(keys.order(name), { ...order, directory: plan.directory });
+    if (challenge !== undefined) turn.put(keys.challenge(name), { challenge, expiresMs: turn.nowMs + challengeMs });
+    return true;
+  },
+
+  finish(turn, { lease: id, outcome }) {
+    const { lease } = headOf(turn);
+    if (lease?.id !== id) return false;
+    changeHead(turn, { lease: null });
+    if (outcome.kind === 'issued') recordCertificate(turn, lease, outcome);
+    if (outcome.kind === 'failed') recordFailure(turn, lease, outcome);
+    return true;
+  },
+
+  requestRenewal(turn, { names }) {
+    for (const name of names)
+      changeRecord(turn, name, { isRequested: true, failure: withoutWait(recordOf(turn, name).failure, turn.nowMs) });
+    changeHead(turn, { caFailure: withoutWait(headOf(turn).caFailure, turn.nowMs) });
+    return null;
+  },
+};
+
+const queries: CommandTable<View, CertificatesQuery, CertificatesAnswers> = {
+  certificates(view, { knownRevision }) {
+    const { revision } = headOf(view);
+    return { revision, certificates: revision === knownRevision ? null : rowsOf(view, 'certificate') };
+  },
+
+  httpChallenge(view, { token }) {
+    for (const { challenge, expiresMs } of rowsOf<StoredChallenge>(view, 'challenge'))
+      if (challenge.type === 'http-01' && challenge.token === token && expiresMs > view.nowMs)
+        return challenge.keyAuthorization;
+    return null;
+  },
+
+  alpnChallenge(view, { name }) {
+    // The name comes from an unauthenticated client, and not every text is a valid key.
+    if (!/^[a-z0-9.-]{1,253}$/i.test(name)) return null;
+    const stored = view.get<StoredChallenge>(keys.challenge(name.toLowerCase()));
+    const isCurrent = stored !== undefined && stored.expiresMs > view.nowMs;
+    return isCurrent && stored.challenge.type === 'tls-alpn-01' ? stored.challenge.certificate : null;
+  },
+
+  state(view) {
+    const { lease, caFailure } = headOf(view);
+    const [names, offers] = [rowsOf<NameRecord>(view, 'name'), rowsOf<NodeOffer>(view, 'offer')];
+    return { state: { names, offers, lease, caFailure }, nowMs: view.nowMs };
+  },
+};
+
+export const certificates: ActorKind<CertificatesProtocol> = {
+  kind: clusterCertificates.kind,
+  rowVersion: 1,
+  command(turn, command) {
+    if (command.kind !== 'requestRenewal' && turn.principal.kind !== 'node') throw nodesOnly();
+    return runCommand(commands, turn, command);
+  },
+  query(view, query) {
+    if (query.kind !== 'state' && query.kind !== 'httpChallenge' && view.principal.kind !== 'node') throw nodesOnly();
+    return runCommand(queries, view, query);
+  },
+};
+
+const withoutWait = (failure: Failure | null, nowMs: number): Failure | null =>
+  failure === null || failure.isRateLimit ? failure : { ...failure, retryAtMs: Math.min(failure.retryAtMs, nowMs) };
+
+function endExpiredLease(turn: Turn): void {
+  const { lease } = headOf(turn);
+  if (lease === null || lease.expiresMs > turn.nowMs) return;
+  changeHead(turn, { lease: null });
+  const outcome = { kind: 'failed', error: acmeInterrupted().data, scope: 'name', retryAfterMs: null } as const;
+  const failure = nextFailure(recordOf(turn, lease.name).failure, lease, outcome, turn.nowMs);
+  changeRecord(turn, lease.name, {
+    failure: failure.count > quickRetriesMax ? failure : withoutWait(failure, turn.nowMs),
+  });
+}
+
+function recordCertificate(turn: Turn, { name }: Lease, outcome: OrderOutcome & { kind: 'issued' }): void {
+  const { directory, issuer, serial, notBeforeMs, notAfterMs } = outcome.certificate;
+  turn.put(keys.certificate(name), { ...outcome.certificate, name } satisfies IssuedCertificate);
+  turn.delete(keys.order(name));
+  turn.delete(keys.challenge(name));
+  changeHead(turn, { revision: turn.newId(), caFailure: null });
+  changeRecord(turn, name, {
+    certificate: { directory, issuer, serial, notBeforeMs, notAfterMs },
+    failure: null,
+    validatedBy: outcome.validatedBy ?? recordOf(turn, name).validatedBy,
+    isRequested: false,
+  });
+}
+
+function recordFailure(turn: Turn, lease: Lease, outcome: OrderOutcome & { kind: 'failed' }): void {
+  const { name } = lease;
+  const isOfName = outcome.scope === 'name';
+  const before = isOfName ? recordOf(turn, name).failure : headOf(turn).caFailure;
+  const failure = nextFailure(before, lease, outcome, turn.nowMs);
+  // A verdict on one name shows that the CA works.
+  changeHead(turn, { caFailure: isOfName ? null : failure });
+  if (isOfName) changeRecord(turn, name, { failure });
+  if (failure.count > quickRetriesMax) turn.delete(keys.order(name));
+  turn.delete(keys.challenge(name));
+}
+
+function nextFailure(
+  before: Failure | null,
+  { node, plan }: Lease,
+  { error, scope, retryAfterMs }: OrderOutcome & { kind: 'failed' },
+  atMs: number,
+): Failure {
+  const count = (failureUnder(before, plan)?.count ?? 0) + 1;
+  const retryAtMs = atMs + backoffMs(scope, count, retryAfterMs);
+  return { node, atMs, count, error, retryAtMs, isRateLimit: retryAfterMs !== null, plan };
+}

@@ -1,0 +1,72 @@
+/** The errors of ACME. A fix never names a time, because a stored error is shown long after it happened. */
+import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+
+export const nodesOnly = (): OperationError =>
+  refused('acmeNodesOnly', 'Only nodes may read private keys or work on certificate orders.');
+
+export const acmeInterrupted = (): OperationError =>
+  tryLater('acmeInterrupted', {
+    problem: 'The node that ran the order stopped responding.',
+    fix: 'check that node. Another node continues the order automatically.',
+  });
+
+export const acmeUnreachable = (host: string, reason: string, cause?: unknown): OperationError =>
+  tryLater(
+    'acmeUnreachable',
+    {
+      problem: `Cannot reach the certificate authority at ${host} (${reason}).`,
+      fix: 'check the setting acme.directory, and that every node can resolve that host and connect to it.',
+    },
+    cause,
+  );
+
+export const acmeUntrusted = (host: string, reason: string): OperationError =>
+  refused('acmeUntrusted', {
+    problem: `The TLS certificate of ${host} is not trusted (${reason}).`,
+    fix: 'for a private certificate authority, set acme.caFile on every node to its root certificate. For a public one, unset acme.caFile and check the clock.',
+  });
+
+export const acmeCaFileUnusable = (path: string, reason: string): OperationError =>
+  refused('acmeCaFileUnusable', {
+    problem: `Cannot use acme.caFile ${path} (${reason}).`,
+    fix: 'make it a PEM file with root certificates that the node can read.',
+  });
+
+export const acmeBadResponse = (url: string, reason: string): OperationError =>
+  tryLater('acmeBadResponse', {
+    problem: `${url} did not send a valid ACME response: ${reason}.`,
+    fix: 'check that the setting acme.directory is the directory URL of an ACME server, and check the status of that server.',
+  });
+
+export const acmeRateLimited = (detail: string): OperationError =>
+  tryLater('acmeRateLimited', {
+    problem: `The certificate authority limits requests: ${detail}.`,
+    fix: 'wait. The order is repeated automatically when the limit ends.',
+  });
+
+export const acmeRefused = (detail: string, fix: string): OperationError =>
+  refused('acmeRefused', { problem: `The certificate authority rejected the request: ${detail}.`, fix });
+
+export const acmeServerError = (detail: string): OperationError =>
+  tryLater('acmeServerError', {
+    problem: `The certificate authority reported an error: ${detail}.`,
+    fix: 'check its status page. The order is repeated automatically.',
+  });
+
+export const acmeTimeout = (what: string): OperationError =>
+  tryLater('acmeTimeout', {
+    problem: `The certificate authority did not finish the ${what} in time.`,
+    fix: 'check its status page. The order is continued automatically.',
+  });
+
+export const acmeValidationFailed = (name: string, details: readonly string[], fix: string): OperationError =>
+  refused('acmeValidationFailed', {
+    problem: `The certificate authority could not validate ${name}: ${details.join('; ')}.`,
+    fix: `${fix}, then run "ringpost certificate renew ${name}".`,
+  });
+
+export const acmeBadCertificate = (reason: string): OperationError =>
+  refused('acmeBadCertificate', {
+    problem: `The issued certificate was discarded because ${reason}.`,
+    fix: 'check the clock of the node and the configuration of the certificate authority.',
+  });

@@ -1,0 +1,81 @@
+/** Derives the names that need certificates, and the challenges for each, from the settings, the domains and the nodes. */
+import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
+import { clusterSettings, type SettingsAnswers } from '../../base/settings/protocol.ts';
+import {
+  type CertificatesState,
+  type ChallengeType,
+  clusterCertificates,
+  type NameRecord,
+  type NameSource,
+  type NodeOffer,
+  type Plan,
+  type WantedName,
+} from './protocol.ts';
+import { acmeSettings, certifiableName } from './settings.ts';
+import { emptyRecord } from './timetable.ts';
+
+export type Settings = SettingsAnswers['all'];
+
+export interface WantedRecord extends WantedName {
+  readonly record: NameRecord;
+}
+
+export interface Situation {
+  /** The time of the actor. */
+  readonly nowMs: number;
+  readonly plan: Plan;
+  readonly state: CertificatesState;
+  /** The offers of current members. */
+  readonly offers: readonly NodeOffer[];
+  /** The required names come first. */
+  readonly wanted: readonly WantedRecord[];
+  readonly unwanted: readonly NameRecord[];
+}
+
+const serviceLabels = ['autoconfig', 'autodiscover', 'mta-sts'];
+
+const settingOf = (settings: Settings, key: string): string => settings[key]?.value ?? acmeSettings[key]!.byDefault;
+
+export const planOf = (settings: Settings): Plan => ({
+  directory: settingOf(settings, 'acme.directory'),
+  contact: settingOf(settings, 'acme.contact'),
+});
+
+export async function readSituation(
+  actors: Actors,
+  options: AskOptions,
+  settings: Settings,
+  members: readonly string[],
+): Promise<Situation> {
+  const [{ state, nowMs }, domains] = await Promise.all([
+    actors.query(clusterCertificates, { kind: 'state' }, options),
+    actors.query(clusterSettings, { kind: 'domains' }, options),
+  ]);
+  const offers = state.offers.filter(({ node }) => members.includes(node));
+  const sources = new Map<string, NameSource>();
+  const add = (name: string | null, source: NameSource): void => {
+    if (name !== null && name !== '' && !sources.has(name)) sources.set(name, source);
+  };
+  for (const { hostname } of offers) add(certifiableName(hostname), 'node');
+  for (const name of settingOf(settings, 'acme.names').split(',')) add(name, 'setting');
+  for (const domain of domains) for (const label of serviceLabels) add(`${label}.${domain}`, 'domain');
+  const records = new Map(state.names.map((record) => [record.name, record]));
+  const wanted = [...sources].map(([name, source]) => ({
+    name,
+    source,
+    record: records.get(name) ?? emptyRecord(name),
+  }));
+  const unwanted = state.names.filter(({ name }) => !sources.has(name));
+  return { nowMs, plan: planOf(settings), state, offers, wanted, unwanted };
+}
+
+/** Returns the challenge types in the order in which to try them: the one that worked last, then the one that more nodes answer. */
+export function challengesFor({ name, validatedBy }: NameRecord, offers: readonly NodeOffer[]): ChallengeType[] {
+  // The CA reaches a hostname at its own node. If that node has no listener, the name may still point to a proxy.
+  const own = offers.filter(({ hostname, challenges }) => challenges.length > 0 && certifiableName(hostname) === name);
+  const reached = own.length > 0 ? own : offers;
+  const count = (type: ChallengeType): number => reached.filter(({ challenges }) => challenges.includes(type)).length;
+  return (['http-01', 'tls-alpn-01'] as const)
+    .filter((type) => count(type) > 0)
+    .sort((a, b) => Number(b === validatedBy) - Number(a === validatedBy) || count(b) - count(a));
+}

@@ -1,0 +1,202 @@
+/**
+ * The certificates actor: the ACME accounts, orders, challenges and certificates of the cluster, and the lease of the node that
+ * talks to the certificate authority (CA). There is one, with the key `cluster`. Nodes without the feature `acme` do not know it.
+ *
+ * Each name has its own certificate, so a name that fails validation does not hold back the others.
+ * Only a `node` principal can read private keys, or send a command other than `requestRenewal`.
+ */
+import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { ErrorData } from '../../../runtime/base/errors.ts';
+
+/** The setting that turns ACME on, with the value `true`. */
+export const acmeEnabledKey = 'acme.enabled';
+
+/** A lease that is not extended for this long is given to another node. */
+export const leaseMs = 15_000;
+
+/** No optional name is added beyond this number of names, because all certificates travel to the listeners in one answer. */
+export const namesMax = 500;
+
+export type ChallengeType = 'http-01' | 'tls-alpn-01';
+
+export interface KeyAndChain {
+  /** PEM, with the leaf first. */
+  readonly chainPem: string;
+  /** PKCS #8 in PEM. */
+  readonly keyPem: string;
+}
+
+export interface CertificateFacts {
+  /** The `acme.directory` that it came from. */
+  readonly directory: string;
+  readonly issuer: string;
+  readonly serial: string;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+}
+
+export interface IssuedCertificate extends KeyAndChain, CertificateFacts {
+  /** The one DNS name that it covers: lower case, in A-labels, and never a wildcard. */
+  readonly name: string;
+}
+
+export type Challenge =
+  | { readonly type: 'http-01'; readonly token: string; readonly keyAuthorization: string }
+  /** `certificate` is the self-signed validation certificate of RFC 8737 §3. */
+  | { readonly type: 'tls-alpn-01'; readonly certificate: KeyAndChain };
+
+/** What a node reports about itself. */
+export interface NodeOffer {
+  readonly node: string;
+  readonly hostname: string;
+  /** The challenges that its listeners answer. */
+  readonly challenges: readonly ChallengeType[];
+}
+
+/** `node`: the hostname of a node. `setting`: in `acme.names`. `domain`: a service name of a local domain, which is optional. */
+export type NameSource = 'node' | 'setting' | 'domain';
+
+export interface WantedName {
+  readonly name: string;
+  readonly source: NameSource;
+}
+
+/** The settings that orders depend on. */
+export interface Plan {
+  readonly directory: string;
+  /** An email address, or '' for none. */
+  readonly contact: string;
+}
+
+export interface Failure {
+  readonly node: string;
+  readonly atMs: number;
+  /** Failures in a row, including this one. */
+  readonly count: number;
+  readonly error: ErrorData;
+  readonly retryAtMs: number;
+  /** True if the CA set `retryAtMs`. Neither a renewal request nor a new contact shortens that wait. */
+  readonly isRateLimit: boolean;
+  readonly plan: Plan;
+}
+
+/** The state of one name. It holds no key. */
+export interface NameRecord {
+  readonly name: string;
+  readonly certificate: CertificateFacts | null;
+  /** The last failure, until an order succeeds. */
+  readonly failure: Failure | null;
+  /** The challenge type that last passed validation. It is tried first. */
+  readonly validatedBy: ChallengeType | null;
+  /** Set by `requestRenewal`, until an order succeeds. */
+  readonly isRequested: boolean;
+  /** The start of the last attempt, or 0. Names take turns by it. */
+  readonly attemptedMs: number;
+}
+
+export interface Lease {
+  readonly id: string;
+  readonly name: string;
+  readonly node: string;
+  readonly plan: Plan;
+  readonly startedMs: number;
+  readonly expiresMs: number;
+}
+
+export interface Account {
+  readonly keyPem: string;
+  /** Null until the CA has confirmed the registration. */
+  readonly url: string | null;
+  readonly contact: string;
+}
+
+/** Stored before the order is finalized, so that another node can fetch the certificate and has its key. */
+export interface PendingOrder {
+  readonly url: string;
+  readonly keyPem: string;
+}
+
+/** The work that comes with a lease. */
+export interface Assignment {
+  readonly lease: Lease;
+  readonly account: Account | null;
+  readonly order: PendingOrder | null;
+}
+
+export type OrderOutcome =
+  | { readonly kind: 'issued'; readonly certificate: IssuedCertificate; readonly validatedBy: ChallengeType | null }
+  | {
+      readonly kind: 'failed';
+      readonly error: ErrorData;
+      /** `ca`: the failure would hit any name, so all names wait. */
+      readonly scope: 'name' | 'ca';
+      /** The wait that the CA asked for. */
+      readonly retryAfterMs: number | null;
+    }
+  /** The node stopped its work. The name is due again at once. */
+  | { readonly kind: 'stopped' };
+
+/** Progress that the holder of a lease stores. An absent field stays as it is, and null deletes it. */
+export interface OrderProgress {
+  readonly account?: Account;
+  readonly order?: PendingOrder | null;
+  readonly challenge?: Challenge;
+}
+
+export interface CertificatesState {
+  readonly names: readonly NameRecord[];
+  readonly offers: readonly NodeOffer[];
+  readonly lease: Lease | null;
+  /** The last failure that concerns all names, until the CA works again. */
+  readonly caFailure: Failure | null;
+}
+
+export type CertificatesCommand =
+  /** Records what a node offers, and deletes the offers of nodes that are not in `members`. */
+  | { readonly kind: 'offer'; readonly offer: NodeOffer; readonly members: readonly string[] }
+  /** Stops the attempts for a name that is no longer wanted or published. Its certificate stays until it expires. */
+  | { readonly kind: 'withdraw'; readonly name: string }
+  /** Answers with a lease if the name is due and no other lease exists. */
+  | { readonly kind: 'claim'; readonly node: string; readonly wanted: WantedName; readonly plan: Plan }
+  /** Extends the lease and stores the progress. Answers false, and stores nothing, if the lease is lost. */
+  | { readonly kind: 'extend'; readonly lease: string; readonly progress: OrderProgress }
+  /** Answers false, and stores nothing, if the lease is lost. */
+  | { readonly kind: 'finish'; readonly lease: string; readonly outcome: OrderOutcome }
+  /** Makes the names due now, unless the CA has set a wait. */
+  | { readonly kind: 'requestRenewal'; readonly names: readonly string[] };
+
+export type CertificatesQuery =
+  /** For listeners. Pass the last `revision` to skip an unchanged list, because the actor also changes during an order. */
+  | { readonly kind: 'certificates'; readonly knownRevision?: string }
+  /** For `GET /.well-known/acme-challenge/<token>`. A stale read can miss the challenge, so do not use `local`. */
+  | { readonly kind: 'httpChallenge'; readonly token: string }
+  /** For a handshake with the ALPN protocol `acme-tls/1`, by its SNI name. Do not use `local`. */
+  | { readonly kind: 'alpnChallenge'; readonly name: string }
+  /** For status and diagnosis. Any principal may read it. */
+  | { readonly kind: 'state' };
+
+export interface CertificatesAnswers {
+  offer: null;
+  withdraw: null;
+  claim: Assignment | null;
+  extend: boolean;
+  finish: boolean;
+  requestRenewal: null;
+  /** `certificates` is null if `knownRevision` is current. It may contain expired certificates. */
+  certificates: { readonly revision: string; readonly certificates: readonly IssuedCertificate[] | null };
+  /** The body of the response, or null for 404. */
+  httpChallenge: string | null;
+  /** The certificate to present, or null if there is no such challenge. */
+  alpnChallenge: KeyAndChain | null;
+  state: { readonly state: CertificatesState; readonly nowMs: number };
+}
+
+export interface CertificatesProtocol {
+  command: CertificatesCommand;
+  query: CertificatesQuery;
+  notice: never;
+  answers: CertificatesAnswers;
+}
+
+export const clusterCertificates: ActorRef<CertificatesProtocol> =
+  defineActor<CertificatesProtocol>('certificates').ref('cluster');

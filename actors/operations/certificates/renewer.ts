@@ -1,0 +1,204 @@
+/** Runs on every node while ACME is on: reports the node's listeners, claims a name that is due, and orders its certificate. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { errorData } from '../../../runtime/base/errors.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { OrderTask } from './acme/order.ts';
+import { HeldLease } from './held-lease.ts';
+import { challengesFor, planOf, readSituation, type Settings, type Situation, type WantedRecord } from './plan.ts';
+import {
+  clusterCertificates,
+  leaseMs,
+  type NameRecord,
+  namesMax,
+  type NodeOffer,
+  type OrderOutcome,
+} from './protocol.ts';
+import { PublishedNames, type ResolveAddresses } from './published-names.ts';
+import { dueMs, withdrawn } from './timetable.ts';
+
+export interface RenewerOptions {
+  readonly offer: NodeOffer;
+  readonly actors: Actors;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
+  readonly settings: () => Settings;
+  /** The members that are not witnesses. Returns null while some node does not know the certificates actor. */
+  readonly members: () => readonly string[] | null;
+  readonly resolve: ResolveAddresses;
+  readonly runOrder: (task: OrderTask) => Promise<OrderOutcome>;
+}
+
+const checkMs = { min: 1_000, max: 10_000, afterError: 2_000 } as const;
+/** The node that could not use the CA lets the others try first, because the cause may be its own network or configuration. */
+const yieldMs = checkMs.max + 2_000;
+const lookupsAtOnceMax = 12;
+/** A stopping node waits only briefly to hand its lease back. */
+const stopMs = 500;
+
+export class Renewer {
+  readonly #o: RenewerOptions;
+  readonly #asking: AskOptions;
+  readonly #published: PublishedNames;
+  readonly #ended: Promise<void>;
+  #isStopped = false;
+  #wasWoken = false;
+  #endSleep = (): void => undefined;
+  #current: { readonly directory: string; readonly lease: HeldLease } | null = null;
+
+  constructor(options: RenewerOptions) {
+    this.#o = options;
+    this.#asking = { principal: { kind: 'node', id: options.offer.node }, timeoutMs: leaseMs };
+    this.#published = new PublishedNames(options.resolve, options.clock);
+    this.#ended = this.#loop();
+  }
+
+  /** Checks for due names now. Call this when the settings have changed or a renewal was requested. */
+  wake(): void {
+    if (this.#current?.directory !== planOf(this.#o.settings()).directory) this.#current?.lease.end();
+    this.#published.clear();
+    this.#wasWoken = true;
+    this.#endSleep();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#endSleep();
+    if (this.#current === null) return;
+    this.#current.lease.end();
+    await Promise.race([this.#ended, this.#sleep(stopMs)]);
+    this.#endSleep();
+  }
+
+  async #loop(): Promise<void> {
+    while (!this.#isStopped) {
+      this.#wasWoken = false;
+      const delayMs = await this.#check().catch((err: unknown) => {
+        const { transient, code } = errorData(err);
+        if (!transient || code === 'internal') this.#o.log.error({ err }, 'could not check the certificates');
+        return checkMs.afterError;
+      });
+      if (delayMs > 0 && !this.#isStopped && !this.#wasWoken) await this.#sleep(delayMs);
+    }
+  }
+
+  /** Runs one order if a name is due. Returns the time until the next check. */
+  async #check(): Promise<number> {
+    const { actors, offer } = this.#o;
+    const members = this.#o.members();
+    if (members?.includes(offer.node) !== true) return checkMs.afterError;
+    const situation = await readSituation(actors, this.#asking, this.#o.settings(), members);
+    const { state, offers, nowMs } = situation;
+    if (!offers.some((known) => isDeepStrictEqual(known, offer))) {
+      await actors.ask(clusterCertificates, { kind: 'offer', offer, members }, this.#asking);
+      return checkMs.min;
+    }
+    const until = (atMs: number): number => Math.min(Math.max(atMs - nowMs, checkMs.min), checkMs.max);
+    if (state.lease !== null && state.lease.expiresMs > nowMs) return until(state.lease.expiresMs);
+    for (const record of situation.unwanted) await this.#withdraw(record, nowMs);
+    if (offers.every(({ challenges }) => challenges.length === 0)) return checkMs.max;
+
+    const { due, nextMs } = this.#dueNames(situation);
+    if (due.length === 0) return until(nextMs);
+    const published = due[0]!.source === 'domain' ? await this.#published.filter(due, situation) : due;
+    for (const wanted of due) {
+      const isStored = state.names.includes(wanted.record);
+      if (isStored && !published.includes(wanted)) await this.#withdraw(wanted.record, nowMs);
+    }
+    if (published.length === 0) return checkMs.min;
+    return (await this.#claimAndOrder(published[0]!, situation)) ? 0 : checkMs.min;
+  }
+
+  /** Returns the first few due names, least recently attempted first, and the time at which the next one is due. */
+  #dueNames({ state, wanted, plan, offers, nowMs }: Situation): { due: WantedRecord[]; nextMs: number } {
+    const { caFailure } = state;
+    const yields = caFailure?.node === this.#o.offer.node && offers.length > 1;
+    const wait = yields ? { ...caFailure, retryAtMs: caFailure.retryAtMs + yieldMs } : caFailure;
+    const stored = new Set(state.names);
+    const candidates = wanted
+      .filter(({ source, record }) => source !== 'domain' || stored.size < namesMax || stored.has(record))
+      .filter((each) => !this.#published.isPostponed(each));
+    // The search through thousands of unpublished names comes last, so that it does not delay a renewal.
+    const rank = ({ source, record }: WantedRecord): number =>
+      source === 'domain' && !stored.has(record) ? Number.MAX_SAFE_INTEGER : record.attemptedMs;
+    const due = candidates
+      .filter(({ record }) => dueMs(record, wait, plan) <= nowMs)
+      .sort((a, b) => rank(a) - rank(b))
+      .slice(0, lookupsAtOnceMax);
+    return { due, nextMs: candidates.reduce((min, { record }) => Math.min(min, dueMs(record, wait, plan)), Infinity) };
+  }
+
+  async #withdraw(record: NameRecord, nowMs: number): Promise<void> {
+    if (withdrawn(record, nowMs) === record) return;
+    await this.#o.actors.ask(clusterCertificates, { kind: 'withdraw', name: record.name }, this.#asking);
+  }
+
+  /** Returns false if the claim was refused. */
+  async #claimAndOrder({ name, source, record }: WantedRecord, { plan, offers }: Situation): Promise<boolean> {
+    const { actors, clock, offer } = this.#o;
+    const isOutdated = (): boolean => this.#isStopped || !isDeepStrictEqual(plan, planOf(this.#o.settings()));
+    if (isOutdated()) return false;
+    const claimedMs = clock.monotonicMs();
+    const claim = { kind: 'claim', node: offer.node, wanted: { name, source }, plan } as const;
+    const assignment = await actors.ask(clusterCertificates, claim, this.#asking);
+    if (assignment === null) return false;
+    const { id } = assignment.lease;
+    const lease = new HeldLease({ id, claimedMs, actors, principal: this.#asking.principal, clock });
+    this.#current = { directory: plan.directory, lease };
+    try {
+      if (isOutdated()) lease.end();
+      const outcome = await this.#order({
+        name,
+        plan,
+        account: assignment.account,
+        order: assignment.order,
+        challenges: challengesFor(record, offers),
+        signal: lease.signal,
+        save: (progress) => lease.save(progress),
+      });
+      lease.end();
+      const isStored = await actors.ask(clusterCertificates, { kind: 'finish', lease: id, outcome }, this.#asking);
+      this.#report(name, isStored ? outcome : { kind: 'stopped' });
+      return outcome.kind !== 'stopped';
+    } finally {
+      this.#current = null;
+    }
+  }
+
+  /** Never rejects. */
+  async #order(task: OrderTask): Promise<OrderOutcome> {
+    const { log, runOrder } = this.#o;
+    try {
+      task.signal.throwIfAborted();
+      log.info({ certificate: task.name, isResumed: task.order !== null }, 'ordering a certificate');
+      return await runOrder(task);
+    } catch (err) {
+      if (task.signal.aborted) return { kind: 'stopped' };
+      log.error({ err }, 'unexpected error in a certificate order');
+      return { kind: 'failed', error: errorData(err), scope: 'name', retryAfterMs: null };
+    }
+  }
+
+  #report(name: string, outcome: OrderOutcome): void {
+    const { log } = this.#o;
+    if (outcome.kind === 'issued') {
+      const { certificate, validatedBy } = outcome;
+      log.info({ certificate: name, serial: certificate.serial, validatedBy }, 'obtained a certificate');
+    } else if (outcome.kind === 'failed') {
+      log.error({ certificate: name, code: outcome.error.code }, `certificate order failed: ${outcome.error.text}`);
+    } else {
+      log.info({ certificate: name }, 'certificate order was stopped; it continues under the next lease');
+    }
+  }
+
+  #sleep(delayMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancel = this.#o.clock.after(delayMs, resolve);
+    this.#endSleep = () => {
+      cancel();
+      resolve();
+    };
+    return promise;
+  }
+}

@@ -1,0 +1,157 @@
+/**
+ * Connects ACME to a node: answers its status and metrics, and runs the renewer while `acme.enabled` is true.
+ * While it is false there is no timer, and neither the renewer nor the ACME client is loaded.
+ */
+import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import type { ClusterView } from '../../../runtime/node/backup-port.ts';
+import { type AcmeStatus, type CertificateRow, certificatesPort } from '../../../runtime/node/certificates-port.ts';
+import type { Logger } from '../../../runtime/observe/logger.ts';
+import type { Readings } from '../../../runtime/observe/metric-table.ts';
+import { acmeReadings } from './metrics.ts';
+import type { Settings, Situation } from './plan.ts';
+import { acmeEnabledKey, type NodeOffer } from './protocol.ts';
+import type { ResolveAddresses } from './published-names.ts';
+import type { Renewer } from './renewer.ts';
+
+export interface AcmeServiceOptions {
+  readonly offer: NodeOffer;
+  readonly isWitness: boolean;
+  readonly caFile: string | null;
+  readonly version: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly resolve: ResolveAddresses;
+  /** Returns null until the node has the cluster map. */
+  readonly cluster: () => ClusterView | null;
+}
+
+/** A status must stay quick while the shard of the actor has no leader. */
+const reads = {
+  confirmed: { timeoutMs: 1_500 },
+  local: { timeoutMs: 500, local: () => undefined },
+  patient: {},
+} as const satisfies Record<string, Partial<AskOptions>>;
+
+export class AcmeService {
+  readonly #o: AcmeServiceOptions;
+  #actors: Actors | null = null;
+  #settings: Settings | null = null;
+  #renewer: Renewer | null = null;
+  #lastSituation: Situation | null = null;
+  #isStopped = false;
+  /** Starts and stops of the renewer, which happen one at a time. */
+  #changes: Promise<void> = Promise.resolve();
+
+  constructor(options: AcmeServiceOptions) {
+    this.#o = options;
+  }
+
+  start(actors: Actors): void {
+    this.#actors = actors;
+    this.#update();
+  }
+
+  settingsChanged(settings: Settings): void {
+    this.#settings = settings;
+    this.#update();
+  }
+
+  /** Never rejects. */
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#update();
+    return this.#changes;
+  }
+
+  get inspections(): [string, (argument: unknown) => unknown][] {
+    return [
+      certificatesPort.status.handledBy(() => this.#status(reads.confirmed)),
+      certificatesPort.list.handledBy(() => this.#list()),
+      certificatesPort.wake.handledBy(() => this.#update()),
+    ];
+  }
+
+  async readings(): Promise<Readings> {
+    const summary = (await this.#status(reads.local))?.summary ?? null;
+    return summary === null ? {} : acmeReadings(summary, this.#o.clock.nowMs());
+  }
+
+  get #isEnabled(): boolean {
+    return this.#settings?.[acmeEnabledKey]?.value === 'true';
+  }
+
+  /** Falls back to the last state that was read, so that a certificate still nears its expiry during an outage. */
+  async #status(how: Partial<AskOptions>): Promise<AcmeStatus | null> {
+    const cluster = this.#o.cluster();
+    if (!this.#isEnabled || cluster === null) return null;
+    const { acmeStatus, needsUpgrade, unknownStatus } = await import('./status.ts');
+    if (!cluster.isFeatureOn) return needsUpgrade;
+    try {
+      this.#lastSituation = await this.#read(how);
+    } catch (error) {
+      if (!(error instanceof OperationError)) throw error;
+    }
+    const situation = this.#lastSituation;
+    return situation === null ? unknownStatus : acmeStatus({ ...situation, nowMs: this.#o.clock.nowMs() });
+  }
+
+  async #list(): Promise<CertificateRow[] | null> {
+    if (this.#settings !== null && !this.#isEnabled) return null;
+    const { certificateRows } = await import('./status.ts');
+    return certificateRows(await this.#read(reads.patient));
+  }
+
+  async #read(how: Partial<AskOptions>): Promise<Situation> {
+    const [actors, settings, cluster] = [this.#actors, this.#settings, this.#o.cluster()];
+    if (actors === null || settings === null || cluster === null)
+      throw tryLater('acmeNotReady', { problem: 'The node has not read the cluster settings yet.', fix: 'try again.' });
+    const { readSituation } = await import('./plan.ts');
+    const principal = { kind: 'node', id: this.#o.offer.node } as const;
+    return await readSituation(actors, { principal, ...how }, settings, cluster.runners);
+  }
+
+  #update(): void {
+    this.#changes = this.#changes
+      .then(() => this.#startOrStopRenewer())
+      .catch((err: unknown) => this.#o.log.error({ err }, 'could not start the renewal of certificates'));
+  }
+
+  async #startOrStopRenewer(): Promise<void> {
+    const actors = this.#actors;
+    if (actors === null || this.#o.isWitness || this.#isStopped || !this.#isEnabled) {
+      await this.#renewer?.stop();
+      this.#renewer = null;
+    } else if (this.#renewer === null) {
+      this.#renewer = await this.#startRenewer(actors);
+    } else {
+      this.#renewer.wake();
+    }
+  }
+
+  async #startRenewer(actors: Actors): Promise<Renewer> {
+    const { offer, caFile, version, clock, log, resolve } = this.#o;
+    const [{ Renewer }, { runOrder }, { openTransport }] = await Promise.all([
+      import('./renewer.ts'),
+      import('./acme/order.ts'),
+      import('./acme/transport.ts'),
+    ]);
+    return new Renewer({
+      offer,
+      actors,
+      clock,
+      log,
+      resolve,
+      settings: () => this.#settings!,
+      members: () => {
+        const cluster = this.#o.cluster();
+        return cluster?.isFeatureOn === true ? cluster.runners : null;
+      },
+      runOrder: (task) => {
+        const transport = openTransport({ caFile, userAgent: `ringpost/${version}`, clock, signal: task.signal });
+        return runOrder(task, { send: transport.send, clock }).finally(() => transport.close());
+      },
+    });
+  }
+}

@@ -1,0 +1,70 @@
+/** Cluster-wide settings of ACME. */
+import { choice, domainOrNone, permission, type SettingKind, type SettingTable } from '../../base/setting-kinds.ts';
+
+const extraNamesMax = 100;
+
+/** Returns the name in A-labels, or null if a CA could not validate it. */
+export function certifiableName(text: string): string | null {
+  const name = text.startsWith('@') ? null : domainOrNone.canonical(text);
+  return name?.includes('.') === true && !name.includes('_') ? name : null;
+}
+
+const directory: SettingKind = {
+  what: 'an https URL, such as https://acme-staging-v02.api.letsencrypt.org/directory',
+  canonical(text) {
+    const url = URL.parse(text);
+    const isPlain = url?.protocol === 'https:' && url.username === '' && url.password === '' && url.hash === '';
+    return isPlain && url.href.length <= 300 ? url.href : null;
+  },
+};
+
+const contact: SettingKind = {
+  what: 'one email address, such as hostmaster@example.org, or none',
+  canonical(text) {
+    if (/^(?:none)?$/i.test(text)) return '';
+    const [, local, domain = ''] = /^(?:mailto:)?([\w.+'=-]{1,64})@(.+)$/i.exec(text) ?? [];
+    const name = certifiableName(domain);
+    return name === null ? null : `${local}@${name}`;
+  },
+};
+
+const names: SettingKind = {
+  what: `up to ${extraNamesMax} host names without wildcards, such as mail.example.org,imap.example.org, or none`,
+  canonical(text) {
+    if (/^(?:none)?$/i.test(text)) return '';
+    const words = text.split(/[\s,]+/).filter((word) => word !== '');
+    const parsed = new Set(words.map(certifiableName));
+    return parsed.has(null) || parsed.size > extraNamesMax ? null : [...parsed].join(',');
+  },
+};
+
+export const acmeSettings: SettingTable = {
+  'acme.enabled': {
+    is: choice('true', 'false'),
+    byDefault: 'false',
+    does:
+      'Whether the cluster obtains and renews TLS certificates by ACME. Turning it on accepts the terms of service of the ' +
+      'certificate authority. Nodes need acme.listen or https.listen to answer its challenges.',
+    permission,
+  },
+  'acme.directory': {
+    is: directory,
+    byDefault: 'https://acme-v02.api.letsencrypt.org/directory',
+    does: 'Directory URL of the certificate authority. After a change, each certificate is served until the new authority has replaced it.',
+    permission,
+  },
+  'acme.contact': {
+    is: contact,
+    byDefault: '',
+    does: 'Email address that the certificate authority may write to about the account.',
+    permission,
+  },
+  'acme.names': {
+    is: names,
+    byDefault: '',
+    does:
+      'Additional names that get certificates, such as a name that points to all nodes. The hostname of each node and the ' +
+      'autoconfig, autodiscover and mta-sts names of local domains need not be listed.',
+    permission,
+  },
+};

@@ -1,0 +1,28 @@
+/** The event-log actor: one partition of the events of tracked mail. `protocol.ts` states the contract. */
+import type { ActorKind, View } from '../../../runtime/actor/actor.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { addLate, append } from './append.ts';
+import { keepHouse } from './housekeeping.ts';
+import { type EventLogAnswers, type EventLogProtocol, type EventLogQuery, eventLogs } from './protocol.ts';
+import { read } from './read.ts';
+import { headOf, type HeadRow, leapEvents, recordOf } from './rows.ts';
+
+const queries: CommandTable<View, EventLogQuery, EventLogAnswers> = {
+  read,
+  message: (view, { mailId }) => recordOf(view, mailId),
+  bounds(view) {
+    const { trimmedSeq, lastSeq } = headOf(view);
+    return { trimmedSeq, lastSeq };
+  },
+};
+
+export const eventLogKind: ActorKind<EventLogProtocol> = {
+  kind: eventLogs.kind,
+  rowVersion: 1,
+  // Readers may hold cursors of events that a recovery has lost, and must not skip the new ones.
+  leaps: { h: (head: HeadRow): HeadRow => ({ ...head, lastSeq: head.lastSeq + leapEvents }) },
+  command: addLate,
+  query: (view, query) => runCommand(queries, view, query),
+  notice: (turn, { entries }) => append(turn, entries),
+  timer: keepHouse,
+};

@@ -1,0 +1,108 @@
+/**
+ * The timer of a partition. It reports the totals of new events to the senders actor, and deletes the events that are too old or
+ * too many. Counting here instead of at each event saves a row and a notice per message.
+ */
+import type { Turn } from '../../../runtime/actor/actor.ts';
+import { addCounts, noCounts, type SenderCounts, senders, type SendersNotice } from '../senders/protocol.ts';
+import { type LogPolicy, type Outcome, partitionCount } from './protocol.ts';
+import {
+  entryKey,
+  type EntryRow,
+  eventCount,
+  headKey,
+  headOf,
+  type HeadRow,
+  messageKey,
+  outcomesOf,
+  senderKey,
+} from './rows.ts';
+
+const timerName = 'housekeeping';
+const countAfterMs = 2_000;
+/** Old events are deleted in batches, at most this often. */
+const trimStepMs = 60_000;
+const rowsPerTurnMax = 500;
+
+/** Applies until the first message has brought the settings, and pauses no sender. */
+const firstPolicy: LogPolicy = {
+  retentionMs: 7 * 24 * 3_600_000,
+  eventsMax: Number.MAX_SAFE_INTEGER,
+  pause: { bouncePercentMax: 0, complaintPercentMax: 0, recipientsMin: 0 },
+};
+
+/** Returns the head after making sure that the timer fires no later than `dueMs`. */
+export function withTimer(turn: Turn, head: HeadRow, dueMs = turn.nowMs + countAfterMs): HeadRow {
+  if (head.wakeMs !== null && head.wakeMs <= dueMs) return head;
+  turn.setTimer(timerName, dueMs);
+  return { ...head, wakeMs: dueMs };
+}
+
+export function keepHouse(turn: Turn): void {
+  const before = headOf(turn);
+  const policy = before.policy ?? firstPolicy;
+  const counted = { ...before, wakeMs: null, countedSeq: count(turn, before, policy) };
+  const { head, nextMs, evicted } = trim(turn, counted, policy);
+  if (evicted > 0) recordTotals(turn, { evicted });
+  const dueMs = head.countedSeq < head.lastSeq ? turn.nowMs + 1 : nextMs;
+  turn.put(headKey, dueMs === null ? head : withTimer(turn, head, dueMs));
+}
+
+/** @returns the number of the last event that is counted */
+function count(turn: Turn, { countedSeq, lastSeq }: HeadRow, { pause }: LogPolicy): number {
+  const rows = turn.range<EntryRow>({ prefix: ['e'], from: entryKey(countedSeq), limit: rowsPerTurnMax });
+  const totals = new Map<string, SendersNotice['totals'][number]>();
+  const byType: Record<string, number> = {};
+  for (const { value } of rows) {
+    const outcomes = outcomesOf(value);
+    for (const { type } of outcomes) byType[type] = (byType[type] ?? 0) + 1;
+    const { sender, account = null } = value.mail.tracking;
+    const before = totals.get(sender)?.counts ?? noCounts;
+    totals.set(sender, { sender, account, counts: outcomes.map(countsOf).reduce(addCounts, before) });
+  }
+  if (totals.size > 0) {
+    turn.tell(senders, { kind: 'count', totals: [...totals.values()], rule: pause });
+    recordTotals(turn, byType);
+  }
+  return rows.length < rowsPerTurnMax ? lastSeq : Number(rows.at(-1)!.key[1]);
+}
+
+/** For `metrics.ts`, which sees what committed turns record. */
+function recordTotals(turn: Turn, detail: Readonly<Record<string, number>>): void {
+  turn.record({ subject: `event log ${turn.key}`, kind: 'counted', detail });
+}
+
+function countsOf({ type, class: bounceClass, isLate, isSimulated }: Outcome): SenderCounts {
+  if (isSimulated === true) return noCounts;
+  return {
+    accepted: Number(type === 'accepted'),
+    // A late bounce follows a delivery, which has been counted.
+    finished: Number(type === 'delivered' || (type === 'bounced' && isLate !== true)),
+    hardBounces: Number(type === 'bounced' && bounceClass === 'hard'),
+    complaints: Number(type === 'complained'),
+  };
+}
+
+/** @returns the new head, when to continue (null if no event is left), and how many events were deleted early */
+function trim(turn: Turn, head: HeadRow, policy: LogPolicy): { head: HeadRow; nextMs: number | null; evicted: number } {
+  const storedMax = Math.ceil(policy.eventsMax / partitionCount);
+  let { trimmedSeq, stored } = head;
+  let evicted = 0;
+  // Most runs delete nothing, so the first read is of one row.
+  for (const limit of [1, rowsPerTurnMax]) {
+    for (const { key, value } of turn.range<EntryRow>({ prefix: ['e'], from: entryKey(trimmedSeq), limit })) {
+      const seq = Number(key[1]);
+      const expiresMs = value.atMs + policy.retentionMs;
+      if (seq > head.countedSeq || (stored <= storedMax && expiresMs > turn.nowMs)) {
+        const nextMs = Math.max(expiresMs, turn.nowMs + trimStepMs);
+        return { head: { ...head, trimmedSeq, stored }, nextMs, evicted };
+      }
+      turn.delete(key);
+      turn.delete(senderKey(value.mail.tracking.sender, seq));
+      if (value.recipients !== undefined) turn.delete(messageKey(value.mail.mailId));
+      trimmedSeq = seq;
+      stored -= eventCount(value);
+      if (expiresMs > turn.nowMs) evicted += eventCount(value);
+    }
+  }
+  return { head: { ...head, trimmedSeq, stored }, nextMs: stored === 0 ? null : turn.nowMs + 1, evicted };
+}

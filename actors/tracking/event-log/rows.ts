@@ -1,0 +1,61 @@
+/**
+ * The stored rows of a partition of the event log.
+ *
+ * One row holds all events of one message from one turn, so a message to many recipients does not repeat its facts. Every row is
+ * complete by itself, so it does not matter in which order notices arrive or rows are deleted.
+ */
+import type { View } from '../../../runtime/actor/actor.ts';
+import type { KeyPart } from '../../../runtime/store/keys.ts';
+import type { LogBounds, LogEntry, LogPolicy, MessageRecord, Outcome } from './protocol.ts';
+
+type Key = readonly KeyPart[];
+
+/** More events than a partition stores between two backups. */
+export const leapEvents = 2 ** 32;
+
+export const headKey: Key = ['h'];
+/** By the number of the row's last event, so the first row after a cursor has the next event. */
+export const entryKey = (lastSeq: number): Key => ['e', lastSeq];
+export const senderKey = (sender: string, lastSeq: number): Key => ['s', sender, lastSeq];
+export const messageKey = (mailId: string): Key => ['m', mailId];
+
+export interface HeadRow extends LogBounds {
+  /** Events that are stored. */
+  readonly stored: number;
+  /** The senders actor has been told the totals up to this event. */
+  readonly countedSeq: number;
+  /** When the housekeeping timer fires; null if it is not set. */
+  readonly wakeMs: number | null;
+  /** Null until the first `accepted` event has arrived. */
+  readonly policy: LogPolicy | null;
+}
+
+export interface EntryRow extends Omit<LogEntry, 'accepted'> {
+  /** The first part of the ids of its events. Unlike `seq`, it is never issued again after a restore. */
+  readonly id: string;
+  /** Present in the row with the `accepted` events. */
+  readonly recipients?: readonly string[];
+}
+
+export interface MessageRow {
+  /** The key of the row with the `accepted` events. */
+  readonly seq: number;
+  /** The late outcomes that are stored, as `TYPE INDEX`. */
+  readonly late?: readonly string[];
+}
+
+const firstHead: HeadRow = { trimmedSeq: 0, lastSeq: 0, stored: 0, countedSeq: 0, wakeMs: null, policy: null };
+
+export const headOf = (view: View): HeadRow => view.get<HeadRow>(headKey) ?? firstHead;
+
+export const eventCount = ({ recipients, outcomes }: EntryRow): number => (recipients?.length ?? 0) + outcomes.length;
+
+export function outcomesOf({ recipients = [], outcomes }: EntryRow): Outcome[] {
+  return [...recipients.map((recipient, index): Outcome => ({ type: 'accepted', index, recipient })), ...outcomes];
+}
+
+export function recordOf(view: View, mailId: string): MessageRecord | null {
+  const message = view.get<MessageRow>(messageKey(mailId));
+  const entry = message === undefined ? undefined : view.get<EntryRow>(entryKey(message.seq));
+  return entry?.recipients === undefined ? null : { mail: entry.mail, recipients: entry.recipients };
+}

@@ -1,0 +1,152 @@
+/**
+ * Records the bounces and complaints that arrive for tracked mail.
+ *
+ * Only a valid signature ties a report to a recipient. The addresses and ids in its text never do, because anyone can write them.
+ * The event log stores each type of report once per recipient, so a report that is sent again has no further effect.
+ */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import type { Clock } from '../../../runtime/base/clock.ts';
+import { tryLater } from '../../../runtime/base/errors.ts';
+import { timeOfId } from '../../../runtime/base/ids.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { parseReport } from '../../mail/bounce/parse-report.ts';
+import type { Complaint, DeliveryReport } from '../../mail/bounce/report.ts';
+import { eventLogOf, type LateOutcome, type MessageRecord } from '../event-log/protocol.ts';
+import { clusterSettings } from '../../base/settings/protocol.ts';
+import { looksSigned, type RecipientRef, type VerifiedPath, verifyReturnPath } from './address.ts';
+import type { returnPathMetrics } from './metrics.ts';
+import { returnPathSecretKey } from './settings.ts';
+
+type Outcome = (typeof returnPathMetrics.counters.ringpost_return_path_reports_total.values)[number];
+
+const options: AskOptions = { principal: { kind: 'node', id: 'return-path' }, timeoutMs: 20_000 };
+/** The event log learns of a message by a notice, which a fast bounce can overtake. */
+const noticeMsMax = 600_000;
+const settingsCacheMs = 1_000;
+
+export class BounceIntake {
+  readonly #core: CoreApi;
+  readonly #clock: Clock;
+  #secrets: readonly string[] = [];
+  #forwardsReports = true;
+  #readAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(core: CoreApi, clock: Clock) {
+    this.#core = core;
+    this.#clock = clock;
+  }
+
+  /**
+   * Returns the original reverse-path of a signed address. Returns null if the address is not valid, or if it does not contain the
+   * sender and the message has left the event log.
+   * @throws {OperationError} transient
+   */
+  async senderOf(address: string): Promise<string | null> {
+    const path = await this.#verify(address);
+    if (path === null) this.#count('invalid');
+    return path === null ? null : await this.#originalOf(path);
+  }
+
+  /**
+   * Commits the events that an inbound message reports.
+   * @param recipients its envelope recipients
+   * @throws {OperationError} transient
+   */
+  async take(bytes: Uint8Array, recipients: readonly string[]): Promise<TakenReport> {
+    const signed = await this.#verifyAll(recipients);
+    const report = parseReport(bytes);
+    const handled = new Set<string>();
+    if (report.kind === 'complaint') {
+      // A complaint usually goes to the address of a feedback loop, and has the signed path only inside.
+      const [path] = [...(await this.#verifyAll(report.original.returnPaths)).values(), ...signed.values()];
+      if (path !== undefined && (await this.#record(path, complaintOutcome(report)))) {
+        for (const address of signed.keys()) handled.add(address);
+      }
+    } else {
+      for (const [address, path] of signed) {
+        if (report.kind !== 'bounce') this.#count(report.kind === 'delay' ? 'delay' : 'other');
+        else if (await this.#record(path, await this.#bounceOutcome(path, report))) handled.add(address);
+        if (report.kind === 'delay') handled.add(address);
+      }
+    }
+    const senders = new Map<string, string | null>();
+    for (const [address, path] of signed) senders.set(address, await this.#originalOf(path));
+    return { handled, senders, isForwarded: this.#forwardsReports };
+  }
+
+  async #originalOf(path: VerifiedPath): Promise<string | null> {
+    return path.original ?? (await this.#messageOf(path))?.mail.reversePath ?? null;
+  }
+
+  async #verifyAll(addresses: readonly string[]): Promise<ReadonlyMap<string, VerifiedPath>> {
+    const paths = new Map<string, VerifiedPath>();
+    for (const address of addresses.filter(looksSigned)) {
+      const path = await this.#verify(address);
+      if (path !== null) paths.set(address, path);
+    }
+    return paths;
+  }
+
+  async #verify(address: string): Promise<VerifiedPath | null> {
+    const isCached = this.#clock.monotonicMs() - this.#readAtMs < settingsCacheMs;
+    const cached = isCached ? verifyReturnPath(address, this.#secrets, this.#clock.nowMs()) : null;
+    if (cached !== null) return cached;
+    // An address is rejected only with current secrets: it may be signed by one that was just created.
+    const settings = await this.#core.query(clusterSettings, { kind: 'all', withSecrets: true } as const, options);
+    this.#secrets = settings[returnPathSecretKey]?.value.match(/\S+/g) ?? [];
+    this.#forwardsReports = settings['bounces.forward']?.value !== 'false';
+    this.#readAtMs = this.#clock.monotonicMs();
+    return verifyReturnPath(address, this.#secrets, this.#clock.nowMs());
+  }
+
+  /** A report lists several recipients if the address is an alias at the other server. Its own entry then decides. */
+  async #bounceOutcome(path: RecipientRef, { recipients }: DeliveryReport): Promise<LateOutcome> {
+    const own = recipients.length > 1 ? (await this.#messageOf(path))?.recipients[path.index]?.toLowerCase() : null;
+    const entry = recipients.find(({ address }) => address === own) ?? recipients[0]!;
+    const { class: kind, reason, code, enhanced, text } = entry;
+    return { type: 'bounced', class: kind, reason, ...(code > 0 && { code }), enhanced, text, isLate: true };
+  }
+
+  /** Returns false if the message has left the event log. */
+  async #record({ mailId, index }: RecipientRef, outcome: LateOutcome): Promise<boolean> {
+    const command = { kind: 'addLate', mailId, index, outcome } as const;
+    const { status } = await this.#core.ask(eventLogOf(mailId), command, options);
+    if (status === 'unknown') this.#requireOld(mailId);
+    const added = outcome.type === 'bounced' ? 'bounce' : 'complaint';
+    this.#count(status === 'added' ? added : status === 'duplicate' ? status : 'unknownMessage');
+    return status !== 'unknown';
+  }
+
+  async #messageOf({ mailId }: RecipientRef): Promise<MessageRecord | null> {
+    const record = await this.#core.query(eventLogOf(mailId), { kind: 'message', mailId } as const, options);
+    if (record === null) this.#requireOld(mailId);
+    return record;
+  }
+
+  #requireOld(mailId: string): void {
+    if (this.#clock.nowMs() - timeOfId(mailId) >= noticeMsMax) return;
+    throw tryLater('reportTooEarly', {
+      problem: 'The message that this report is about has not reached the event log yet.',
+      fix: 'send the report again in a few minutes.',
+    });
+  }
+
+  #count(outcome: Outcome): void {
+    this.#core.count('ringpost_return_path_reports_total', { outcome }, 1);
+  }
+}
+
+export interface TakenReport {
+  /** The signed recipients for which the message is a report that needs no further action. */
+  readonly handled: ReadonlySet<string>;
+  /** The result of `senderOf` for each recipient with a valid signature. */
+  readonly senders: ReadonlyMap<string, string | null>;
+  /** Whether the handled recipients get a copy all the same (`bounces.forward`). */
+  readonly isForwarded: boolean;
+}
+
+const complaintOutcome = ({ feedbackType }: Complaint): LateOutcome => ({
+  type: 'complained',
+  reason: feedbackType,
+  isLate: true,
+});

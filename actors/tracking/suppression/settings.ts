@@ -1,0 +1,41 @@
+/** Cluster-wide settings of suppression and one-click unsubscribe. */
+import { choice, orNone, permission, secret, type SettingTable } from '../../base/setting-kinds.ts';
+
+/** RFC 8058 §3.1 requires HTTPS. Plain HTTP is accepted for this machine only, to try things out. */
+function originOf(text: string): string | null {
+  const url = URL.parse(text);
+  if (url === null || url.href !== `${url.origin}/`) return null;
+  const isLocal = url.protocol === 'http:' && ['localhost', '127.0.0.1', '[::1]'].includes(url.hostname);
+  return url.protocol === 'https:' || isLocal ? url.origin : null;
+}
+
+export const suppressionSettings: SettingTable = {
+  'suppression.appliesTo': {
+    is: choice('applications', 'all', 'none'),
+    byDefault: 'applications',
+    does:
+      'Mail that is checked against the suppression lists. applications: mail from the HTTP and SES APIs, and bulk streams. ' +
+      'all: also other submitted mail, whose suppressed recipients are refused at RCPT TO. With none, the lists still grow.',
+    permission,
+  },
+  'unsubscribe.addLinks': {
+    is: choice('true', 'false'),
+    byDefault: 'true',
+    does: 'Whether bulk mail without a List-Unsubscribe field gets a one-click link. Links that were sent work either way.',
+    permission,
+  },
+  'unsubscribe.url': {
+    is: orNone('an https URL without a path, such as https://mail.example.org', originOf),
+    byDefault: '',
+    does: 'Address at which recipients reach an HTTP listener of the cluster. With none, auth.publicUrl is used. Without either, no link is added.',
+    permission,
+  },
+  'unsubscribe.secret': {
+    is: secret('one or more secrets, separated by spaces', 1000),
+    byDefault: '',
+    does:
+      'Encrypts unsubscribe links. The cluster creates it when it is first needed. Of several, the first encrypts and all are ' +
+      'accepted. Replacing it breaks the links in mail that was sent before.',
+    permission,
+  },
+};

@@ -1,0 +1,154 @@
+/** One partition of the suppression list. Entries never expire: they leave only by `remove`, or with their account. */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { scheduledMail } from '../../delivery/scheduled-mail/protocol.ts';
+import {
+  addressDigest,
+  type NewSuppression,
+  type Suppression,
+  type SuppressionPosition,
+  type SuppressionProtocol,
+  type SuppressionReason,
+  suppressions,
+} from './protocol.ts';
+
+type Answers = SuppressionProtocol['answers'];
+type Query<Kind> = Extract<SuppressionProtocol['query'], { kind: Kind }>;
+type Remove = Extract<SuppressionProtocol['command'], { kind: 'remove' }>;
+/** The entries of one address on one list. */
+type Row = readonly Suppression[];
+
+const noteCharactersMax = 300;
+const rowsPerTurnMax = 1_000;
+
+const listOf = (accountId: string | null): string => accountId ?? '*';
+const rowKey = (accountId: string | null, address: string) => ['e', listOf(accountId), addressDigest(address)];
+const countsKey = ['n'];
+
+export const suppressionKind: ActorKind<SuppressionProtocol> = {
+  kind: suppressions.kind,
+  rowVersion: 1,
+  command(turn, command) {
+    if (command.kind === 'add') return add(turn, command.entries);
+    if (command.kind === 'remove') return remove(turn, command);
+    dropList(turn, command.accountId);
+    return {};
+  },
+  query(view, query) {
+    if (query.kind === 'count') return view.get(countsKey) ?? {};
+    return query.kind === 'find' ? find(view, query) : page(view, query);
+  },
+  notice(turn, notice) {
+    if (notice.kind === 'add') return void add(turn, notice.entries);
+    const { schedule, mailId } = notice;
+    const entries = find(turn, { ...notice, kind: 'find' });
+    turn.tell(scheduledMail.ref(schedule), { kind: 'checked', mailId, partition: Number(turn.key), entries });
+  },
+  /** The name of a timer is the id of the account whose list is being dropped. */
+  timer: dropList,
+};
+
+function add(turn: Turn, entries: readonly NewSuppression[]): Answers['add'] {
+  const added: Suppression[] = [];
+  for (const { address, accountId, reason, createdAtMs = turn.nowMs, mailId, note } of entries) {
+    const key = rowKey(accountId, address);
+    const row = turn.get<Row>(key) ?? [];
+    if (row.some((entry) => entry.reason === reason)) continue;
+    const entry: Suppression = {
+      address,
+      accountId,
+      reason,
+      createdAtMs,
+      ...(mailId !== undefined && { mailId }),
+      ...(note !== undefined && note !== '' && { note: oneLine(note) }),
+    };
+    turn.put(key, [...row, entry]);
+    added.push(entry);
+  }
+  recount(turn, added, 1);
+  return { added: added.length };
+}
+
+const oneLine = (note: string): string =>
+  note
+    .slice(0, noteCharactersMax)
+    .replace(/\p{Cc}+/gu, ' ')
+    .trim()
+    .toWellFormed();
+
+function remove(turn: Turn, { address, accountId, reasons }: Remove): Answers['remove'] {
+  const key = rowKey(accountId, address);
+  const row = turn.get<Row>(key) ?? [];
+  const removed = row.filter(({ reason }) => reasons.includes(reason));
+  if (removed.length === 0) return { removed };
+  const kept = row.filter((entry) => !removed.includes(entry));
+  if (kept.length === 0) turn.delete(key);
+  else turn.put(key, kept);
+  recount(turn, removed, -1);
+  return { removed };
+}
+
+function dropList(turn: Turn, accountId: string): void {
+  const rows = turn.range<Row>({ prefix: ['e', accountId], limit: rowsPerTurnMax });
+  for (const { key } of rows) turn.delete(key);
+  const removed = rows.flatMap(({ value }) => value);
+  recount(turn, removed, -1);
+  if (rows.length === rowsPerTurnMax) turn.setTimer(accountId, turn.nowMs);
+}
+
+function recount(turn: Turn, changed: readonly Suppression[], step: 1 | -1): void {
+  if (changed.length === 0) return;
+  const counts = { ...turn.get<Partial<Record<SuppressionReason, number>>>(countsKey) };
+  for (const { reason } of changed) counts[reason] = (counts[reason] ?? 0) + step;
+  turn.put(countsKey, counts);
+}
+
+function find(view: View, { addresses, accountId }: Query<'find'>): Answers['find'] {
+  const lists = accountId === null ? [null] : [accountId, null];
+  return addresses.flatMap((address) => lists.flatMap((list) => view.get<Row>(rowKey(list, address)) ?? []));
+}
+
+function page(view: View, { filter, after, limit }: Query<'page'>): Answers['page'] {
+  const { accountId, address, reasons, sinceMs = -Infinity, untilMs = Infinity } = filter;
+  const matches = ({ reason, createdAtMs }: Suppression): boolean =>
+    (reasons?.includes(reason) ?? true) && createdAtMs >= sinceMs && createdAtMs < untilMs;
+  if (address !== undefined) {
+    const { entries, next } = ofAddress(view, address, accountId, after);
+    return { entries: entries.filter(matches), next };
+  }
+  const isFiltered = reasons !== undefined || sinceMs > -Infinity || untilMs < Infinity;
+  const readMax = isFiltered ? rowsPerTurnMax : Math.min(limit, rowsPerTurnMax);
+  const prefix = accountId === undefined ? ['e'] : ['e', listOf(accountId)];
+  // A position comes from a client's cursor, and must not lead into another list.
+  const from = after === null ? null : ['e', prefix[1] ?? after[0], after[1]];
+  const rows = view.range<Row>({ prefix, limit: readMax, ...(from !== null && { from }) });
+  const entries: Suppression[] = [];
+  let addresses = 0;
+  for (const [at, { key, value }] of rows.entries()) {
+    const matching = value.filter(matches);
+    entries.push(...matching);
+    if (matching.length > 0) addresses++;
+    if (addresses === limit || at === readMax - 1) return { entries, next: [String(key[1]), String(key[2])] };
+  }
+  return { entries, next: null };
+}
+
+/** Without an account, this steps from list to list, so it reads two rows per sender however long the lists are. */
+function ofAddress(
+  view: View,
+  address: string,
+  accountId: string | null | undefined,
+  after: SuppressionPosition | null,
+): Answers['page'] {
+  if (accountId !== undefined) return { entries: view.get<Row>(rowKey(accountId, address)) ?? [], next: null };
+  const digest = addressDigest(address);
+  const entries: Suppression[] = [];
+  let list = after?.[0] ?? '!';
+  for (let lists = 0; lists < rowsPerTurnMax; lists++) {
+    // "~" sorts after every digest, and "!" before every list.
+    const [first] = view.range({ prefix: ['e'], from: ['e', list, '~'], limit: 1 });
+    if (first === undefined) return { entries, next: null };
+    list = String(first.key[1]);
+    entries.push(...(view.get<Row>(['e', list, digest]) ?? []));
+  }
+  return { entries, next: [list, digest] };
+}

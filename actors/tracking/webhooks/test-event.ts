@@ -1,0 +1,47 @@
+/** Sends a sample event to a webhook at once, without the event log. */
+import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import type { Random } from '../../../runtime/base/random.ts';
+import type { EventType, MailEvent, OutcomeDetail } from '../event-log/protocol.ts';
+import { webhookTestFailed } from './codes.ts';
+import { HttpPoster, type PosterOptions } from './http-post.ts';
+import { payloadOf } from './payload.ts';
+import type { WebhookWithSecrets } from './protocol.ts';
+import { signatureHeaders } from './signature.ts';
+
+const details: Readonly<Record<EventType, Omit<OutcomeDetail, 'type'>>> = {
+  accepted: {},
+  delivered: { code: 250, enhanced: '2.0.0', text: 'Ok' },
+  deferred: { class: 'soft', reason: 'mailboxFull', code: 452, enhanced: '4.2.2', text: 'Mailbox full' },
+  bounced: { class: 'hard', reason: 'unknownUser', code: 550, enhanced: '5.1.1', text: 'No such user' },
+  complained: { reason: 'abuse', isLate: true },
+  unsubscribed: { isLate: true },
+  suppressed: { reason: 'bounce', scope: 'sender' },
+  inDoubt: { decided: 'retry' },
+};
+
+/** The addresses are in a reserved domain (RFC 2606), so a receiver that acts on the event harms no real recipient. */
+function sampleEvent(type: EventType, atMs: number, random: Random): MailEvent {
+  const mailId = timeOrderedId(atMs, random);
+  const from = 'sender@webhook.test';
+  const tracking = { origin: 'api', sender: 'test', account: from } as const;
+  const message = { subject: 'Webhook test', messageId: `<${mailId}@webhook.test>`, stream: null, labels: [] };
+  const mail = { ...message, mailId, acceptedAtMs: atMs, reversePath: from, from, tracking };
+  const position = { id: `test_${mailId}`, partition: 0, seq: 0, index: 0 };
+  return { ...details[type], ...position, type, atMs, mail, recipient: 'recipient@webhook.test', isSimulated: true };
+}
+
+/** Returns the id of the event. @throws {OperationError} `webhookTestFailed` */
+export async function sendTestEvent(
+  webhook: WebhookWithSecrets,
+  type: EventType,
+  options: PosterOptions & { readonly random: Random },
+): Promise<string> {
+  const nowMs = options.clock.nowMs();
+  const event = sampleEvent(type, nowMs, options.random);
+  const body = JSON.stringify(payloadOf(webhook, event));
+  const poster = new HttpPoster(webhook.destination, options);
+  const failure = await poster.post(signatureHeaders(event.id, body, webhook.secrets, nowMs), body);
+  poster.close();
+  if (failure !== null) throw webhookTestFailed(failure.error);
+  return event.id;
+}

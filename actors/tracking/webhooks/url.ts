@@ -1,0 +1,28 @@
+/** The checks of a webhook URL that need no network. `http-post.ts` checks the resolved address at every connection. */
+import { isIP } from 'node:net';
+import { isPublicAddress } from '../../base/dns/public-address.ts';
+import { badWebhookUrl, privateWebhookUrl } from './codes.ts';
+import type { Destination } from './protocol.ts';
+
+const urlCharactersMax = 2_000;
+
+/** Returns the host without the brackets of an IPv6 address. `URL` has already rewritten spellings such as `0x7f.1`. */
+export const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
+
+/** Returns the destination with its URL normalised. @throws {OperationError} `badWebhookUrl`, `privateWebhookUrl` */
+export function checkedDestination(destination: Destination): Destination {
+  if (destination.url.length > urlCharactersMax) throw badWebhookUrl(`is longer than ${urlCharactersMax} characters`);
+  const url = URL.parse(destination.url);
+  if (url === null || !['http:', 'https:'].includes(url.protocol)) throw badWebhookUrl('is not an http or https URL');
+  if (url.port === '0') throw badWebhookUrl('has the port 0');
+  try {
+    decodeURIComponent(`${url.username}:${url.password}`);
+  } catch {
+    throw badWebhookUrl('has a percent sign in its user name or password, which must be written as %25');
+  }
+  const host = hostOf(url);
+  const isPrivate = isIP(host) === 0 ? /(?:^|\.)localhost\.?$/.test(host) : !isPublicAddress(host);
+  if (isPrivate && !destination.allowsPrivate) throw privateWebhookUrl(host);
+  url.hash = '';
+  return { ...destination, url: url.href };
+}

@@ -1,0 +1,134 @@
+/**
+ * Brings messages back into a mailbox under new UIDs: kept ones (`retention.ts`), and those of a backup.
+ *
+ * The caller decides which messages are missing, by the queries of this file. A message keeps its email id, so the next comparison
+ * finds it.
+ */
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
+import { rowsAsked } from './bulk.ts';
+import { knownDelivery, rememberDelivery } from './fingerprints.ts';
+import { normaliseFlags } from './flag-names.ts';
+import { findFolder } from './folder-names.ts';
+import { folderNamed, parseSpecialUse } from './folders.ts';
+import { addMessage } from './messages.ts';
+import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import type { MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
+import { checkRoom } from './quota.ts';
+import { dropKept } from './retention.ts';
+import {
+  contentKeyOf,
+  type FeedRow,
+  feedKey,
+  folderKey,
+  type FolderRow,
+  inboxId,
+  keptIdOf,
+  keptKey,
+  type KeptRow,
+  messageKey,
+  type MessageRow,
+  sizeOf,
+} from './rows.ts';
+import { chosenSubscription, subscribe } from './subscriptions.ts';
+import { findThread } from './threads.ts';
+
+type Command<Kind> = MailboxCommand & { readonly kind: Kind };
+type Query<Kind> = MailboxQuery & { readonly kind: Kind };
+
+/** Removes the kept row in the same turn, so a repetition finds nothing to do. */
+export function undelete(turn: Turn, { id, into }: Command<'undelete'>): MailboxAnswers['undelete'] {
+  const kept = turn.get<KeptRow>(keptKey(id));
+  if (kept === undefined) return { isAdded: false };
+  // The id finds a folder that was renamed.
+  const isInPlace = into === null && turn.get<FolderRow>(folderKey(id[1]))?.isGone === false;
+  const name = into ?? kept.folderName;
+  if (!isInPlace && findFolder(turn, name) === null) {
+    // Many clients show only subscribed folders, and unsubscribe a folder when they delete it.
+    restoreFolder(turn, { name, specialUse: into === null ? kept.specialUse : null, isSubscribed: true });
+  }
+  const box = openMailbox(turn);
+  addAgain(box, isInPlace ? box.folder(id[1]) : folderNamed(box, name), kept.message, 'undelete');
+  dropKept(turn, id, kept);
+  box.save();
+  return { isAdded: true };
+}
+
+export function restoreFolder(
+  turn: Turn,
+  { name, specialUse, isSubscribed }: Omit<Command<'restoreFolder'>, 'kind'>,
+): MailboxAnswers['restoreFolder'] {
+  const box = openMailbox(turn);
+  const isAdded = findFolder(turn, name) === null;
+  const folder = folderNamed(box, name);
+  if (folder.row.specialUse === null && specialUse !== null) {
+    folder.row.specialUse = parseSpecialUse(specialUse);
+    box.changed(folder);
+  }
+  box.save();
+  const byDefault = folder.id === inboxId || folder.row.specialUse !== null;
+  const chosen = chosenSubscription(turn, name);
+  if ((isAdded || chosen === null) && (chosen ?? byDefault) !== isSubscribed) {
+    try {
+      subscribe(turn, { kind: isSubscribed ? 'subscribe' : 'unsubscribe', name });
+    } catch (error) {
+      // A limit on subscriptions must not keep mail from coming back.
+      if (!(error instanceof OperationError) || !['badFolderName', 'tooManySubscriptions'].includes(error.code))
+        throw error;
+    }
+  }
+  return { isAdded };
+}
+
+/** The fingerprint stops a retry or a concurrent restore from adding the message twice. */
+export function restore(
+  turn: Turn,
+  { folder: name, message, fingerprint }: Command<'restore'>,
+): MailboxAnswers['restore'] {
+  const box = openMailbox(turn);
+  const known = knownDelivery(box, fingerprint);
+  if (known !== null && box.folderOrRemains(known[0])?.row.isGone === false) {
+    if (turn.get(messageKey(known[0], known[1])) !== undefined) return { isAdded: false };
+  }
+  const folder = folderNamed(box, name);
+  // Lets a mailbox of an earlier release build its thread index before this message enters it.
+  findThread(box, message.header);
+  const uid = addAgain(box, folder, { ...message, flags: normaliseFlags(message.flags), modSeq: 0 }, 'restore');
+  rememberDelivery(box, fingerprint, [folder.id, uid, message.mailId]);
+  box.save();
+  return { isAdded: true };
+}
+
+/** Clears \Deleted, or the next EXPUNGE would remove the message again. */
+function addAgain(box: OpenMailbox, folder: OpenFolder, message: MessageRow, by: string): number {
+  const sizeBytes = sizeOf(message);
+  checkRoom(box.head, sizeBytes);
+  const uid = addMessage(box, folder, { ...message, flags: message.flags.filter((flag) => flag !== '\\Deleted') });
+  const detail = { mailboxId: box.turn.key, folder: folder.row.name, uid, sizeBytes, by };
+  box.turn.record({ subject: message.mailId, kind: 'appended', detail });
+  return uid;
+}
+
+export function keptMessages(view: View, { after, limit }: Query<'keptMessages'>): MailboxAnswers['keptMessages'] {
+  const rows = view.range<KeptRow>({ prefix: ['k'], from: keptKey(after), limit: rowsAsked(limit) });
+  return {
+    messages: rows.map(({ key, value: { folderName, withFolder, message } }) => ({
+      id: keptIdOf(key),
+      folderName,
+      withFolder,
+      emailId: message.emailId,
+      sizeBytes: sizeOf(message),
+    })),
+    isDeletingFolder: view.range({ prefix: ['z'], limit: 1 }).length > 0,
+  };
+}
+
+/** Reads in the order of the change feed, so a message that is moved between two pages is not missed. */
+export function identities(view: View, { since, limit }: Query<'identities'>): MailboxAnswers['identities'] {
+  const feed = view.range<FeedRow>({ prefix: ['c'], from: feedKey(since), limit: rowsAsked(limit) });
+  return feed.flatMap(({ value: [folderId, uid] }) => {
+    const row = view.get<MessageRow>(messageKey(folderId, uid));
+    if (row === undefined) return [];
+    return [{ folderId, uid, modSeq: row.modSeq, emailId: row.emailId, contentKey: contentKeyOf(row) }];
+  });
+}

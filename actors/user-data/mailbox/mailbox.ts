@@ -1,0 +1,148 @@
+/**
+ * The mailbox actor, which holds all folders and messages of one user or shared mailbox.
+ *
+ * It implements `protocol.ts` in turns of bounded size. No operation scans all messages. Address resolution is in `address/`,
+ * the view of an IMAP session is in `edge/imap/`, and the store keeps the bodies.
+ */
+import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
+import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { appendMany } from './append-many.ts';
+import { requireIds } from './asked-ids.ts';
+import { identities, keptMessages, restore, restoreFolder, undelete } from './bring-back.ts';
+import { copyIn } from './copy-in.ts';
+import { append, deliver, receiveNotice } from './deliver.ts';
+import { expunge } from './expunge.ts';
+import { feed, vanished } from './feed-columns.ts';
+import { changes, forgetTombstones, tombstoneTimer } from './feed.ts';
+import { expireMarks, filterMarks, markTimer } from './filter/marks.ts';
+import {
+  activateScript,
+  filter,
+  putScript,
+  removeScript,
+  renameScript,
+  script,
+  scripts,
+  setVacation,
+} from './filter/scripts.ts';
+import { fingerprintTimer, forgetFingerprints } from './fingerprints.ts';
+import { setFlags } from './flags.ts';
+import { createFolder, deleteFolder, renameFolder, sweep, sweepTimer } from './folders.ts';
+import { adoptUidNext, adoptUids } from './kept-uids.ts';
+import { leaps } from './messages.ts';
+import type { MailboxAnswers, MailboxCommand, MailboxProtocol, MailboxQuery } from './protocol.ts';
+import { addAddress, create, purge, purgeOn, purgeTimer, removeAddress, setQuota } from './provision.ts';
+import {
+  bodyHeldSinceMs,
+  bodyOutline,
+  folders,
+  message,
+  messages,
+  messagesIn,
+  recentMail,
+  summary,
+} from './queries.ts';
+import { claimRecent, recentBoundary } from './recent.ts';
+import { expireKept, purgeKept, retentionTimer, setRetention } from './retention.ts';
+import { folderAccess, folderRights, grants, revokeRights, setRights, sharedFolders } from './rights.ts';
+import { linkShare, listing, subscribeShared, unlinkShare } from './share-links.ts';
+import { subscribe, subscriptions } from './subscriptions.ts';
+import { syncAppend, syncForget, syncLink, syncLinks, syncOrigins, syncUpdate } from './sync.ts';
+import { transfer } from './transfer.ts';
+
+const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
+  create,
+  deliver,
+  append,
+  appendMany,
+  claimRecent,
+  setFlags,
+  copy: transfer,
+  move: transfer,
+  expunge,
+  createFolder,
+  renameFolder,
+  deleteFolder,
+  setRetention,
+  purgeKept,
+  undelete,
+  restore,
+  restoreFolder,
+  subscribe,
+  unsubscribe: subscribe,
+  setQuota,
+  addAddress,
+  removeAddress,
+  purge,
+  adoptUids,
+  adoptUidNext,
+  syncLink,
+  syncAppend,
+  syncUpdate,
+  syncForget,
+  putScript,
+  activateScript,
+  removeScript,
+  renameScript,
+  setVacation,
+  setRights,
+  revokeRights,
+  linkShare,
+  unlinkShare,
+  subscribeShared,
+  copyIn,
+};
+
+const queries: CommandTable<View, MailboxQuery, MailboxAnswers> = {
+  summary,
+  folders,
+  messages,
+  message,
+  messagesIn,
+  bodyOutline,
+  changes,
+  feed,
+  vanished,
+  recentBoundary,
+  subscriptions,
+  recentMail,
+  keptMessages,
+  identities,
+  syncLinks,
+  syncOrigins,
+  scripts,
+  script,
+  filter,
+  filterMarks,
+  listing,
+  grants,
+  sharedFolders,
+  folderAccess,
+  folderRights,
+};
+
+const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
+  [fingerprintTimer, forgetFingerprints],
+  [tombstoneTimer, forgetTombstones],
+  [sweepTimer, sweep],
+  [purgeTimer, purgeOn],
+  [retentionTimer, expireKept],
+  [markTimer, expireMarks],
+]);
+
+export const mailbox: ActorKind<MailboxProtocol> = {
+  kind: 'mailbox',
+  rowVersion: 1,
+  leaps,
+  bodyHeldSinceMs,
+  command(turn, command) {
+    requireIds(command);
+    return runCommand(commands, turn, command);
+  },
+  query(view, query) {
+    requireIds(query);
+    return runCommand(queries, view, query);
+  },
+  notice: receiveNotice,
+  timer: (turn, name) => timers.get(name)?.(turn),
+};

@@ -1,0 +1,39 @@
+/**
+ * The quota, and who is told of it.
+ *
+ * The quota never blocks a delivery, because the message was already accepted. Only the sender's own copy is skipped.
+ * The quota is enforced at RCPT instead, so a mailbox notifies its addresses when it becomes full or has space again.
+ */
+import type { Turn } from '../../../runtime/actor/actor.ts';
+import { addresses } from '../../directory/address/protocol.ts';
+import { badQuota, overQuota } from './refusals.ts';
+import type { HeadRow, Mutable } from './rows.ts';
+
+/** Addresses of one mailbox: one turn tells them all, and may send 1,000 notices. */
+export const addressesMax = 500;
+
+/** @throws {OperationError} `badQuota` */
+export function checkQuota(quotaBytes: number): void {
+  if (!Number.isSafeInteger(quotaBytes) || quotaBytes < 0) throw badQuota();
+}
+
+/** @throws {OperationError} `overQuota` when so many bytes more do not fit */
+export function checkRoom(head: HeadRow, moreBytes: number): void {
+  if (!hasRoom(head, moreBytes)) throw overQuota();
+}
+
+export function hasRoom({ quotaBytes, usedBytes }: HeadRow, moreBytes: number): boolean {
+  return quotaBytes === 0 || usedBytes + moreBytes <= quotaBytes;
+}
+
+/** Tells the addresses if `head` has crossed the quota since they were told last. */
+export function tellIfCrossed(turn: Turn, head: Mutable<HeadRow>): void {
+  const isFull = head.quotaBytes > 0 && head.usedBytes >= head.quotaBytes;
+  if (isFull === head.isFull) return;
+  head.isFull = isFull;
+  for (const { key } of turn.range({ prefix: ['a'], limit: addressesMax })) tellAddress(turn, String(key[1]), isFull);
+}
+
+export function tellAddress(turn: Turn, address: string, full: boolean): void {
+  turn.tell(addresses.ref(address), { kind: 'quota', full, mailboxId: turn.key });
+}

@@ -1,0 +1,107 @@
+/** The errors of a mailbox, by code. */
+import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
+
+export const noSuchMailbox = (): OperationError => refused('noSuchMailbox', 'The mailbox does not exist.');
+
+export const mailboxExists = (): OperationError =>
+  refused('mailboxExists', 'A mailbox with this id already exists and belongs to another account.');
+
+export const mailboxPurging = (): OperationError =>
+  tryLater('mailboxPurging', {
+    problem: 'The mailbox with this id is being removed.',
+    fix: 'try again when the removal has finished.',
+  });
+
+export const noSuchFolder = (): OperationError =>
+  refused('noSuchFolder', { problem: 'The folder does not exist.', fix: 'create it first.' });
+
+export const folderExists = (): OperationError => refused('folderExists', 'A folder with this name already exists.');
+
+/** RFC 9051 §7.1 HASCHILDREN */
+export const folderHasChildren = (): OperationError =>
+  refused('folderHasChildren', { problem: 'The folder has subfolders.', fix: 'delete the subfolders first.' });
+
+export const badFolderName = (what: string): OperationError =>
+  refused('badFolderName', `Invalid folder name: ${what}.`);
+
+/** RFC 9051 §6.3.5: an error; RFC 9051 §6.3.6 would empty INBOX into the new name, which is never what was meant. */
+export const inboxStays = (): OperationError =>
+  refused('inboxStays', {
+    problem: 'INBOX cannot be deleted or renamed.',
+    fix: 'move its messages to another folder instead.',
+  });
+
+export const tooManyFolders = (): OperationError =>
+  refused('tooManyFolders', {
+    problem: 'The mailbox has reached its limit of folders.',
+    fix: 'merge folders, or delete empty ones.',
+  });
+
+export const tooManySubscriptions = (): OperationError =>
+  refused('tooManySubscriptions', 'The mailbox has reached its limit of subscribed folder names.');
+
+/** A folder has given out all UIDs that 32 bits have (RFC 9051 §2.3.1.1). */
+export const folderSpent = (): OperationError =>
+  refused('folderSpent', { problem: 'The folder has run out of UIDs.', fix: 'move its messages to a new folder.' });
+
+export const badFlag = (flag: string): OperationError =>
+  refused(
+    'badFlag',
+    `Invalid flag "${flag}": a keyword must be 1 to 100 printable ASCII characters other than ( ) { % * " \\ ].`,
+  );
+
+export const tooManyFlags = (): OperationError => refused('tooManyFlags', 'A message can have at most 100 flags.');
+
+export const badSpecialUse = (): OperationError =>
+  refused(
+    'badSpecialUse',
+    'A special use must be one of \\All \\Archive \\Drafts \\Flagged \\Important \\Junk \\Sent \\Trash.',
+  );
+
+export const overQuota = (): OperationError =>
+  refused('overQuota', { problem: 'The mailbox is over quota.', fix: 'raise its quota, or free space in it.' });
+
+export const badQuota = (): OperationError =>
+  refused('badQuota', 'A quota must be an integer number of bytes, or 0 for no limit.');
+
+export const badRetention = (): OperationError =>
+  refused('badRetention', 'A retention time must be a non-negative integer number of milliseconds.');
+
+export const badFingerprint = (): OperationError =>
+  refused(
+    'badFingerprint',
+    'A fingerprint must be 1 to 128 characters of well-formed Unicode without U+0000 to U+0004.',
+  );
+
+export const badId = (): OperationError =>
+  refused('badId', 'Folder ids, UIDs and mod-sequences must be non-negative integers.');
+
+export const tooManyAddresses = (): OperationError =>
+  refused('tooManyAddresses', {
+    problem: 'Too many addresses point to this mailbox.',
+    fix: 'add an alias that points to one of its existing addresses.',
+  });
+
+export const ownerRights = (): OperationError =>
+  refused('ownerRights', {
+    problem: 'The owner of a mailbox always has all rights on it.',
+    fix: 'name another account.',
+  });
+
+export const tooManyGrantees = (max: number): OperationError =>
+  refused('tooManyGrantees', {
+    problem: `At most ${max} accounts can have rights on one mailbox.`,
+    fix: 'revoke the rights of another account first.',
+  });
+
+export const tooManyFolderRights = (max: number): OperationError =>
+  refused('tooManyFolderRights', {
+    problem: `An account can have separate rights on at most ${max} folders of one mailbox.`,
+    fix: 'grant rights on the entire mailbox instead, or remove the rights on other folders.',
+  });
+
+export const tooManyShares = (max: number): OperationError =>
+  refused('tooManyShares', {
+    problem: `An account can have rights on at most ${max} mailboxes.`,
+    fix: 'revoke its rights on another mailbox first.',
+  });

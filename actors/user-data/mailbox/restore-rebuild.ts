@@ -1,0 +1,214 @@
+/**
+ * Rebuilds a mailbox from the intact rows of a damaged backup.
+ *
+ * The message rows are the truth. A message without its body is removed, a lost folder or head is created again, and the
+ * counters and all indexes are derived again. UIDs and flags do not change.
+ */
+import type { RestoredActor } from '../../../runtime/backup/restore/protocol.ts';
+import { foldName, fullNames } from './folder-names.ts';
+import { sweepTimer } from './folders.ts';
+import { countedUidValidityMax } from './kept-uids.ts';
+import type { FolderId, Uid } from './protocol.ts';
+import { purgeTimer } from './provision.ts';
+import { retentionTimer } from './retention.ts';
+import {
+  bodyTag,
+  deletedKey,
+  type FeedRow,
+  feedKey,
+  folderKey,
+  folderNameKey,
+  type FolderRow,
+  type HeadRow,
+  headKey,
+  inboxId,
+  isDeleted,
+  isSeen,
+  keptIdOf,
+  type KeptRow,
+  keptTag,
+  type MessageRow,
+  type Mutable,
+  rootId,
+  sizeOf,
+  sweepKey,
+} from './rows.ts';
+import { indexThread } from './threads.ts';
+
+export interface MailboxOwner {
+  readonly accountId: string;
+  readonly address: string;
+}
+
+interface LostMessage {
+  readonly folderId: FolderId;
+  readonly uid: Uid;
+  readonly why: string;
+}
+
+/** The first key parts of the feed, the \Deleted index and the thread index. */
+const derivedRows = ['c', 'd', 'th'];
+
+/** The fields of a lost head that the other rows do not determine, and the minimum of those that they do. */
+const emptyHead = {
+  quotaBytes: 0,
+  modSeq: 0,
+  nextFolderId: inboxId,
+  folders: 0,
+  lastUidValidity: 0,
+  isFull: false,
+  fingerprintsFrom: 0,
+  forgottenModSeq: 0,
+  isPurging: false,
+};
+
+export async function rebuildMailbox(actor: RestoredActor, owner: MailboxOwner | undefined): Promise<void> {
+  const box = new Rebuild(actor, owner);
+  for (const name of derivedRows) for await (const { key } of actor.rows([name])) actor.delete(key);
+  await box.readFolders();
+  for await (const { key, value } of actor.rows<MessageRow>(['m'])) {
+    if (!box.addMessage(Number(key[1]), Number(key[2]), value)) actor.delete(key);
+  }
+  for await (const { key, value } of actor.rows<KeptRow>(['k'])) {
+    // These messages were deleted, so their loss is not reported.
+    if (!actor.keepBody(value.message.body, keptTag(keptIdOf(key)))) actor.delete(key);
+    else actor.setTimer(retentionTimer, actor.nowMs);
+  }
+  for (const tag of actor.unclaimedTags()) {
+    const [, folderId, uid] = /^(\d+):(\d+)$/.exec(tag) ?? [];
+    if (uid !== undefined) box.loseMessage({ folderId: Number(folderId), uid: Number(uid), why: 'its row is lost' });
+  }
+  await box.forgetLostDeliveries();
+  box.save();
+}
+
+class Rebuild {
+  readonly #actor: RestoredActor;
+  readonly #address: string;
+  readonly #head: Mutable<HeadRow>;
+  readonly #folders = new Map<FolderId, Mutable<FolderRow>>();
+  /** Where the name index has each folder. It knows names only in lower case. */
+  readonly #names = new Map<FolderId, Pick<FolderRow, 'parentId' | 'name'>>();
+  readonly #recreated: FolderId[] = [];
+  /** By body tag. */
+  readonly #lost = new Map<string, LostMessage>();
+
+  constructor(actor: RestoredActor, owner: MailboxOwner | undefined) {
+    this.#actor = actor;
+    const address = owner?.address ?? `mailbox ${actor.key}`;
+    this.#address = address;
+    const head = actor.get<HeadRow>(headKey);
+    if (head === undefined) actor.lost({ kind: 'mailbox', address, text: `${address}: its quota setting is lost.` });
+    // The timers may be lost too. Without these two flags, they are set again when they are needed.
+    const reset = { usedBytes: 0, messages: 0, forgetsFingerprints: false, forgetsTombstones: false };
+    this.#head = { ...(head ?? { ...emptyHead, accountId: owner?.accountId ?? '' }), ...reset, hasThreadIndex: true };
+  }
+
+  async readFolders(): Promise<void> {
+    const actor = this.#actor;
+    for await (const { key, value } of actor.rows<FolderRow>(['f'])) {
+      this.#folders.set(Number(key[1]), { ...value, messages: 0, unseen: 0, sizeBytes: 0 });
+    }
+    for await (const { key, value } of actor.rows<FolderId>(['fn'])) {
+      this.#names.set(value, { parentId: Number(key[1]), name: String(key[2]) });
+      actor.delete(key);
+    }
+    for (const id of [inboxId, ...this.#names.keys()]) this.#folder(id);
+  }
+
+  /** Returns false if the message cannot be kept. */
+  addMessage(folderId: FolderId, uid: Uid, message: MessageRow): boolean {
+    const [actor, head, folder] = [this.#actor, this.#head, this.#folder(folderId)];
+    if (!actor.keepBody(message.body, bodyTag(folderId, uid))) {
+      this.loseMessage({ folderId, uid, why: `the body of message ${message.mailId} is lost` });
+      return false;
+    }
+    actor.put(feedKey(message.modSeq), [folderId, uid, 'added', message.flags] satisfies FeedRow);
+    if (isDeleted(message)) actor.put(deletedKey(folderId, uid), true);
+    indexThread(actor, message);
+    folder.uidNext = Math.max(folder.uidNext, uid + 1);
+    folder.messages++;
+    folder.sizeBytes += sizeOf(message);
+    if (!isSeen(message)) folder.unseen++;
+    head.modSeq = Math.max(head.modSeq, message.modSeq);
+    head.messages++;
+    head.usedBytes += sizeOf(message);
+    return true;
+  }
+
+  loseMessage(lost: LostMessage): void {
+    const folder = this.#folder(lost.folderId);
+    folder.uidNext = Math.max(folder.uidNext, lost.uid + 1);
+    if (!folder.isGone) this.#lost.set(bodyTag(lost.folderId, lost.uid), lost);
+  }
+
+  /** A lost message that is sent, imported or synchronised again must not be taken for a duplicate. */
+  async forgetLostDeliveries(): Promise<void> {
+    for (const name of ['fp', 'so']) {
+      for await (const { key, value } of this.#actor.rows<readonly [FolderId, Uid]>([name])) {
+        if (this.#lost.has(bodyTag(value[0], value[1]))) this.#actor.delete(key);
+      }
+    }
+  }
+
+  save(): void {
+    const [actor, head] = [this.#actor, this.#head];
+    // The iteration also visits the parents that it adds.
+    for (const [id, folder] of this.#folders) {
+      if (folder.parentId !== rootId && !folder.isGone) this.#folder(folder.parentId);
+      actor.put(folderKey(id), folder);
+      if (folder.isGone) {
+        actor.put(sweepKey(id), actor.get(sweepKey(id)) ?? true);
+        actor.setTimer(sweepTimer, actor.nowMs);
+      } else {
+        actor.delete(sweepKey(id));
+        actor.put(folderNameKey(folder.parentId, foldName(folder.name)), id);
+      }
+      head.nextFolderId = Math.max(head.nextFolderId, id + 1);
+      head.modSeq = Math.max(head.modSeq, folder.highestModSeq);
+      if (folder.keptUids !== undefined) head.hasAdoptedUids = true;
+      if (folder.keptUids !== undefined && folder.uidValidity > countedUidValidityMax) continue;
+      head.lastUidValidity = Math.max(head.lastUidValidity, folder.uidValidity);
+    }
+    head.folders = this.#folders.size;
+    if (head.isPurging) actor.setTimer(purgeTimer, actor.nowMs);
+    actor.put(headKey, head);
+    this.#report();
+  }
+
+  #report(): void {
+    const [actor, address, names] = [this.#actor, this.#address, fullNames(this.#folders)];
+    for (const id of this.#recreated) {
+      const folder = names.get(id)!;
+      const text = `${address}, ${folder}: the folder was created again, with a new UIDVALIDITY.`;
+      actor.lost({ kind: 'folder', address, folder, text });
+    }
+    for (const { folderId, uid, why } of this.#lost.values()) {
+      const folder = names.get(folderId)!;
+      actor.lost({ kind: 'message', address, folder, uid, text: `${address}, ${folder}, UID ${uid}: ${why}.` });
+    }
+  }
+
+  /** Returns the folder, which is created if its row is lost. */
+  #folder(id: FolderId): Mutable<FolderRow> {
+    const known = this.#folders.get(id);
+    if (known !== undefined) return known;
+    const named = id === inboxId ? undefined : this.#names.get(id);
+    const head = this.#head;
+    head.lastUidValidity = Math.max(Math.floor(this.#actor.nowMs / 1000), head.lastUidValidity + 1);
+    const folder = {
+      ...(named ?? { parentId: rootId, name: id === inboxId ? 'INBOX' : `Recovered ${id}` }),
+      uidValidity: head.lastUidValidity,
+      uidNext: 1,
+      highestModSeq: 1,
+      messages: 0,
+      unseen: 0,
+      sizeBytes: 0,
+      specialUse: null,
+      isGone: false,
+    };
+    this.#folders.set(id, folder);
+    this.#recreated.push(id);
+    return folder;
+  }
+}

@@ -1,0 +1,39 @@
+/** Adds the setting `mailbox.keepDeleted` to every deletion that the listeners of this node send to a mailbox. */
+import type { CommandRequest, Settle } from '../../../runtime/actor/request.ts';
+import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
+import { clusterSettings, type SettingsAnswers } from '../../base/settings/protocol.ts';
+import { keepDeletedKey, type MailboxCommand, mailboxes } from './protocol.ts';
+
+type Settings = SettingsAnswers['all'];
+
+export interface RetentionSources {
+  /** The latest settings, or null until this node has read them. */
+  readonly settings: () => Settings | null;
+  /** False while an older node may lead a mailbox. It would never release the bodies of kept messages. */
+  readonly isSupported: () => boolean;
+}
+
+const deletions: ReadonlySet<string> = new Set<MailboxCommand['kind']>(['expunge', 'deleteFolder']);
+const principal = { kind: 'node', id: 'settings' } as const;
+
+export function withRetention(target: CoreTarget, { settings, isSupported }: RetentionSources): CoreTarget {
+  const send = (request: CommandRequest, settle: Settle, current: Settings): void => {
+    const keepMs = Number(current[keepDeletedKey]?.value ?? 0);
+    const command = keepMs === 0 ? request.command : { ...request.command, keepMs };
+    target.ask({ ...request, command }, settle);
+  };
+  return {
+    ...target,
+    ask(request, settle) {
+      const isDeletion = request.kind === mailboxes.kind && deletions.has(request.command.kind);
+      if (!isDeletion || !isSupported()) return target.ask(request, settle);
+      const current = settings();
+      if (current !== null) return send(request, settle, current);
+      // Assuming the default just after a start would permanently delete mail that must be kept.
+      target.query({ ...clusterSettings, query: { kind: 'all' }, principal }, (outcome) => {
+        if (outcome.ok) send(request, settle, outcome.answer as Settings);
+        else settle(outcome);
+      });
+    },
+  };
+}

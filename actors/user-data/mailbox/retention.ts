@@ -1,0 +1,97 @@
+/**
+ * Keeps deleted messages for the time of the setting `mailbox.keepDeleted`, and then removes them in bounded turns.
+ *
+ * A kept message is one row and one body reference. It is in no folder, counter or index, so it does not count against the quota.
+ * A handler cannot read settings: each deletion carries the current value, and `setRetention` brings a changed one. The head row
+ * has the latest value, which applies to all kept messages of the mailbox.
+ */
+import { Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { rowsRemovedPerTurnMax } from './bulk.ts';
+import { findMailbox, type OpenFolder, type OpenMailbox } from './open-mailbox.ts';
+import type { KeptId, MailboxAnswers, MailboxCommand, Uid } from './protocol.ts';
+import { badRetention } from './refusals.ts';
+import { type Key, keptIdOf, keptKey, type KeptRow, keptTag, type MessageRow, sizeOf } from './rows.ts';
+
+type Command<Kind> = MailboxCommand & { readonly kind: Kind };
+
+export const retentionTimer = 'retention';
+
+/** Records the retention time that a command brought. Leaves `save` to the caller. */
+export function adoptRetention(box: OpenMailbox, keepMs: number): void {
+  if (!Number.isSafeInteger(keepMs) || keepMs < 0) throw badRetention();
+  if (box.head.keepDeletedMs === keepMs) return;
+  box.head.keepDeletedMs = keepMs;
+  if (box.head.hasKept === true) box.turn.setTimer(retentionTimer, box.turn.nowMs);
+}
+
+/** Keeps a message that is removed from its folder in this turn. @param folderName the full name */
+export function keepMessage(
+  { turn, head }: OpenMailbox,
+  folder: OpenFolder,
+  folderName: string,
+  uid: Uid,
+  message: MessageRow,
+): void {
+  const { keepDeletedMs = 0 } = head;
+  if (keepDeletedMs === 0) return;
+  const id: KeptId = [turn.nowMs, folder.id, uid];
+  const { specialUse, isGone: withFolder } = folder.row;
+  turn.put(keptKey(id), { folderName, specialUse, withFolder, message } satisfies KeptRow);
+  turn.holdBody(message.body, keptTag(id));
+  if (head.hasKept === true) return;
+  head.hasKept = true;
+  turn.setTimer(retentionTimer, turn.nowMs + keepDeletedMs);
+}
+
+export function dropKept(turn: Turn, id: KeptId, { message }: KeptRow): void {
+  turn.delete(keptKey(id));
+  turn.releaseBody(message.body.hash, keptTag(id));
+}
+
+/** Writes nothing to a mailbox that has never kept a message. */
+export function setRetention(turn: Turn, { keepMs }: Command<'setRetention'>): Record<string, never> {
+  const box = findMailbox(turn);
+  if (box?.head.keepDeletedMs === undefined) return {};
+  adoptRetention(box, keepMs);
+  box.save();
+  return {};
+}
+
+/** Removes expired messages. Runs on `retentionTimer`. */
+export function expireKept(turn: Turn): void {
+  const box = findMailbox(turn);
+  if (box === null) return;
+  const { keepDeletedMs = 0 } = box.head;
+  const oldest = turn.range<KeptRow>({ prefix: ['k'], limit: rowsRemovedPerTurnMax });
+  let nextMs = oldest.length === rowsRemovedPerTurnMax ? turn.nowMs : null;
+  for (const { key, value } of oldest) {
+    const id = keptIdOf(key);
+    const dueMs = id[0] + keepDeletedMs;
+    if (dueMs > turn.nowMs) {
+      nextMs = dueMs;
+      break;
+    }
+    dropKept(turn, id, value);
+  }
+  box.head.hasKept = nextMs !== null;
+  if (nextMs !== null) turn.setTimer(retentionTimer, nextMs);
+  box.save();
+}
+
+/** Removes all kept messages now, in a chain of turns. */
+export function purgeKept(
+  turn: Turn,
+  { progress }: Command<'purgeKept'>,
+): MailboxAnswers['purgeKept'] | Continue<MailboxCommand> {
+  let { messages, sizeBytes } = progress ?? { messages: 0, sizeBytes: 0 };
+  const from: { readonly from?: Key } = progress === undefined ? {} : { from: keptKey(progress.after) };
+  const rows = turn.range<KeptRow>({ prefix: ['k'], ...from, limit: rowsRemovedPerTurnMax });
+  for (const { key, value } of rows) {
+    dropKept(turn, keptIdOf(key), value);
+    messages++;
+    sizeBytes += sizeOf(value.message);
+  }
+  if (rows.length < rowsRemovedPerTurnMax) return { messages, sizeBytes };
+  const after = keptIdOf(rows.at(-1)!.key);
+  return new Continue<MailboxCommand>({ kind: 'purgeKept', progress: { after, messages, sizeBytes } });
+}

@@ -1,0 +1,138 @@
+/**
+ * Stores the rights of other accounts on this mailbox (RFC 4314). The IMAP edge enforces them.
+ *
+ * Each account has one row, so a check reads one row and a revocation deletes one. Entries name folders by id and so survive a
+ * rename. A mailbox that is being removed grants nothing.
+ */
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
+import { isKeyText } from '../../../runtime/store/keys.ts';
+import { childOf, parseFolderName } from './folder-names.ts';
+import { type OpenMailbox, openMailbox } from './open-mailbox.ts';
+import type { FolderId, MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
+import { folderOf, folders } from './queries.ts';
+import { badId, ownerRights, tooManyFolderRights, tooManyGrantees } from './refusals.ts';
+import { entireMailbox, type Grant, type Rights, rightsIn, rightsOn } from './rights-protocol.ts';
+import { folderKey, type FolderRow, grantKey, type GrantRow, type HeadRow, headKey, rootId } from './rows.ts';
+
+type Command<Kind> = MailboxCommand & { readonly kind: Kind };
+type Query<Kind> = MailboxQuery & { readonly kind: Kind };
+
+/** The creation of a folder reads and may rewrite every grant in one turn. */
+const granteesMax = 500;
+const folderEntriesMax = 500;
+
+export function setRights(turn: Turn, command: Command<'setRights'>): MailboxAnswers['setRights'] {
+  const { accountId, folderId } = command;
+  const box = openMailbox(turn);
+  if (!isKeyText(accountId)) throw badId();
+  if (accountId === box.head.accountId) throw ownerRights();
+  if (folderId !== entireMailbox) box.folder(folderId);
+  const stored = turn.get<GrantRow>(grantKey(accountId));
+  const before = stored ?? { rights: '', folders: [] };
+  const after = changed(before, command);
+  if (stored === undefined && !isEmpty(after) && grants(turn).length >= granteesMax) throw tooManyGrantees(granteesMax);
+  store(turn, accountId, after);
+  announce(box);
+  return { rights: rightsOn(after, folderId) };
+}
+
+function changed(grant: GrantRow, command: Command<'setRights'>): GrantRow {
+  const { folderId, mode } = command;
+  if (mode === 'inherit') return withEntry(grant, folderId, null);
+  const current = rightsOn(grant, folderId);
+  const rights = combine(current, command);
+  if (folderId === entireMailbox) return { ...grant, rights };
+  if (mode === 'pin') return withEntry(grant, folderId, rights);
+  return rights === current ? grant : withEntry(grant, folderId, rights === grant.rights ? null : rights);
+}
+
+function combine(current: Rights, { mode, rights }: Command<'setRights'>): Rights {
+  if (mode === 'remove') return current.replace(/./g, (right) => (rights.includes(right) ? '' : right));
+  return rightsIn(mode === 'add' ? current + rights : rights);
+}
+
+const hasEntry = (grant: GrantRow, folderId: FolderId): boolean => grant.folders.some(([id]) => id === folderId);
+
+/** @param rights null removes the entry */
+function withEntry(grant: GrantRow, folderId: FolderId, rights: Rights | null): GrantRow {
+  const others = grant.folders.filter(([id]) => id !== folderId);
+  if (rights === null) return { rights: grant.rights, folders: others };
+  if (others.length >= folderEntriesMax) throw tooManyFolderRights(folderEntriesMax);
+  return { rights: grant.rights, folders: [...others, [folderId, rights]] };
+}
+
+const isEmpty = (grant: GrantRow): boolean => grant.rights === '' && grant.folders.length === 0;
+
+function store(turn: Turn, accountId: string, grant: GrantRow): void {
+  if (isEmpty(grant)) turn.delete(grantKey(accountId));
+  else turn.put(grantKey(accountId), grant);
+}
+
+/** Changes the head, which wakes the sessions that idle in this mailbox. */
+function announce(box: OpenMailbox): void {
+  box.head.rightsChanges = (box.head.rightsChanges ?? 0) + 1;
+  box.save();
+}
+
+export function revokeRights(turn: Turn, { accountId }: Command<'revokeRights'>): MailboxAnswers['revokeRights'] {
+  const box = openMailbox(turn);
+  if (grantOf(turn, accountId) === null) return { revoked: false };
+  turn.delete(grantKey(accountId));
+  announce(box);
+  return { revoked: true };
+}
+
+/** RFC 4314 §4: a new folder starts with the rights of its parent. Writes nothing if it throws. */
+export function inheritRights(turn: Turn, parentId: FolderId, folderId: FolderId): void {
+  if (parentId === rootId) return;
+  const inherited = grants(turn)
+    .filter((grant) => hasEntry(grant, parentId))
+    .map((grant) => [grant.accountId, withEntry(grant, folderId, rightsOn(grant, parentId))] as const);
+  for (const [accountId, grant] of inherited) store(turn, accountId, grant);
+}
+
+export function forgetRights(turn: Turn, folderId: FolderId): void {
+  for (const grant of grants(turn)) {
+    if (hasEntry(grant, folderId)) store(turn, grant.accountId, withEntry(grant, folderId, null));
+  }
+}
+
+export function grants(view: View): readonly Grant[] {
+  const rows = view.range<GrantRow>({ prefix: ['acl'], limit: granteesMax });
+  return rows.map(({ key, value }) => ({ accountId: String(key[1]), ...value }));
+}
+
+function grantOf(view: View, accountId: string): (GrantRow & { readonly ownerId: string }) | null {
+  const head = view.get<HeadRow>(headKey);
+  if (head === undefined || head.isPurging || !isKeyText(accountId)) return null;
+  const grant = view.get<GrantRow>(grantKey(accountId));
+  return grant === undefined ? null : { ...grant, ownerId: head.accountId };
+}
+
+export function sharedFolders(view: View, { accountId }: Query<'sharedFolders'>): MailboxAnswers['sharedFolders'] {
+  const grant = grantOf(view, accountId);
+  if (grant === null) return null;
+  const all = folders(view).map((folder) => ({ ...folder, rights: rightsOn(grant, folder.folderId) }));
+  return { ownerId: grant.ownerId, folders: all.filter(({ rights }) => rights.includes('l')) };
+}
+
+export function folderAccess(view: View, { accountId, name }: Query<'folderAccess'>): MailboxAnswers['folderAccess'] {
+  const grant = grantOf(view, accountId);
+  if (grant === null) return null;
+  if (name === '') return { folder: null, rights: '', parentRights: '', mailboxRights: grant.rights };
+  let parentId = rootId;
+  for (const part of parseFolderName(name).slice(0, -1)) {
+    const child = childOf(view, parentId, part);
+    if (child === null) break;
+    parentId = child;
+  }
+  const folder = folderOf(view, name);
+  const rights = folder === null ? '' : rightsOn(grant, folder.folderId);
+  return { folder, rights, parentRights: rightsOn(grant, parentId), mailboxRights: grant.rights };
+}
+
+export function folderRights(view: View, { accountId, folderId }: Query<'folderRights'>): Rights {
+  const grant = grantOf(view, accountId);
+  const exists = view.get<FolderRow>(folderKey(folderId))?.isGone === false;
+  return grant === null || !exists ? '' : rightsOn(grant, folderId);
+}

@@ -1,0 +1,181 @@
+/**
+ * The keys and contents of a mailbox's rows.
+ *
+ * A delivery writes five rows (head, folder, message, feed, fingerprint) and up to three thread index rows, regardless of the
+ * mailbox's size. Small per-message rows are tuples, because field names would be most of their bytes.
+ */
+import { hash } from 'node:crypto';
+import type { BodyRef } from '../../../runtime/actor/actor.ts';
+import type { KeyPart } from '../../../runtime/store/keys.ts';
+import type { HeaderFacts } from '../../mail/message.ts';
+import type { PackedStructure } from '../../mail/mime/packed.ts';
+import type { FolderId, Grant, KeptId, Message, ModSeq, OriginId, ShareLink, Uid } from './protocol.ts';
+
+export type Key = readonly KeyPart[];
+export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
+
+/** Parent of the folders at the top. */
+export const rootId: FolderId = 0;
+/** The same in every mailbox, so that a delivery to INBOX looks up no name. */
+export const inboxId: FolderId = 1;
+
+export const headKey: Key = ['h'];
+export const folderKey = (folderId: FolderId): Key => ['f', folderId];
+/** By name: parent and own name in lower case -> folder id. A rename thus changes one folder, however many are below. */
+export const folderNameKey = (parentId: FolderId, foldedName: string): Key => ['fn', parentId, foldedName];
+export const messageKey = (folderId: FolderId, uid: Uid): Key => ['m', folderId, uid];
+/** Messages that have \Deleted, so that EXPUNGE need not look for them. */
+export const deletedKey = (folderId: FolderId, uid: Uid): Key => ['d', folderId, uid];
+/** The feed: one row a live message, at its last change. */
+export const feedKey = (modSeq: ModSeq): Key => ['c', modSeq];
+/** Messages that are gone. Apart from the feed, so that old ones are found without passing the living. */
+export const tombstoneKey = (modSeq: ModSeq): Key => ['g', modSeq];
+/** By day, so that expiry is a range from the start. */
+export const fingerprintKey = (day: number, fingerprint: string): Key => ['fp', day, fingerprint];
+/** The thread index, by the key of a Message-ID that messages have or refer to. */
+export const threadKey = (idKey: string): Key => ['th', idKey];
+/** Addresses that lead here. */
+export const addressKey = (address: string): Key => ['a', address];
+/** By name in lower case: a subscription, or the word that there is none. */
+export const subscriptionKey = (foldedName: string): Key => ['s', foldedName];
+/** The highest UID of a folder that is no longer \Recent; no row means 0. */
+export const recentKey = (folderId: FolderId): Key => ['recent', folderId];
+/** Deleted folders whose messages are still to be removed. */
+export const sweepKey = (folderId: FolderId): Key => ['z', folderId];
+/** Deleted messages that are kept, by the time of their deletion. */
+export const keptKey = (id: KeptId): Key => ['k', ...id];
+export const keptIdOf = (key: Key): KeptId => [Number(key[1]), Number(key[2]), Number(key[3])];
+/** A UIDVALIDITY that a folder name has taken over from another server -> the id of that folder. */
+export const adoptedKey = (uidValidity: number, nameDigest: string): Key => ['v', uidValidity, nameDigest];
+/** A folder name of other servers -> the folder that receives its mail. */
+export const linkKey = (link: string): Key => ['sl', link];
+/** A message of another server -> where it was stored. */
+export const originKey = (link: string, id: OriginId): Key => ['so', link, ...id];
+/** The rights of another account on this mailbox. */
+export const grantKey = (accountId: string): Key => ['acl', accountId];
+/** Another mailbox on which the owner of this one may have rights. */
+export const shareKey = (mailboxId: string): Key => ['share', mailboxId];
+
+export const bodyTag = (folderId: FolderId, uid: Uid): string => `${folderId}:${uid}`;
+/** Returns the key of the message row for a `bodyTag`, or null for another tag. */
+export function messageKeyOfTag(tag: string): Key | null {
+  const match = /^(\d+):(\d+)$/.exec(tag);
+  return match === null ? null : messageKey(Number(match[1]), Number(match[2]));
+}
+export const keptTag = ([, folderId, uid]: KeptId): string => `kept ${folderId}:${uid}`;
+
+/** One a mailbox; its being there is the mailbox's. */
+export interface HeadRow {
+  readonly accountId: string;
+  /** 0: no limit. */
+  readonly quotaBytes: number;
+  readonly usedBytes: number;
+  readonly messages: number;
+  readonly modSeq: ModSeq;
+  readonly nextFolderId: FolderId;
+  /** Deleted ones count until their last message is removed. */
+  readonly folders: number;
+  readonly lastUidValidity: number;
+  /** What the addresses were told last. */
+  readonly isFull: boolean;
+  /** A timer that forgets old fingerprints is set; the same for tombstones. */
+  readonly forgetsFingerprints: boolean;
+  readonly forgetsTombstones: boolean;
+  /** No fingerprint is of an older day, counted from 1970: a mailbox that began today has none of yesterday to look for. */
+  readonly fingerprintsFrom: number;
+  /** Tombstones up to here are forgotten. */
+  readonly forgottenModSeq: ModSeq;
+  /** `purge` is on its way: for all others the mailbox is gone. */
+  readonly isPurging: boolean;
+  /** Rows of subscriptions; left out: none yet. */
+  readonly subscriptions?: number;
+  /** The latest messages that an earlier release stored are in the thread index. */
+  readonly hasThreadIndex?: boolean;
+  /** The latest value of `mailbox.keepDeleted` that this mailbox received. Absent if it has never kept a message. */
+  readonly keepDeletedMs?: number;
+  /** True while the timer that removes kept messages is set. */
+  readonly hasKept?: boolean;
+  /** True once a folder has taken over the UIDVALIDITY of another server. */
+  readonly hasAdoptedUids?: boolean;
+  /** The sum of the UID gaps of all restores and quorum recoveries. A lost folder may have used that many UIDs. */
+  readonly skippedUids?: number;
+  /** Counts the changes of rights, so that each one is published as a change of the head. */
+  readonly rightsChanges?: number;
+}
+
+export interface FolderRow {
+  readonly parentId: FolderId;
+  /** Own name, without those above. */
+  readonly name: string;
+  readonly uidValidity: number;
+  readonly uidNext: Uid;
+  readonly highestModSeq: ModSeq;
+  readonly messages: number;
+  readonly unseen: number;
+  readonly sizeBytes: number;
+  readonly specialUse: string | null;
+  /** Deleted; its messages are being removed. */
+  readonly isGone: boolean;
+  /** Present if the UIDVALIDITY is that of another server. UIDs below `ownUidsFrom` are reserved for that server's messages. */
+  readonly keptUids?: { readonly source: string; readonly ownUidsFrom: Uid };
+}
+
+export interface MessageRow {
+  readonly modSeq: ModSeq;
+  readonly emailId: string;
+  readonly threadId: string;
+  readonly mailId: string;
+  readonly flags: readonly string[];
+  readonly internalDateMs: number;
+  readonly prefix: Uint8Array;
+  readonly body: BodyRef;
+  readonly header: HeaderFacts;
+  readonly address: string;
+  readonly reversePath: string;
+  /** Null or left out where the edge that took the mail made none. */
+  readonly structure?: PackedStructure | null;
+}
+
+export interface KeptRow {
+  /** The full name of its folder at the time of the deletion. */
+  readonly folderName: string;
+  readonly specialUse: string | null;
+  /** True if it was removed by the deletion of its folder. */
+  readonly withFolder: boolean;
+  readonly message: MessageRow;
+}
+
+/** The full name of a deleted folder whose messages are to be kept, or `true`. */
+export type SweepRow = string | true;
+
+/** With the flags, so that a mirror needs no row of a message. Rows of before have none: there the message's row is read. */
+export type FeedRow = readonly [folderId: FolderId, uid: Uid, what: 'added' | 'flags', flags?: readonly string[]];
+export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: number];
+export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: string];
+/** What a turn of a COPY or MOVE did that goes on: pairs of old and new UID, and the first item that was still to do. */
+export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
+export type ThreadRow = readonly [threadId: string, messages: number];
+export type SubscriptionRow = readonly [name: string, isSubscribed: boolean];
+export type GrantRow = Omit<Grant, 'accountId'>;
+export type ShareRow = Omit<ShareLink, 'mailboxId'>;
+export type LinkRow = readonly [folderId: FolderId, isSubscribed: boolean];
+export type OriginRow = readonly [
+  folderId: FolderId,
+  uid: Uid,
+  digest: string,
+  flags: readonly string[],
+  isCopy: boolean,
+];
+
+export const sizeOf = (row: MessageRow): number => row.prefix.byteLength + row.body.sizeBytes;
+
+/** Equal for messages with the same bytes and the same date. */
+export const contentKeyOf = ({ body, prefix, internalDateMs }: MessageRow): string =>
+  hash('sha256', Buffer.concat([Buffer.from(`${body.hash} ${internalDateMs} `), prefix]), 'base64url').slice(0, 22);
+
+export const isSeen = (row: MessageRow): boolean => row.flags.includes('\\Seen');
+export const isDeleted = (row: MessageRow): boolean => row.flags.includes('\\Deleted');
+
+export function messageOf(folderId: FolderId, uid: Uid, row: MessageRow): Message {
+  return { ...row, uid, folderId, sizeBytes: sizeOf(row), structure: row.structure ?? null };
+}

@@ -1,0 +1,20 @@
+/** Cluster-wide settings of mailboxes. */
+import { dayMs } from '../../../runtime/base/durations.ts';
+import { duration, permission, type SettingTable, size } from '../../base/setting-kinds.ts';
+
+export const mailboxSettings: SettingTable = {
+  'mailbox.quotaBytes': {
+    is: size('a size, such as 500MB or 10GB, or none', 0, Number.MAX_SAFE_INTEGER),
+    byDefault: '0',
+    does: 'Default quota of new mailboxes. 0 means no quota. A full mailbox rejects new mail at RCPT with 452.',
+    permission,
+  },
+  'mailbox.keepDeleted': {
+    is: duration('a duration of up to 10 years, such as 14d, or none', 0, 3650 * dayMs),
+    byDefault: '0',
+    does:
+      'How long deleted mail is kept for "ringpost mailbox undelete". It uses disk space, but no quota. A change also applies to ' +
+      'mail that is already kept, so none removes all of it.',
+    permission,
+  },
+};

@@ -1,0 +1,53 @@
+/** The other mailboxes in which the owner of this one may have rights, and the owner's subscriptions there. */
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
+import { isKeyText } from '../../../runtime/store/keys.ts';
+import { openMailbox } from './open-mailbox.ts';
+import type { MailboxAnswers, MailboxCommand, ShareLink } from './protocol.ts';
+import { folders } from './queries.ts';
+import { badId, tooManyShares, tooManySubscriptions } from './refusals.ts';
+import { type Key, shareKey, type ShareRow } from './rows.ts';
+import { subscriptionsAmong } from './subscriptions.ts';
+
+type Command<Kind> = MailboxCommand & { readonly kind: Kind };
+
+/** LIST queries each of them. */
+const sharesMax = 500;
+const unsubscribedMax = 1_000;
+
+function keyOf(mailboxId: string): Key {
+  if (!isKeyText(mailboxId)) throw badId();
+  return shareKey(mailboxId);
+}
+
+export function linkShare(turn: Turn, { mailboxId }: Command<'linkShare'>): Record<string, never> {
+  openMailbox(turn);
+  const stored = turn.get<ShareRow>(keyOf(mailboxId));
+  if (stored === undefined && links(turn).length >= sharesMax) throw tooManyShares(sharesMax);
+  turn.put(keyOf(mailboxId), { unsubscribed: [], ...stored, linkedMs: turn.nowMs } satisfies ShareRow);
+  return {};
+}
+
+export function unlinkShare(turn: Turn, { mailboxId, linkedMs }: Command<'unlinkShare'>): Record<string, never> {
+  if (turn.get<ShareRow>(keyOf(mailboxId))?.linkedMs === linkedMs) turn.delete(keyOf(mailboxId));
+  return {};
+}
+
+export function subscribeShared(turn: Turn, command: Command<'subscribeShared'>): Record<string, never> {
+  const { mailboxId, folderId, isSubscribed } = command;
+  linkShare(turn, { kind: 'linkShare', mailboxId });
+  const link = turn.get<ShareRow>(keyOf(mailboxId))!;
+  const unsubscribed = [...link.unsubscribed.filter((id) => id !== folderId), ...(isSubscribed ? [] : [folderId])];
+  if (unsubscribed.length > unsubscribedMax) throw tooManySubscriptions();
+  turn.put(keyOf(mailboxId), { ...link, unsubscribed } satisfies ShareRow);
+  return {};
+}
+
+function links(view: View): readonly ShareLink[] {
+  const rows = view.range<ShareRow>({ prefix: ['share'], limit: sharesMax });
+  return rows.map(({ key, value }) => ({ mailboxId: String(key[1]), ...value }));
+}
+
+export function listing(view: View): MailboxAnswers['listing'] {
+  const own = folders(view);
+  return { folders: own, subscriptions: subscriptionsAmong(view, own), shares: links(view) };
+}

@@ -1,0 +1,73 @@
+/**
+ * Changes and lists the rights on a mailbox, for the IMAP edge and the admin API.
+ *
+ * A grant touches two mailboxes. The link in the user's own mailbox is written first, so that no right exists which LIST does not
+ * show. A link without a grant gives no access, and LIST removes it later.
+ */
+import type { AskOptions } from '../../../runtime/actor/actor.ts';
+import { errorData } from '../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../runtime/node/cluster-port.ts';
+import type { CoreApi } from '../../../runtime/threads/core-api.ts';
+import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
+import { type Grant, mailboxes, type Rights, type RightsChange } from './protocol.ts';
+
+export interface Requester {
+  readonly core: CoreApi;
+  readonly options: AskOptions;
+}
+
+/** @throws {OperationError} `featureOff` while an older node may serve IMAP or lead a mailbox */
+export async function requireSharing(core: CoreApi): Promise<void> {
+  await clusterPort.requireFeature.call(core, 'sharedMailboxes').catch((error: unknown) => {
+    // A core without a cluster has no older nodes.
+    if (errorData(error).code !== 'unknownTopic') throw error;
+  });
+}
+
+/** Returns null in place of the answer if an older node leads the mailbox. Nothing can be shared in such a cluster. */
+export function nullIfUnsupported(error: unknown): null {
+  if (errorData(error).code !== 'unknownCommand') throw error;
+  return null;
+}
+
+/** @returns the user's rights on the folder or mailbox after the change */
+export async function changeRights(
+  requester: Requester,
+  mailboxId: string,
+  user: Pick<AccountFacts, 'accountId' | 'mailboxId'>,
+  change: Omit<RightsChange, 'accountId'>,
+): Promise<Rights> {
+  const { core, options } = requester;
+  const mailbox = mailboxes.ref(mailboxId);
+  if (change.mode !== 'remove' && change.rights !== '' && user.mailboxId !== mailboxId)
+    await core.ask(mailboxes.ref(user.mailboxId), { kind: 'linkShare', mailboxId }, options);
+  const command = { kind: 'setRights', accountId: user.accountId, ...change } as const;
+  try {
+    return (await core.ask(mailbox, command, options)).rights;
+  } catch (error) {
+    if (errorData(error).code !== 'tooManyGrantees') throw error;
+    // The grants of removed accounts give no access, but count against the limit.
+    for (const { accountId, account } of await allGrants(requester, mailboxId)) {
+      if (!account.exists) await core.ask(mailbox, { kind: 'revokeRights', accountId }, options);
+    }
+    return (await core.ask(mailbox, command, options)).rights;
+  }
+}
+
+export type NamedGrant = Grant & { readonly account: AccountFacts };
+
+/** Returns the grants of the accounts that exist, sorted by their current addresses. */
+export async function grantsOf(requester: Requester, mailboxId: string): Promise<readonly NamedGrant[]> {
+  const existing = (await allGrants(requester, mailboxId)).filter(({ account }) => account.exists);
+  return existing.sort((a, b) => (a.account.address < b.account.address ? -1 : 1));
+}
+
+async function allGrants({ core, options }: Requester, mailboxId: string): Promise<readonly NamedGrant[]> {
+  const grants = await core.query(mailboxes.ref(mailboxId), { kind: 'grants' }, options).catch(nullIfUnsupported);
+  return await Promise.all(
+    (grants ?? []).map(async (grant) => ({
+      ...grant,
+      account: await core.query(accounts.ref(grant.accountId), { kind: 'facts' }, options),
+    })),
+  );
+}

@@ -1,0 +1,63 @@
+/**
+ * Names that a mail client lists as subscribed (RFC 9051 §6.3.7 to §6.3.9).
+ *
+ * A subscription is to a name, and outlives its folder (RFC 9051 §6.3.7). INBOX and the folders that have a special use are
+ * subscribed from the start, since some clients show nothing else: a row says where that was changed.
+ */
+import type { Turn, View } from '../../../runtime/actor/actor.ts';
+import { findFolder, foldName, parseFolderName } from './folder-names.ts';
+import { openMailbox } from './open-mailbox.ts';
+import type { Folder, MailboxCommand } from './protocol.ts';
+import { folders } from './queries.ts';
+import { badFolderName, noSuchFolder, tooManySubscriptions } from './refusals.ts';
+import { inboxId, type SubscriptionRow, subscriptionKey } from './rows.ts';
+
+const subscriptionsMax = 5_000;
+/** Of a whole name, which is one part of a key here; the name of a folder may be longer. */
+const nameBytesMax = 1_000;
+
+export function subscribe(
+  turn: Turn,
+  { kind, name }: MailboxCommand & { readonly kind: 'subscribe' | 'unsubscribe' },
+): Record<string, never> {
+  const box = openMailbox(turn);
+  const whole = parseFolderName(name).join('/');
+  const isSubscribed = kind === 'subscribe';
+  const folded = foldName(whole);
+  const key = subscriptionKey(folded);
+  const there = turn.get<SubscriptionRow>(key);
+  if (there?.[1] === isSubscribed) return {};
+  if (there === undefined && Buffer.byteLength(folded) > nameBytesMax) {
+    throw badFolderName(`a subscribed name is limited to ${nameBytesMax} bytes`);
+  }
+  if (isSubscribed && findFolder(turn, whole) === null) throw noSuchFolder();
+  const { subscriptions = 0 } = box.head;
+  if (there === undefined && subscriptions >= subscriptionsMax) throw tooManySubscriptions();
+  if (there === undefined) box.head.subscriptions = subscriptions + 1;
+  turn.put(key, [whole, isSubscribed] satisfies SubscriptionRow);
+  box.save();
+  return {};
+}
+
+/** Returns the state that a client has set for a name, or null if none has. */
+export function chosenSubscription(view: View, name: string): boolean | null {
+  const folded = foldName(parseFolderName(name).join('/'));
+  if (Buffer.byteLength(folded) > nameBytesMax) return null;
+  return view.get<SubscriptionRow>(subscriptionKey(folded))?.[1] ?? null;
+}
+
+export const subscriptions = (view: View): readonly string[] => subscriptionsAmong(view, folders(view));
+
+/** @param all the folders of the mailbox */
+export function subscriptionsAmong(view: View, all: readonly Folder[]): readonly string[] {
+  const names = new Map<string, string>();
+  for (const { folderId, name, specialUse } of all) {
+    if (folderId === inboxId || specialUse !== null) names.set(foldName(name), name);
+  }
+  for (const { key, value } of view.range<SubscriptionRow>({ prefix: ['s'], limit: subscriptionsMax })) {
+    const folded = String(key[1]);
+    if (!value[1]) names.delete(folded);
+    else if (!names.has(folded)) names.set(folded, value[0]);
+  }
+  return [...names.values()];
+}

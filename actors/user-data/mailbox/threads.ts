@@ -1,0 +1,64 @@
+/**
+ * Assigns a new message to a thread by its Message-ID and references, across all folders of the mailbox.
+ *
+ * A message counts in at most three index rows: those of its own id, its parent's and its thread root's. The last two let a
+ * message that arrives after its replies find them. A row is removed with the last message that counts in it.
+ * Earlier releases do not count. A row may then be removed early or stay until the mailbox is purged; neither affects mail.
+ * A thread id never changes (RFC 8474 §5.2), so a message that connects two existing threads joins one of them.
+ */
+import type { Turn } from '../../../runtime/actor/actor.ts';
+import { messageIdKey } from '../../mail/message-ids.ts';
+import type { HeaderFacts } from '../../mail/message.ts';
+import type { OpenMailbox } from './open-mailbox.ts';
+import { type FeedRow, messageKey, type MessageRow, threadKey, type ThreadRow } from './rows.ts';
+
+/** Ancestors that are looked up besides the root, nearest first. */
+const ancestorsMax = 8;
+/** Messages of earlier releases that are indexed, in one turn. Most replies answer recent mail. */
+const earlierMessagesMax = 200;
+
+/** The thread of a related message in the mailbox; null if there is none. */
+export function findThread(box: OpenMailbox, header: HeaderFacts): string | null {
+  const { turn, head } = box;
+  if (head.hasThreadIndex !== true) indexEarlierMessages(turn);
+  head.hasThreadIndex = true;
+  const { referenceKeys = [] } = header;
+  const nearest = referenceKeys.slice(-ancestorsMax).reverse();
+  for (const idKey of new Set([...ownKey(header), ...nearest, ...referenceKeys.slice(0, 1)])) {
+    const row = turn.get<ThreadRow>(threadKey(idKey));
+    if (row !== undefined) return row[0];
+  }
+  return null;
+}
+
+function indexEarlierMessages(turn: Turn): void {
+  for (const { value } of turn.range<FeedRow>({ prefix: ['c'], limit: earlierMessagesMax, reverse: true })) {
+    const message = turn.get<MessageRow>(messageKey(value[0], value[1]));
+    const [idKey] = message === undefined ? [] : ownKey(message.header);
+    // One that was moved or copied since the upgrade is counted already.
+    if (idKey !== undefined && turn.get(threadKey(idKey)) === undefined) indexThread(turn, message!);
+  }
+}
+
+export function indexThread(turn: Pick<Turn, 'get' | 'put'>, message: MessageRow): void {
+  for (const idKey of indexedKeys(message.header)) {
+    const [threadId, messages] = turn.get<ThreadRow>(threadKey(idKey)) ?? [message.threadId, 0];
+    turn.put(threadKey(idKey), [threadId, messages + 1] satisfies ThreadRow);
+  }
+}
+
+export function unindexThread(turn: Turn, message: MessageRow): void {
+  for (const idKey of indexedKeys(message.header)) {
+    const row = turn.get<ThreadRow>(threadKey(idKey));
+    if (row === undefined) continue;
+    if (row[1] > 1) turn.put(threadKey(idKey), [row[0], row[1] - 1] satisfies ThreadRow);
+    else turn.delete(threadKey(idKey));
+  }
+}
+
+const ownKey = ({ messageId }: HeaderFacts): readonly string[] => (messageId === null ? [] : [messageIdKey(messageId)]);
+
+function indexedKeys(header: HeaderFacts): ReadonlySet<string> {
+  const { referenceKeys = [] } = header;
+  return new Set([...ownKey(header), ...referenceKeys.slice(0, 1), ...referenceKeys.slice(-1)]);
+}

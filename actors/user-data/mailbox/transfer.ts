@@ -1,0 +1,52 @@
+/**
+ * COPY (RFC 9051 §6.4.7) and MOVE (RFC 6851) between folders of this mailbox.
+ *
+ * A command interrupted by a failover resumes where it stopped when it is retried, and returns the complete result.
+ */
+import { type BodyRef, Continue, type Turn } from '../../../runtime/actor/actor.ts';
+import { distinct, rowBytes, runBulk } from './bulk.ts';
+import { knownTransfer, rememberTransfer } from './fingerprints.ts';
+import { isTeachingItem, type MayTeach, meaningOfTransfer, teach } from './lessons.ts';
+import { addMessage, removeMessage } from './messages.ts';
+import { openMailbox } from './open-mailbox.ts';
+import { allRights, type MailboxCommand, permittedFlags, type Uid, type Uids } from './protocol.ts';
+import { checkRoom } from './quota.ts';
+import { type MessageRow, messageKey, sizeOf } from './rows.ts';
+
+/** UIDs that are not there are passed over (RFC 9051 §6.4.9). */
+export function transfer(
+  turn: Turn,
+  command: MailboxCommand & { readonly kind: 'copy' | 'move' } & MayTeach,
+): Uids | Continue<MailboxCommand> {
+  const box = openMailbox(turn);
+  const from = box.folder(command.folderId);
+  const to = box.folder(command.toFolderId);
+  const progress = command.progress ?? { at: 0, pairs: [] };
+  const uids = command.progress === undefined ? distinct(command.uids) : command.uids;
+  const { pairs } = progress;
+  const known = knownTransfer(box, progress.at);
+  if (known !== null) {
+    const [at, done] = known;
+    pairs.push(...done);
+    return new Continue<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
+  }
+  const before = pairs.length;
+  const taught: BodyRef[] = [];
+  const at = runBulk(turn, progress.at, uids.length, (item) => {
+    const uid = uids[item] as Uid;
+    const message = turn.get<MessageRow>(messageKey(from.id, uid));
+    if (message === undefined) return 0;
+    if (command.kind === 'copy') checkRoom(box.head, sizeOf(message));
+    else removeMessage(box, from, uid, message);
+    const flags = permittedFlags(command.rights ?? allRights, message.flags);
+    pairs.push([uid, addMessage(box, to, { ...message, flags })]);
+    if (isTeachingItem(item, uids.length)) taught.push(message.body);
+    return rowBytes(message);
+  });
+  if (command.teaches === true) teach(box, meaningOfTransfer(box, from, to), taught);
+  // Of the last turn the engine itself keeps the answer.
+  if (at < uids.length) rememberTransfer(box, progress.at, [at, pairs.slice(before)]);
+  box.save();
+  if (at < uids.length) return new Continue<MailboxCommand>({ ...command, uids, progress: { at, pairs } });
+  return { pairs, uidValidity: to.row.uidValidity };
+}

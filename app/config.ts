@@ -1,0 +1,47 @@
+/**
+ * All configuration keys of a node, collected from the subsystems in the order in which `ringpost config describe` prints them.
+ * Importing this file has no side effects.
+ */
+import { courierConfig } from '../actors/base/config/courier.ts';
+import { balancerConfig, limitsConfig } from '../actors/base/config/config.ts';
+import { httpConfig } from '../actors/base/config/http.ts';
+import { imapConfig } from '../actors/base/config/imap.ts';
+import { manageSieveConfig } from '../actors/base/config/managesieve.ts';
+import { pop3Config } from '../actors/base/config/pop3.ts';
+import { smtpConfig, submissionConfig } from '../actors/base/config/smtp.ts';
+import { discoveryConfig } from '../cluster/discovery/config.ts';
+import { memberConfig } from '../cluster/membership/config.ts';
+import { meshConfig } from '../cluster/mesh/config.ts';
+import { type ConfigSchema, schemaOfParts } from '../runtime/config/load.ts';
+import type { ConfigOf } from '../runtime/config/schema.ts';
+import { dnsConfig, logConfig, nodeConfig, storeConfig, tlsConfig } from '../runtime/node/config.ts';
+import { shippingConfig } from '../runtime/observe/shipping/config.ts';
+import { telemetryConfig } from '../runtime/observe/tracing/config.ts';
+import { scrubConfig } from '../runtime/store/scrub/config.ts';
+
+const parts = [
+  nodeConfig,
+  memberConfig,
+  smtpConfig,
+  submissionConfig,
+  imapConfig,
+  pop3Config,
+  manageSieveConfig,
+  dnsConfig,
+  courierConfig,
+  httpConfig,
+  balancerConfig,
+  meshConfig,
+  discoveryConfig,
+  limitsConfig,
+  tlsConfig,
+  logConfig,
+  shippingConfig,
+  telemetryConfig,
+  storeConfig,
+  scrubConfig,
+] as const;
+
+export type Config = ConfigOf<typeof parts>;
+
+export const configSchema: ConfigSchema<Config> = schemaOfParts(parts);

@@ -1,0 +1,36 @@
+/**
+ * The entry point of the `ringpost` program. `app/` is the only code that imports the runtime, the mail subsystems
+ * and the cluster together.
+ *
+ *     words -> command table -> a node (start, quickstart), or the admin API of a running node (all other commands)
+ */
+import { readFileSync } from 'node:fs';
+import { systemClock } from '../runtime/base/clock.ts';
+import { systemRandom } from '../runtime/base/random.ts';
+import { systemIo } from '../runtime/cli/io.ts';
+import { runCli } from '../runtime/cli/run.ts';
+import { commandsFor } from './commands.ts';
+import { configSchema } from './config.ts';
+import { isInstalledProgram } from '../runtime/config/installation.ts';
+
+const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
+  version: string;
+};
+
+/** Only a system-wide or global install is on the PATH. */
+const program = isInstalledProgram || import.meta.url.includes('/lib/node_modules/') ? 'ringpost' : 'npx ringpost';
+
+const io = systemIo();
+const words = process.argv.slice(2);
+const commands = await commandsFor(words, { version, program, io });
+process.exitCode = await runCli(words, {
+  ...commands,
+  configSchema,
+  version,
+  io,
+  clock: systemClock,
+  random: systemRandom,
+  ...(isInstalledProgram
+    ? { installation: (await import('../runtime/cli/system-installation.ts')).systemInstallation }
+    : {}),
+});

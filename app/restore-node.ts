@@ -1,0 +1,70 @@
+/** Creates the data directory of a single node from a backup: the restored store, and the files that `ringpost init` writes. */
+import { settingNames, splitSets } from '../actors/base/settings/seeds.ts';
+import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
+import { prepareFounding } from '../cluster/identity/founding.ts';
+import { meshAddress } from '../cluster/mesh/advertised-address.ts';
+import { nextGeneration, ordinalOf } from '../cluster/mesh/generation.ts';
+import { restoreNeedsNewerVersion, settingAtRestore } from '../runtime/backup/restore/codes.ts';
+import { requireEmpty, restoreDirectory, storeBytesOf } from '../runtime/backup/restore/directory.ts';
+import type { NodeOrder, NodeRestore, NodeRestorer, RestoredNode } from '../runtime/backup/restore/node-restore.ts';
+import { nodeId } from '../runtime/base/ids.ts';
+import { loadStoreKey } from '../runtime/store/sealing/key-source.ts';
+import { configSchema } from './config.ts';
+import { features } from './kinds.ts';
+import { restoreMailStore } from './restore-store.ts';
+
+export const nodeRestorer: NodeRestorer = {
+  check: (order) => requireEmpty(configOf(formingOf(order)).data),
+  restore,
+};
+
+function formingOf({ sources, node, clock, random }: NodeOrder) {
+  const [setting] = splitSets(sources.sets ?? []).cluster;
+  if (setting !== undefined) throw settingAtRestore(setting.key);
+  return { configSchema, sources: { ...sources, alsoKnown: settingNames }, node, clock, random };
+}
+
+async function restore(order: NodeRestore): Promise<RestoredNode> {
+  const { reader, clock, random, progress, signal } = order;
+  const { id, programVersion, cluster } = reader.summary;
+  const missing = cluster.features.filter((name) => !features.includes(name));
+  if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
+  const forming = formingOf(order);
+  const config = configOf(forming);
+  const { data: dataDirectory, store: limits } = config;
+  const { clusterId, shardCount } = cluster;
+  const node = nodeId(config.node.id);
+  const generation = nextGeneration(Math.max(cluster.generation, ...order.knownGenerations), random);
+  const generations = ordinalOf(generation) - ordinalOf(cluster.generation);
+  const directory = {
+    path: dataDirectory,
+    identity: { clusterId, nodeId: node, shardCount },
+    clock,
+    random,
+    // The key need not open what a killed restore has left, because that is removed.
+    storeKey: order.storeKey ?? (await loadStoreKey(config.store, { clock, environment: order.sources.env ?? {} })),
+    neededBytes: storeBytesOf(reader.summary) + limits.freeBytesMin,
+    mapBytesMax: limits.mapBytesMax,
+    compresses: limits.compression,
+  };
+  return await restoreDirectory(directory, async (store, requireSpace) => {
+    const restored = await restoreMailStore({
+      reader,
+      store,
+      generations,
+      nowMs: clock.nowMs(),
+      beforeWrite: requireSpace,
+      progress(doneBytes, totalBytes) {
+        signal.throwIfAborted();
+        progress(doneBytes, totalBytes);
+      },
+    });
+    signal.throwIfAborted();
+    const address = meshAddress(config);
+    const place = { dataDirectory, clusterId, node, address: address ?? '', clock };
+    if (order.isTrial !== true) await prepareFounding({ ...place, restored: { generation, features } });
+    const nodeFile = keepConfig(forming, config);
+    const facts = { clusterId, generation: ordinalOf(generation), node, dataDirectory, meshAddress: address, nodeFile };
+    return { ...facts, ...restored };
+  });
+}

@@ -1,0 +1,32 @@
+/** Connects the restore of a store with the mail actors and the replicated log. */
+import { restoreAccount } from '../actors/directory/account/restore.ts';
+import { queueRestore } from '../actors/delivery/delivery-domain/restore.ts';
+import { eventLogRestore } from '../actors/tracking/event-log/restore.ts';
+import type { MailboxOwner } from '../actors/user-data/mailbox/restore-rebuild.ts';
+import { mailboxRestore } from '../actors/user-data/mailbox/restore.ts';
+import { scheduledMailRestore } from '../actors/delivery/scheduled-mail/restore.ts';
+import { signInRestore } from '../actors/directory/sign-in/restore.ts';
+import { spoolRestore } from '../actors/delivery/spool/restore.ts';
+import { restoredLogRows } from '../cluster/replication/recovery/restored-logs.ts';
+import type { ActorRestore, RestoredActor } from '../runtime/backup/restore/protocol.ts';
+import { type RestoredStore, restoreStore, type StoreRestore } from '../runtime/backup/restore/restore-store.ts';
+import { kinds } from './kinds.ts';
+
+/** Fills an empty store. A node that starts on it as a founder serves the backup as a cluster of one. */
+export function restoreMailStore(restore: StoreRestore): Promise<RestoredStore> {
+  const owners = new Map<string, MailboxOwner>();
+  const noteOwner = (actor: RestoredActor): void => {
+    const account = restoreAccount(actor);
+    if (account !== null) owners.set(account.mailboxId, account);
+  };
+  const steps = new Map<string, ActorRestore>([
+    ['account', { actor: noteOwner }],
+    ['mailbox', mailboxRestore((mailboxId) => owners.get(mailboxId))],
+    ['delivery-domain', queueRestore],
+    ['scheduled-mail', scheduledMailRestore],
+    ['spool', spoolRestore],
+    ['sign-in', signInRestore],
+    ['event-log', eventLogRestore],
+  ]);
+  return restoreStore(restore, { kinds, steps, logStart: restoredLogRows });
+}

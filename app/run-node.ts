@@ -1,0 +1,93 @@
+/**
+ * Starts a node in two steps. The worker threads have as much code to load as the core, and loading is most of a start. So this file
+ * starts them first, and only then imports the rest of the node (`node.ts`).
+ */
+import { resolve } from 'node:path';
+import type { NodeHooks, ProgramFacts } from '../actors/admin/startup/start-commands.ts';
+import { withoutClientListeners } from '../actors/base/config/config.ts';
+import { edgeSpecs } from '../actors/edge/edge-specs.ts';
+import { readMembership } from '../cluster/identity/identity-files.ts';
+import { systemClock } from '../runtime/base/clock.ts';
+import { systemRandom } from '../runtime/base/random.ts';
+import type { LoadedConfig } from '../runtime/config/load.ts';
+import { openNodeLog, runUntilStopped } from '../runtime/lifecycle/node-process.ts';
+import { Edges } from '../runtime/node/edges.ts';
+import { tracingOptions } from '../runtime/observe/tracing/options.ts';
+import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
+import { shareFilesKey } from '../runtime/store/sealing/files-key.ts';
+import type { CertificateSet } from '../runtime/threads/control-channel.ts';
+import { enableLogFeeds } from '../runtime/threads/log-feed.ts';
+import type { Config } from './config.ts';
+import { composeLogs, needsLogThread } from './logs.ts';
+import { metrics } from './metrics.ts';
+
+/** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
+const witnessWorkerHeap = { workingBytesMax: 0 };
+
+/** Modules with further admin endpoints, which the HTTP worker loads. */
+const endpointModules = [new URL('../cluster/admin/endpoints.ts', import.meta.url).href];
+
+/** Settles when the node has stopped. @throws {OperationError} when it cannot start */
+export async function runNode(
+  loaded: LoadedConfig<Config>,
+  hooks: NodeHooks,
+  { version, io }: ProgramFacts,
+): Promise<void> {
+  // First, so that a missing or wrong key changes nothing.
+  const storeKey = await unlockDirectory(loaded.config, {
+    clock: systemClock,
+    random: systemRandom,
+    environment: io.environment,
+  });
+  const isWitness = (await readMembership(loaded.config.data))?.isWitness === true;
+  const config = isWitness ? withoutClientListeners(loaded.config) : loaded.config;
+  const { listen, metricsTokenFile } = config.https;
+  if (listen.length > 0 && metricsTokenFile !== '') {
+    await (await import('../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
+  }
+  shareFilesKey(config.data);
+  if (needsLogThread(config)) enableLogFeeds();
+  const log = openNodeLog(loaded);
+  const certificate = (): CertificateSet => composed.node.certificate;
+  const specs = edgeSpecs({ config, version, endpointModules, dataPath: resolve(config.data), certificate, isWitness });
+  // A witness runs only the HTTP worker, for its admin socket.
+  const edges = new Edges(
+    specs.filter(({ name }) => !isWitness || name === 'http'),
+    { clock: systemClock, log, heap: isWitness ? witnessWorkerHeap : undefined },
+    metrics,
+  );
+  const { options } = tracingOptions(config, io.environment);
+  const traced = { node: config.node.id, hostname: config.hostname, version, isWitness, log };
+  const tracing = options && (await import('../runtime/observe/tracing/node-tracing.ts')).openTracing(options, traced);
+  edges.load();
+
+  const { composeNode } = await import('./node.ts');
+  const logs = composeLogs(
+    config,
+    version,
+    log,
+    specs.map(({ name }) => name),
+  );
+  const setUp: NodeHooks['setUp'] = (core) => {
+    logs.countIn(core);
+    tracing?.start(core);
+    return hooks.setUp(core);
+  };
+  const composed = composeNode({
+    loaded: { ...loaded, config },
+    storeKey,
+    version,
+    isWitness,
+    log,
+    logs,
+    edges,
+    setUp,
+  });
+  await runUntilStopped({
+    ...composed,
+    log,
+    closeLogs: async () => void (await Promise.all([logs.stop(), tracing?.stop()])),
+    io,
+    ready: () => hooks.ready({ isWitness }),
+  });
+}

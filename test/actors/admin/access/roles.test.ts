@@ -1,0 +1,168 @@
+/** Every admin endpoint against every role, and the rules of the check itself. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { z } from 'zod';
+import { clusterWide } from '../../../../actors/admin/access/access.ts';
+import { mayCall } from '../../../../actors/admin/access/authorise.ts';
+import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';
+import { invoke } from '../../../../actors/admin/access/invoke.ts';
+import {
+  isKnownPermission,
+  knownPermissions,
+  type PermissionFacts,
+  permissionCatalogue,
+} from '../../../../actors/admin/access/permissions.ts';
+import { covers, holds, rightsOf } from '../../../../actors/admin/access/roles.ts';
+import { tabledEndpoints } from '../../../../actors/admin/access/rules/table.ts';
+import { adminRow } from '../../../../actors/admin/admin-context.ts';
+import { adminRows } from '../../../../actors/admin/admin-rows.ts';
+import { endpoints } from '../../../../cluster/admin/endpoints.ts';
+import { errorData } from '../../../../runtime/base/errors.ts';
+import { type AccessWorld, accessWorld, anyEntry, newAccount, operator } from './access-world.ts';
+import { expectedRoles } from './expected-access.ts';
+
+const rows = [...adminRows, ...endpoints];
+const callers = [
+  ...['admin', 'support', 'observer', 'none'].map((role) => operator(role)),
+  operator('domain-admin', ['a.example']),
+];
+
+void describe('roles', () => {
+  let world: AccessWorld;
+  before(async () => {
+    world = await accessWorld();
+    await world.call(localCaller, 'domain-add', { domain: 'a.example', policy: {} });
+    await world.call(localCaller, 'account-add', newAccount('ann@a.example'));
+    await world.call(localCaller, 'shared-create', { address: 'info@a.example' });
+  });
+  after(() => world.stop());
+
+  /** Arguments are validated right after the check, so `badArguments` shows that the caller has passed it. */
+  async function passes(row: (typeof rows)[number], caller: Caller): Promise<boolean> {
+    const code = await invoke(row, caller, world.admin.context, { nonsense: 1 }).then(
+      () => 'ran',
+      (error: unknown) => errorData(error).code,
+    );
+    assert.match(code, /^(?:badArguments|notAllowed)$/, row.name);
+    return code === 'badArguments';
+  }
+
+  void test('every endpoint has an expectation and a known permission, and no declaration is left over', () => {
+    const names = rows.map(({ name }) => name);
+    assert.deepEqual(names.toSorted(), [...expectedRoles.keys()].sort());
+    assert.deepEqual(
+      rows.filter(({ permission }) => !isKnownPermission(permission)),
+      [],
+    );
+    assert.deepEqual(
+      tabledEndpoints.filter((name) => !names.includes(name)),
+      [],
+    );
+  });
+
+  for (const caller of callers) {
+    void test(`the role ${caller.name} reaches exactly its endpoints`, async () => {
+      const expected = rows
+        .filter(({ name }) => expectedRoles.get(name)?.includes(caller.name))
+        .map(({ name }) => name);
+      const passed = await Promise.all(rows.map((row) => passes(row, caller)));
+      assert.deepEqual(
+        rows.filter((_, index) => passed[index]).map(({ name }) => name),
+        expected,
+      );
+      assert.deepEqual(
+        rows.filter((row) => mayCall(row, caller)).map(({ name }) => name),
+        expected,
+      );
+    });
+  }
+
+  void test('the socket reaches every endpoint, and a mail user none', async () => {
+    const user: Caller = { ...operator('admin'), kind: 'account', name: 'ann@a.example' };
+    assert.ok((await Promise.all(rows.map((row) => passes(row, localCaller)))).every(Boolean));
+    assert.ok(!(await Promise.all(rows.map((row) => passes(row, user)))).some(Boolean));
+  });
+
+  void test('an endpoint without a declaration or with an unknown permission is closed even to an admin', async () => {
+    const common = { name: 'new', summary: 'New', args: z.strictObject({}), run: () => Promise.resolve(1) };
+    const undeclared = adminRow({ ...common, permission: 'status.read' });
+    const unknown = adminRow({ ...common, permission: 'novel.read', access: clusterWide });
+    const unnamed = adminRow({ ...common, permission: 'domain.read', access: { scope: 'named' } });
+    for (const row of [undeclared, unknown]) {
+      await assert.rejects(invoke(row, operator('admin'), world.admin.context, {}), { code: 'notAllowed' });
+      assert.equal(await invoke(row, localCaller, world.admin.context, {}), 1);
+    }
+    await assert.rejects(invoke(unnamed, operator('admin', ['a.example']), world.admin.context, {}), {
+      code: 'notAllowed',
+    });
+  });
+
+  void test('a domain admin without a list of domains has no rights', () => {
+    const open = rows.filter((row) => mayCall(row, operator('domain-admin'))).map(({ name }) => name);
+    assert.deepEqual(
+      open,
+      rows.filter((row) => mayCall(row, operator('none'))).map(({ name }) => name),
+    );
+  });
+
+  void test('some arguments need a further permission', async () => {
+    const address = 'ann@a.example';
+    const reroute = { ...anyEntry, action: 'reroute', route: 'x.test:25', preview: false, after: null };
+    const domainAdmin = operator('domain-admin', ['a.example']);
+    const everyPermission = { ...operator('custom'), permissions: knownPermissions };
+    const cases: readonly (readonly [Caller, string, object, string | undefined])[] = [
+      [operator('support'), 'queue-control', reroute, 'notAllowed'],
+      [operator('support'), 'queue-control', { ...reroute, action: 'retry', route: null }, undefined],
+      [operator('support'), 'account-passwd', { address: 'info@a.example', password: null }, 'notAllowed'],
+      [operator('admin'), 'account-passwd', { address: 'info@a.example', password: null }, undefined],
+      [domainAdmin, 'queue-control', reroute, 'notAllowed'],
+      [domainAdmin, 'domain-set', { domain: 'a.example', policy: { relayTo: 'x.test:25' } }, 'notAllowed'],
+      [domainAdmin, 'domain-set', { domain: 'a.example', policy: { detailSeparator: null } }, 'notAllowed'],
+      [domainAdmin, 'account-add', { ...newAccount('old@a.example'), keepsOldMail: true }, 'notAllowed'],
+      [domainAdmin, 'account-limit', { address, perDay: 0 }, 'notAllowed'],
+      [operator('observer'), 'account-limit', { address }, undefined],
+      [operator('observer'), 'account-limit', { address, resets: true }, 'notAllowed'],
+      [operator('observer'), 'account-send-as', { address, grant: [], revoke: [] }, undefined],
+      [operator('support'), 'account-send-as', { address, grant: ['@a.example'], revoke: [] }, 'notAllowed'],
+      [everyPermission, 'settings-set', { key: ' oidc.issuer', value: 'https://x.test' }, 'notAllowed'],
+      [everyPermission, 'settings-set', { key: 'mailbox.quotaBytes', value: '1GB' }, undefined],
+    ];
+    for (const [caller, name, args, code] of cases) {
+      assert.equal(
+        (await world.outcome(caller, name, args)).error?.code,
+        code,
+        `${caller.name} ${name} ${JSON.stringify(args)}`,
+      );
+    }
+  });
+});
+
+void test('no built-in role but admin has a permission that exposes content or secrets, and an observer only reads', () => {
+  for (const caller of callers.filter(({ name }) => name !== 'admin')) {
+    for (const permission of knownPermissions.filter((each) => holds(caller, each))) {
+      const { exposes }: PermissionFacts = permissionCatalogue[permission];
+      assert.ok(exposes === undefined || exposes === 'accounts', `${caller.name} ${permission}`);
+      if (caller.name === 'observer') assert.match(permission, /\.read$/);
+    }
+  }
+});
+
+void test('rights are the union of the roles, without unknown roles and permissions', () => {
+  const custom = [
+    { name: 'mine', permissions: ['mail.read', 'novel.read'] },
+    { name: 'support', permissions: ['backup.run'] },
+  ];
+  assert.deepEqual(rightsOf(['mine', 'gone'], custom), ['mail.read']);
+  assert.deepEqual(rightsOf(['support'], custom), rightsOf(['support'], []));
+  assert.equal(rightsOf(['mine', 'admin'], custom), 'all');
+});
+
+void test('an operator covers only permissions and domains that they have', () => {
+  const limited = operator('domain-admin', ['a.example', 'b.example']);
+  assert.ok(covers(operator('admin'), limited));
+  assert.ok(covers(limited, operator('domain-admin', ['a.example'])));
+  assert.ok(!covers(limited, operator('domain-admin', ['c.example'])));
+  assert.ok(!covers(limited, operator('none')));
+  assert.ok(!covers(operator('support'), operator('observer')));
+  assert.ok(!covers({ permissions: knownPermissions, domains: null }, operator('admin')));
+});

@@ -1,0 +1,114 @@
+/** Accounts with scripts on the real engine and the real actors, and mail for them by the path that submission takes. */
+import assert from 'node:assert/strict';
+import { addresses } from '../../../../actors/directory/address/protocol.ts';
+import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import { mailboxes, type Message } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { submit } from '../../../../actors/delivery/routing/submit.ts';
+import { loopTurns } from '../../../support/smtp-until.ts';
+import { type AdminWorld, adminWorld } from '../../admin/admin-world.ts';
+
+export const options = { principal: { kind: 'node', id: 'test' } } as const;
+
+const required =
+  'require ["fileinto", "mailbox", "imap4flags", "copy", "reject", "vacation", "duplicate", "special-use", "envelope", "subaddress", "body"];\n';
+
+export interface Draft {
+  readonly from?: string;
+  readonly id?: string;
+  /** Further header lines, each with its CRLF. */
+  readonly header?: string;
+  readonly shownTo?: string;
+}
+
+export class FilterWorld {
+  readonly admin: AdminWorld;
+  #count = 0;
+
+  private constructor(admin: AdminWorld) {
+    this.admin = admin;
+  }
+
+  static async open(): Promise<FilterWorld> {
+    const admin = await adminWorld();
+    await admin.json(['domain', 'add', 'example.org']);
+    return new FilterWorld(admin);
+  }
+
+  /** Adds an account, and returns its address. */
+  async account(script: string | null = null): Promise<string> {
+    const address = `user${++this.#count}@example.org`;
+    await this.admin.json(['account', 'add', address]);
+    if (script !== null) await this.put(address, script);
+    return address;
+  }
+
+  async put(address: string, script: string): Promise<void> {
+    await this.admin.json(['sieve', 'put', address, '-'], required + script);
+  }
+
+  text(to: readonly string[], draft: Draft = {}): string {
+    const { from = 'sender@outside.example', id = `m${++this.#count}`, header = '', shownTo = to.join(', ') } = draft;
+    return `${header}From: <${from}>\r\nTo: ${shownTo}\r\nMessage-ID: <${id}@x>\r\nSubject: Grüße\r\n\r\nHello\r\n`;
+  }
+
+  /** Returns the mail id. */
+  async send(to: readonly string[], draft: Draft = {}): Promise<string> {
+    const { mailId } = await submit(this.admin.context, {
+      reversePath: draft.from ?? 'sender@outside.example',
+      submitter: 'test',
+      recipients: to.map((address) => ({ address, notify: null, orcpt: null })),
+      bytes: new TextEncoder().encode(this.text(to, draft)),
+      dsn: { ret: null, envelopeId: null },
+      smtpUtf8: false,
+      received: null,
+      sentCopy: null,
+      signs: true,
+      ...options,
+    });
+    return mailId;
+  }
+
+  async mailboxId(address: string): Promise<string> {
+    const found = await this.admin.context.core.query(addresses.ref(address), { kind: 'resolve' }, options);
+    assert.ok(found.known && found.target.type === 'mailbox');
+    return found.target.mailboxId;
+  }
+
+  async messages(address: string): Promise<(Message & { readonly folder: string })[]> {
+    const { core } = this.admin.context;
+    const ref = mailboxes.ref(await this.mailboxId(address));
+    const folders = await core.query(ref, { kind: 'folders' }, options);
+    const pages = folders.map(async ({ folderId, name }) => {
+      const page = await core.query(ref, { kind: 'messages', folderId, afterUid: 0, limit: 100 }, options);
+      return page.map((message) => ({ ...message, folder: name }));
+    });
+    return (await Promise.all(pages)).flat();
+  }
+
+  /** The folder and flags of each message. */
+  async places(address: string): Promise<string[]> {
+    return (await this.messages(address)).map(({ folder, flags }) => [folder, ...flags].join(' ')).sort();
+  }
+
+  async queued(domain: string): Promise<string[]> {
+    const page = { kind: 'items', after: null, limit: 100 } as const;
+    const { items } = await this.admin.context.core.query(deliveryDomains.ref(domain), page, options);
+    return items.flatMap(({ recipients }) => recipients).sort();
+  }
+
+  /** Each event of a message as its kind, followed by its reason if it has one. */
+  async trace(mailId: string): Promise<string[]> {
+    const events = await this.admin.context.core.inspect('events', { subject: mailId });
+    return (events as { kind: string; detail: { reason?: string } }[]).map(({ kind, detail }) =>
+      detail.reason === undefined ? kind : `${kind}: ${detail.reason}`,
+    );
+  }
+}
+
+/** Waits for what a notice causes. */
+export async function soon<Value>(look: () => Promise<Value>, expected: Value): Promise<void> {
+  for (let looks = 0; looks < 20_000 && JSON.stringify(await look()) !== JSON.stringify(expected); looks++) {
+    await loopTurns(1);
+  }
+  assert.deepEqual(await look(), expected);
+}

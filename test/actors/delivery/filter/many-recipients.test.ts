@@ -1,0 +1,45 @@
+/** A message to a thousand filtered mailboxes stays within the limits of a thread and of the mesh. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { filterCopies, startRun } from '../../../../actors/delivery/filter/filter-copies.ts';
+import { nothingWished } from '../../../../actors/mail/dsn-wishes.ts';
+import { bodiesMax } from '../../../../cluster/rpc/wire-bodies.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
+import { FilterWorld, options } from './filter-world.ts';
+
+void test('vacation replies of many recipients fit one commit, and few scripts run at a time', async (t) => {
+  const world = await FilterWorld.open();
+  t.after(() => world.admin.stop());
+  const [address, from] = [await world.account('vacation "Away.";'), await world.account()];
+  const { core, random } = world.admin.context;
+  const queries = { open: 0, most: 0 };
+  const query: CoreApi['query'] = (...args) => {
+    queries.most = Math.max(queries.most, ++queries.open);
+    return core.query(...args).finally(() => queries.open--);
+  };
+  const sample = sampleMail();
+  const mail = {
+    message: { ...sample, envelope: { ...sample.envelope, reversePath: from } },
+    bytes: Buffer.from(world.text([address], { from })),
+    contentHash: '',
+    dsn: nothingWished.dsn,
+    isSenderKnown: true,
+    smtpUtf8: false,
+  };
+  // Planning records nothing, so one mailbox can stand for all.
+  const recipient = sampleRecipient({ mailboxId: await world.mailboxId(address), address, isFiltered: true });
+  const run = startRun(Object.assign(Object.create(core) as CoreApi, { query }), random, options);
+  const copies = Array.from({ length: 1_000 }, () => recipient);
+  const { local, bodies } = await filterCopies(run, mail, { local: copies, remote: [] });
+  assert.deepEqual(
+    {
+      fitsWithMessage: bodies.length + 1 <= bodiesMax,
+      hasFewQueries: queries.most <= 100,
+      replies: local.filter(({ filter }) => filter?.reply != null).length,
+      kept: local.filter(({ filter }) => filter?.stores.length === 1).length,
+    },
+    { fitsWithMessage: true, hasFewQueries: true, replies: bodies.length, kept: 1_000 },
+  );
+  assert.match(local.at(-1)?.filter?.noReply ?? '', /too many replies/);
+});

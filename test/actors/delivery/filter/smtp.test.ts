@@ -1,0 +1,107 @@
+/** Sieve behind port 25 on the real actors: spam, rejections, and the cost for other mailboxes. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
+import { type SmtpEdge, startSmtpEdge } from '../../../../actors/edge/smtp/server.ts';
+import type { Hooks } from '../../../../actors/inbound/inspect/inspector.ts';
+import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
+import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
+import { type Draft, FilterWorld, options, soon } from './filter-world.ts';
+
+let world: FilterWorld;
+let edge: SmtpEdge;
+/** The kinds of the actors that the edge has queried. */
+const queried: string[] = [];
+
+const hooks: Hooks = {
+  data: ({ bytes }) => {
+    const has = (name: string): boolean => Buffer.from(bytes).includes(name);
+    return has('X-Test-Spam') ? { kind: 'junk' } : { kind: 'accept', findings: { isSpfPass: has('X-Test-Spf') } };
+  },
+};
+
+before(async () => {
+  world = await FilterWorld.open();
+  await world.admin.json(['set', 'inbound.enforce', 'true']);
+  const { core, clock, random } = world.admin.context;
+  const query: CoreApi['query'] = (ref, question, given) => (queried.push(ref.kind), core.query(ref, question, given));
+  const ignore = (): void => undefined;
+  edge = await startSmtpEdge({
+    core: new Proxy(core, { get: (target, name) => (name === 'query' ? query : Reflect.get(target, name)) }),
+    clock,
+    random,
+    tls: null,
+    hostname: 'mx.example',
+    listeners: [{ host: '127.0.0.1', port: 0, tls: 'none' }],
+    inspectors: [{ isOn: () => true, load: async () => ({ name: 'test', timeoutMs: 60_000, open: () => hooks }) }],
+    log: { debug: ignore, info: ignore, warn: ignore, error: ignore },
+  });
+});
+after(async () => {
+  await edge.stop(0);
+  await world.admin.stop();
+});
+
+/** Returns the reply to the final dot. */
+async function send(to: readonly string[], draft: Draft = {}): Promise<string> {
+  const client = new SmtpClient({ port: edge.addresses[0]!.port });
+  await client.hello();
+  await client.ask(`MAIL FROM:<${draft.from ?? 'sender@outside.example'}>`);
+  for (const address of to) await client.ask(`RCPT TO:<${address}>`);
+  await client.ask('DATA');
+  client.write(`${world.text(to, draft)}.\r\n`);
+  const { code, text } = await client.read();
+  await client.quit();
+  return `${code} ${text}`;
+}
+
+const spam = { header: 'X-Test-Spam: 1\r\n' };
+
+void test('a mailbox without a script is not queried, and a script sees the trace fields', async () => {
+  const ann = await world.account();
+  await send([ann]);
+  assert.equal(queried.includes('mailbox'), false);
+  const bob = await world.account('if header :contains "received" "mx.example" { fileinto "Archive"; }');
+  await send([bob]);
+  assert.deepEqual([await world.places(ann), await world.places(bob)], [['INBOX'], ['Archive']]);
+});
+
+void test('spam goes to Junk instead of being redirected or answered, unless the script files it', async () => {
+  const ann = await world.account('redirect "a@spam.example"; vacation "Away";');
+  const bob = await world.account('fileinto "INBOX";');
+  await send([ann], { ...spam, from: 'forged@spam.example' });
+  await send([bob], spam);
+  assert.deepEqual([await world.places(ann), await world.places(bob)], [['Junk'], ['INBOX']]);
+  await send([ann], { from: '' });
+  await soon(() => world.queued('spam.example'), ['a@spam.example']);
+});
+
+void test('reject answers in SMTP, and beside other recipients reports only to a sender that passed SPF', async () => {
+  const [ann, bob] = [await world.account('reject text:\nNot\nhere.\n.\n;'), await world.account()];
+  assert.match(await send([ann]), /^550 .*5\.7\.1 Not here\.$/);
+  assert.match(await send([ann, bob], { from: 'forged@victim.example' }), /^250 /);
+  await soon(() => world.places(ann), ['INBOX']);
+  await send([ann, bob], { from: 'real@victim.example', header: 'X-Test-Spf: 1\r\n' });
+  const summary = () =>
+    world.admin.context.core.query(deliveryDomains.ref('victim.example'), { kind: 'summary' }, options);
+  await soon(async () => (await summary()).reports, 1);
+  assert.deepEqual(await world.places(ann), ['INBOX']);
+});
+
+void test('spam for an account that forwards without a copy reaches its Junk folder, and does not leave', async () => {
+  const ann = await world.account();
+  await world.admin.json(['account', 'set', ann, '--forward', 'ann@forward.example']);
+  await world.admin.json(['address', 'add', 'team@example.org', '--to', ann, await world.account()]);
+  for (const to of [ann, 'team@example.org']) assert.match(await send([to], spam), /^250 /);
+  await soon(() => world.places(ann), ['Junk', 'Junk']);
+  assert.deepEqual(await world.queued('forward.example'), []);
+  await send([ann]);
+  await soon(() => world.queued('forward.example'), ['ann@forward.example']);
+  assert.deepEqual(await world.places(ann), ['Junk', 'Junk']);
+});
+
+void test('spam for an address with only outside targets is refused', async () => {
+  await world.admin.json(['address', 'add', 'away@example.org', '--forward', 'a@away.example']);
+  assert.match(await send(['away@example.org'], spam), /^550 .*5\.7\.1 /);
+  assert.deepEqual(await world.queued('away.example'), []);
+});

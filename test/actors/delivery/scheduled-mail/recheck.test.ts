@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Submission } from '../../../../actors/delivery/routing/submit.ts';
+import { schedulePartitions } from '../../../../actors/delivery/scheduled-mail/protocol.ts';
+import {
+  partitionOfAddress,
+  type SuppressionReason,
+  suppressionPartition,
+} from '../../../../actors/tracking/suppression/protocol.ts';
+import { hourMs } from '../../../../runtime/base/durations.ts';
+import { EventsWorld, ok, remote } from '../../tracking/event-log/events-world.ts';
+
+const [ann, bob] = ['ann@far.example', 'bob@far.example'];
+
+class ScheduleWorld extends EventsWorld {
+  readonly schedules = schedulePartitions.map((ref) => this.bench(ref));
+
+  schedule(to: Parameters<EventsWorld['send']>[0], changes: Partial<Submission> = {}) {
+    const notBeforeMs = this.schedules[0]!.nowMs + hourMs;
+    return this.send(to, { stream: 'bulk', tracking: { origin: 'api', notBeforeMs }, ...changes });
+  }
+
+  suppress(address: string, reason: SuppressionReason): void {
+    const entries = [{ address, accountId: 'app', reason }];
+    this.bench(suppressionPartition(partitionOfAddress(address))).ask({ kind: 'add', entries });
+  }
+
+  outcomesAfter(ms: number): string[] {
+    this.pass(ms);
+    this.attempt('far.example', () => ok);
+    return this.outcomes();
+  }
+}
+
+void test('a recipient who unsubscribes while a message is scheduled does not get it', async () => {
+  const world = new ScheduleWorld();
+  const alias = { ...remote('team@example.org'), remote: [], mailboxIds: ['box1', 'box2'] };
+  await world.schedule([ann, bob, alias]);
+  await world.schedule([ann]);
+  for (const address of [ann, alias.given]) world.suppress(address, 'unsubscribe');
+  const left = (address: string): string => `${address} suppressed unsubscribe`;
+  assert.deepEqual(world.outcomesAfter(hourMs), [left(ann), left(ann), `${bob} delivered`, left(alias.given)]);
+  assert.equal(world.notices.filter(({ kind }) => kind === 'mailbox').length, 0);
+  for (let hours = 0; hours < 25; hours++) world.pass(hourMs);
+  assert.equal(world.schedules.flatMap((each) => each.rows()).length, 0);
+});
+
+void test('the entries that apply at the time of sending are those that apply at submission', async () => {
+  const [world, off] = [new ScheduleWorld(), new ScheduleWorld({ 'suppression.appliesTo': 'none' })];
+  await world.schedule([ann, bob], { stream: null, suppressionReasons: ['complaint'] });
+  await off.schedule([ann, bob]);
+  for (const each of [world, off]) {
+    each.suppress(ann, 'unsubscribe');
+    each.suppress(bob, 'bounce');
+    assert.deepEqual(each.outcomesAfter(hourMs), [`${ann} delivered`, `${bob} delivered`]);
+  }
+});
+
+void test('a check without an answer is repeated, and late answers send nothing twice', async () => {
+  const world = new ScheduleWorld();
+  await world.schedule([ann, bob]);
+  for (const each of world.schedules) each.advance(hourMs);
+  const late = world.schedules.flatMap((each) => each.takeTold());
+  assert.deepEqual(world.outcomesAfter(hourMs), [`${ann} delivered`, `${bob} delivered`]);
+  for (const told of late) world.bench(told).notify(told.notice);
+  assert.deepEqual(world.outcomesAfter(hourMs), [`${ann} delivered`, `${bob} delivered`]);
+  assert.equal(world.notices.filter(({ kind }) => kind === 'spool').length, 1);
+});

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseSendTime, sendTimeOf } from '../../../../actors/mail/send-time.ts';
+import type { ScheduledMailProtocol } from '../../../../actors/delivery/scheduled-mail/protocol.ts';
+import { scheduledMailKind } from '../../../../actors/delivery/scheduled-mail/scheduled-mail.ts';
+import type { SpoolCommand } from '../../../../actors/delivery/spool/protocol.ts';
+import { dayMs, hourMs } from '../../../../runtime/base/durations.ts';
+import { ActorBench } from '../../../support/actor-bench.ts';
+import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
+
+class Schedule extends ActorBench<ScheduledMailProtocol> {
+  constructor() {
+    super(scheduledMailKind);
+  }
+
+  hold(mailId: string, inMs: number, spoolKey = mailId, recipients = [sampleRecipient()]) {
+    const sample = sampleMail();
+    const message = { ...sample, mailId, envelope: { ...sample.envelope, submitter: 'ann' } };
+    const accept = { kind: 'accept', message, recipients } as const;
+    return this.ask({ kind: 'hold', sendAtMs: this.nowMs + inMs, spoolKey, accept });
+  }
+
+  releasedAfter(ms: number): string[] {
+    this.advance(ms);
+    return this.takeTold().map(({ notice }) => (notice as SpoolCommand).message.mailId);
+  }
+}
+
+void test('each message goes to its spool once, at its time, and leaves nothing behind', () => {
+  const schedule = new Schedule();
+  schedule.hold('late', 2 * hourMs);
+  schedule.hold('early', hourMs);
+  const listed = schedule.query({ kind: 'list', after: null, limit: 9 });
+  assert.deepEqual(
+    listed.map(({ mailId }) => mailId),
+    ['early', 'late'],
+  );
+  assert.deepEqual(schedule.releasedAfter(hourMs - 1), []);
+  assert.deepEqual(schedule.releasedAfter(1), ['early']);
+  assert.deepEqual(schedule.releasedAfter(2 * dayMs), ['late']);
+  assert.deepEqual([schedule.rows().length, schedule.holds.size, schedule.timers.size], [0, 0, 0]);
+});
+
+void test('a resend gets the first id, before and after the release', () => {
+  const schedule = new Schedule();
+  schedule.hold('first', hourMs, 'key');
+  assert.deepEqual(schedule.hold('second', hourMs, 'key'), { mailId: 'first', resend: true });
+  assert.deepEqual(schedule.releasedAfter(2 * hourMs), ['first']);
+  assert.deepEqual(schedule.hold('third', -hourMs, 'key'), { mailId: 'first', resend: true });
+  assert.deepEqual(schedule.releasedAfter(hourMs), []);
+});
+
+void test('an account cancels only its own message, and may schedule it again', () => {
+  const schedule = new Schedule();
+  schedule.hold('first', hourMs, 'key');
+  assert.equal(schedule.ask({ kind: 'cancel', mailId: 'first', submitter: 'bob' }), null);
+  assert.equal(schedule.ask({ kind: 'cancel', mailId: 'first', submitter: 'ann' })?.mailId, 'first');
+  schedule.hold('second', hourMs, 'key');
+  assert.deepEqual(schedule.releasedAfter(hourMs), ['second']);
+  assert.equal(schedule.ask({ kind: 'cancel', mailId: 'second' }), null);
+});
+
+void test('a campaign for one moment is released in several turns, and a message too wide for the spool is refused', () => {
+  const schedule = new Schedule();
+  for (let i = 0; i < 250; i++) schedule.hold(`m${i}`, hourMs);
+  assert.equal(schedule.releasedAfter(hourMs).length, 100);
+  assert.equal(schedule.releasedAfter(10).length, 150);
+  const wide = Array.from({ length: 1_000 }, (_, i) => sampleRecipient({ mailboxId: `box${i}` }));
+  assert.throws(() => schedule.hold('wide', hourMs, 'wide', wide), { code: 'tooManyRecipients' });
+});
+
+void test('a send time needs an offset, must exist, and is at most 30 days ahead', () => {
+  const nowMs = Date.UTC(2027, 1, 10);
+  const header = Buffer.from('Subject: x\r\nX-Ringpost-Send-At:\r\n 2027-03-01T10:00+01:00\r\n\r\n');
+  assert.equal(sendTimeOf(header, nowMs), Date.UTC(2027, 2, 1, 9));
+  assert.equal(sendTimeOf(Buffer.from('Subject: x\r\n\r\nX-Ringpost-Send-At: soon\r\n'), nowMs), null);
+  for (const text of [
+    '',
+    'tomorrow',
+    '2027-03-01T09:00',
+    '2027-02-30T09:00Z',
+    '2027-13-01T09:00Z',
+    '2027-04-01T09:00Z',
+  ]) {
+    assert.throws(() => parseSendTime(text, nowMs), { code: 'badSendTime' }, text);
+  }
+});

@@ -1,0 +1,40 @@
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { startJobProcess } from '../../../../actors/operations/backup/job-process.ts';
+import { until } from '../../../../drill/harness/wait.ts';
+import { FakeClock } from '../../../support/fake-clock.ts';
+import { tempDir } from '../../../support/process-place.ts';
+
+/** Runs `source` in place of the command. */
+function start(t: TestContext, source: string) {
+  const [directory, clock] = [tempDir(t), new FakeClock()];
+  const script = join(directory, 'job.cjs');
+  writeFileSync(script, source);
+  return { directory, clock, job: startJobProcess('create', directory, clock, script) };
+}
+
+void test('the outcome has the ID of the backup, the error of the command, or the cause of a crash', async (t) => {
+  deepEqual(await start(t, 'console.log(JSON.stringify({ id: process.argv[3] }))').job.outcome, {
+    kind: 'done',
+    backupId: 'create',
+  });
+  const error = { code: 'targetFull', transient: false, text: 'Full. Fix: add space.', fix: 'add space.' };
+  const failing = `console.error('a warning'); console.error('%j', ${JSON.stringify({ error })}); process.exitCode = 1`;
+  deepEqual(await start(t, failing).job.outcome, { kind: 'failed', error });
+  const crash = await start(t, 'process.kill(process.pid, "SIGKILL")').job.outcome;
+  ok(crash.kind === 'failed');
+  equal(crash.error.code, 'backupJobCrashed');
+  match(crash.error.text, /SIGKILL/);
+});
+
+void test('a job that ignores SIGTERM is killed', async (t) => {
+  const source =
+    "process.on('SIGTERM', () => {}); process.stdin.resume(); require('fs').writeFileSync(`${__dirname}/up`, '')";
+  const { directory, clock, job } = start(t, source);
+  await until('the job runs', () => existsSync(join(directory, 'up')), 30_000);
+  job.stop();
+  clock.advance(2_000);
+  deepEqual([await job.outcome, clock.alarms], [{ kind: 'stopped' }, 0]);
+});

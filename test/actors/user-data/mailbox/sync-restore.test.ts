@@ -1,0 +1,80 @@
+/** What a restore from a backup and quorum recovery do to a mailbox that is filled from another server. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
+import { leaps } from '../../../../actors/user-data/mailbox/messages.ts';
+import type { MailboxProtocol } from '../../../../actors/user-data/mailbox/protocol.ts';
+import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
+import { type HeadRow, headKey } from '../../../../actors/user-data/mailbox/rows.ts';
+import type { ActorRow } from '../../../../runtime/actor/actor.ts';
+import type { RestoredActor } from '../../../../runtime/backup/restore/protocol.ts';
+import type { KeyPart } from '../../../../runtime/store/keys.ts';
+import { ActorBench } from '../../../support/actor-bench.ts';
+import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
+import { inbox, MailboxBench } from '../../../support/mailbox-bench.ts';
+
+type Box = ActorBench<MailboxProtocol>;
+
+const sourceUids = { source: 'old.77', uidValidity: 77, uidNext: 10, highestModSeq: 0 };
+
+function boxOf(rows: Iterable<ActorRow<unknown>>): Box {
+  const box: Box = new ActorBench({
+    ...mailbox,
+    notice(turn) {
+      for (const { key, value } of rows) turn.put(key, value);
+    },
+  });
+  box.notify(undefined as never);
+  return box;
+}
+
+/** @param lostTag the tag of a body that the backup lacks */
+async function restored(box: Box, lostTag?: string): Promise<Box> {
+  const rows = new Map(box.rows().map((row) => [JSON.stringify(row.key), row]));
+  const actor: RestoredActor = {
+    key: box.key,
+    nowMs: box.nowMs,
+    lag: { generations: 1, elapsedMs: 0 },
+    queue: { held: 0, heldBefore: 0 },
+    isDamaged: lostTag !== undefined,
+    isInGap: false,
+    get: <T>(key: readonly KeyPart[]) => rows.get(JSON.stringify(key))?.value as T | undefined,
+    async *rows<T>(prefix: readonly KeyPart[]) {
+      yield* [...rows.values()].filter(({ key }) => prefix.every((part, i) => key[i] === part)) as ActorRow<T>[];
+    },
+    put: (key, value) => void rows.set(JSON.stringify(key), { key, value }),
+    delete: (key) => void rows.delete(JSON.stringify(key)),
+    setTimer() {},
+    keepBody: (_body, tag) => tag !== lostTag,
+    unclaimedTags: () => [],
+    lost() {},
+  };
+  await mailboxRestore(() => undefined).actor(actor);
+  return boxOf(rows.values());
+}
+
+/** Lets a new folder take over the source's UIDVALIDITY, and returns the UID of a message that is then delivered to it. */
+function firstOwnUid(box: Box): number {
+  const { folderId } = box.ask({ kind: 'createFolder', name: 'Work', specialUse: null });
+  assert.equal(box.ask({ kind: 'adoptUids', folderId, sourceUids }).hasUidValidity, true);
+  return box.ask({ kind: 'deliver', message: sampleMail(), recipient: sampleRecipient({ folder: 'Work' }) }).uid;
+}
+
+void test('a sync that is repeated after a restore or a quorum recovery reissues no UID of lost mail', async () => {
+  const box = new MailboxBench();
+  const fromBackup = await restored(box);
+  const survivor = boxOf(
+    box.rows().map(({ key, value }) => ({ key, value: key[0] === headKey[0] ? leaps.h(value as HeadRow) : value })),
+  );
+  const lostUid = firstOwnUid(box);
+  assert.deepEqual([firstOwnUid(fromBackup) - lostUid, firstOwnUid(survivor) - lostUid], [1_000_000, 1_000_000]);
+});
+
+void test('a sync copies a message again that a damaged backup has lost', async () => {
+  const messages = [2, 7].map((sourceUid) => ({ sourceUid, message: sampleMail(), flags: [], internalDateMs: 0 }));
+  const copy = { kind: 'syncAppend', link: 'l', source: 'old.77', folderId: inbox, messages, again: false } as const;
+  const box = new MailboxBench();
+  box.ask({ kind: 'adoptUids', folderId: inbox, sourceUids });
+  box.ask(copy);
+  assert.equal((await restored(box, `${inbox}:7`)).ask(copy).added, 1);
+});

@@ -1,0 +1,74 @@
+/**
+ * A real Chromium, and the checks that every page must pass.
+ *
+ * With `SCREENSHOTS=folder`, `checkPage` also saves each page in light, in dark and at the size of a phone.
+ */
+import { deepEqual } from 'node:assert/strict';
+import { join } from 'node:path';
+import axe from 'axe-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { findTool } from '../../../../drill/harness/tools.ts';
+
+const desktop = { width: 1360, height: 860 };
+const phone = { width: 390, height: 800 };
+const timeoutMs = 60_000;
+
+/** They keep Chromium from contacting its vendor. */
+const flags = ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'];
+
+export function launchBrowser(): Promise<Browser> {
+  const executablePath = findTool('chromium') ?? 'chromium';
+  return chromium.launch({ executablePath, args: flags });
+}
+
+export interface Tab {
+  readonly page: Page;
+  /** Console errors and uncaught exceptions. Chromium also logs each response with status 400 or above. */
+  readonly errors: string[];
+}
+
+/** Opens a tab with its own cookies. */
+export async function openTab(browser: Browser): Promise<Tab> {
+  const context = await browser.newContext({ viewport: desktop, locale: 'en-GB', timezoneId: 'UTC' });
+  context.setDefaultTimeout(timeoutMs);
+  const page = await context.newPage();
+  const errors: string[] = [];
+  page.on('console', (message) => {
+    if (message.type() === 'error') errors.push(`${message.text()} (${message.location().url})`);
+  });
+  page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
+  return { page, errors };
+}
+
+/** Waits until the page has loaded its data. Fails on a console error or a serious accessibility finding. */
+export async function checkPage({ page, errors }: Tab, name: string): Promise<void> {
+  await page.locator('h1').waitFor();
+  await page.locator('.loading').first().waitFor({ state: 'detached' });
+  const folder = process.env.SCREENSHOTS;
+  if (folder !== undefined) await saveScreenshots(page, join(folder, name));
+  deepEqual(errors, [], `console errors on ${name}`);
+  deepEqual(await seriousFindings(page), [], `accessibility of ${name}`);
+}
+
+export async function seriousFindings(page: Page): Promise<string[]> {
+  // The debugging protocol is not subject to the page's content security policy.
+  if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(axe.source);
+  const { violations } = await page.evaluate<axe.AxeResults>(
+    'axe.run({ resultTypes: ["violations"], preload: false })',
+  );
+  return violations
+    .filter(({ impact }) => impact === 'serious' || impact === 'critical')
+    .flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html} ${failureSummary}`));
+}
+
+async function saveScreenshots(page: Page, path: string): Promise<void> {
+  // Hiding the caret would inject a style, which the content security policy refuses.
+  const save = (suffix: string) => page.screenshot({ path: `${path}${suffix}.png`, fullPage: true, caret: 'initial' });
+  await save('');
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await save('-dark');
+  await page.emulateMedia({ colorScheme: 'light' });
+  await page.setViewportSize(phone);
+  await save('-phone');
+  await page.setViewportSize(desktop);
+}

@@ -1,0 +1,45 @@
+/**
+ * Checks the repository against the rules in `tidy/`.
+ *
+ * Each rule is one test, which fails with the file, line and fix. `tidy/*.test.ts` shows that each rule can fail.
+ */
+import { fail } from 'node:assert/strict';
+import { test } from 'node:test';
+import { actorWalls } from './actor-walls.ts';
+import { bannedCalls, neededAllowances } from './banned-calls.ts';
+import { actorAreas, clusterLayers } from './layers.ts';
+import { kebabNames, tellingNames } from './file-names.ts';
+import { importDirections } from './import-directions.ts';
+import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './left-behind.ts';
+import { fileLength, functionLength } from './lengths.ts';
+import { packageHomes } from './package-homes.ts';
+import { readRepository } from './repository.ts';
+import { type Rule, report } from './rule.ts';
+
+const rules: readonly Rule[] = [
+  importDirections,
+  clusterLayers,
+  actorAreas,
+  actorWalls,
+  packageHomes,
+  bannedCalls,
+  neededAllowances,
+  fileLength,
+  functionLength,
+  tellingNames,
+  kebabNames,
+  stopMarks,
+  machinePaths,
+  registryHosts,
+  testsSwitchedOff,
+  sleepingTests,
+];
+
+const repository = readRepository();
+
+for (const rule of rules) {
+  void test(`tidy: ${rule.claim}`, () => {
+    const findings = rule.find(repository);
+    if (findings.length > 0) fail(report(rule, findings));
+  });
+}
