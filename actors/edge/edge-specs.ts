@@ -13,7 +13,7 @@ import type { EdgeSpec } from '../../runtime/node/edges.ts';
 import type { CertificateSet } from '../../runtime/threads/control-channel.ts';
 import type { CourierWorkerConfig } from '../delivery/courier/worker.ts';
 import { drainDelayMsOf, isOpenToMail, type MailConfig } from '../base/config/config.ts';
-import type { HttpListener, HttpRole } from './http/http-edge.ts';
+import type { HttpListener, HttpRole } from '../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './http/worker.ts';
 import type { ImapWorkerConfig } from './imap/worker.ts';
 import type { SessionWorkerConfig } from './listener/session-worker.ts';

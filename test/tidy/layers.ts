@@ -22,9 +22,6 @@ const upwardImports: readonly (readonly [from: string, to: string])[] = [
   ['actors/tracking/suppression/', 'actors/delivery/scheduled-mail/protocol.ts'],
   ['actors/base/settings/', 'actors/settings-table.ts'],
   ['actors/operations/alerts/service.ts', 'actors/topics.ts'],
-  ['actors/inbound/inspect/inspector-table.ts', 'actors/delivery/reports/inspector.ts'],
-  ['actors/admin/sendmail/mailq.ts', 'actors/edge/'],
-  ['actors/admin/startup/first-account.ts', 'actors/edge/'],
 ];
 
 export const actorAreas: Rule = layered('actors', [

@@ -1,11 +1,15 @@
 /** `mailq`: lists the outbound queues in the format of Postfix with long queue IDs, which monitoring scripts parse. */
 import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
-import type { QueueTotals } from '../../edge/smtp/local/queue-listing.ts';
 import { nodeNotReady } from './codes.ts';
 import type { NodeConnection } from './connection.ts';
 
 /** The entries of one message: one for each recipient domain. */
 type QueuedMessage = readonly [QueueItem, ...QueueItem[]];
+
+export interface QueueTotals {
+  readonly messages: number;
+  readonly sizeBytes: number;
+}
 
 export interface QueueListing extends QueueTotals {
   /** Oldest first. Null if this user may not see them. */

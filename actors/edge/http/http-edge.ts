@@ -12,6 +12,7 @@ import { createServer as createTlsServer, Server as TlsServer } from 'node:https
 import type { AddressInfo, Socket } from 'node:net';
 import { createAdaptorServer, type HttpBindings } from '@hono/node-server';
 import type { Hono } from 'hono';
+import type { HttpListener } from '../../base/config/http-listener.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import type { CertificateSet } from '../../../runtime/threads/control-channel.ts';
 import { ListenerCertificate, tlsOptionsOf } from '../listener/certificate.ts';
@@ -22,20 +23,6 @@ import { isLoopback } from './loopback.ts';
 import { ProxiedPeers } from './proxied-peers.ts';
 import { noProxies, type ProxyRules, TrustedProxies } from './request-client.ts';
 import { type ClosableServer, closeServer, connectionsOf } from './server-close.ts';
-
-/** The section of the key that configures a listener. */
-export type HttpRole = 'http' | 'https' | 'acme';
-
-export interface HttpListener {
-  readonly host: string;
-  readonly port: number;
-  /** `implicit`: from the first byte. */
-  readonly tls: 'none' | 'implicit';
-  /** Defaults to `http`. */
-  readonly role?: HttpRole;
-  /** Addresses and networks of proxies that start each connection with a PROXY header. */
-  readonly proxiesTrusted?: readonly string[];
-}
 
 /** Implemented by `public-apps.ts`. */
 export interface PublicApps {

@@ -14,7 +14,7 @@ import { AlertService } from '../../operations/alerts/service.ts';
 import { startAudit } from '../../operations/audit/record.ts';
 import { makeKeyPair } from '../../directory/dkim/key-pair.ts';
 import type { AdminCommands } from './admin-api.ts';
-import { webOriginOf } from './auth/web-origin.ts';
+import { webOriginOf } from '../../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './worker.ts';
 
 export interface Services {

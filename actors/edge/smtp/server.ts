@@ -40,6 +40,11 @@ import { replies } from './replies.ts';
 import type { SmtpSession } from './session.ts';
 import { type EdgeStats, newStats } from './stats.ts';
 
+const reportsRow: InspectorRow = {
+  isOn: (setting) => setting('reports.receive') === 'true' || setting('reports.sendDmarc') === 'true',
+  load: async (context) => (await import('../../delivery/reports/inspector.ts')).reportInspector(context),
+};
+
 export interface SmtpEdgeOptions extends DrainOptions {
   readonly core: CoreApi;
   readonly listeners: readonly SmtpListener[];
@@ -171,7 +176,7 @@ function makeEdge(options: SmtpEdgeOptions, known: KnownAddresses): Edge {
     hostname,
     limits,
     inspection: new InspectionService({
-      rows: inspectors ?? inspectorTable,
+      rows: inspectors ?? inspectorTable(reportsRow),
       core,
       clock,
       random,

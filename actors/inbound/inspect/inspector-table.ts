@@ -7,7 +7,8 @@ import { greylistRow } from './greylist/row.ts';
 import type { InspectorRow } from './inspector-row.ts';
 import { scannerRows } from './scanners/rows.ts';
 
-export const inspectorTable: readonly InspectorRow[] = [
+/** @param afterAuthentication inspectors of higher areas, which use the findings of sender authentication */
+export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly InspectorRow[] => [
   allowedClientsRow,
   rateLimitsRow,
   dnsblRow,
@@ -15,10 +16,7 @@ export const inspectorTable: readonly InspectorRow[] = [
     isOn: (setting) => setting('inbound.authentication') === 'true',
     load: async (context) => new (await import('./authentication/authentication.ts')).SenderAuthentication(context),
   },
-  {
-    isOn: (setting) => setting('reports.receive') === 'true' || setting('reports.sendDmarc') === 'true',
-    load: async (context) => (await import('../../delivery/reports/inspector.ts')).reportInspector(context),
-  },
+  ...afterAuthentication,
   allowedSendersRow,
   greylistRow,
   {

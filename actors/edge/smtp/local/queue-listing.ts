@@ -1,12 +1,8 @@
 /** Reads the outbound queues for `mailq`. Only root and the user of the node may see the entries. Others get the totals. */
+import type { QueueTotals } from '../../../admin/sendmail/mailq.ts';
 import { deliveryDomains, type QueueItem } from '../../../delivery/delivery-domain/protocol.ts';
 import type { Peer } from '../client.ts';
 import type { Edge } from '../dialogue.ts';
-
-export interface QueueTotals {
-  readonly messages: number;
-  readonly sizeBytes: number;
-}
 
 const queuesPerPage = 32;
 const itemsPerPage = 100;

@@ -73,8 +73,8 @@ void test('allow lists: a sender entry needs authentication and does not overrid
     assert.equal(code === '250' ? last().recipient.folder : code, expected, JSON.stringify(mail));
   }
   const isOn = (key: string): string => (key === 'inbound.authentication' ? 'true' : '0');
-  const authenticationAt = inspectorTable.findIndex((row) => row.isOn(isOn) && !row.isOn(() => '0'));
-  assert.ok(authenticationAt >= 0 && authenticationAt < inspectorTable.indexOf(allowedSendersRow));
+  const authenticationAt = inspectorTable().findIndex((row) => row.isOn(isOn) && !row.isOn(() => '0'));
+  assert.ok(authenticationAt >= 0 && authenticationAt < inspectorTable().indexOf(allowedSendersRow));
 });
 
 void test('rate limits: messages are limited per client and minute, except for allowed clients', async (t) => {

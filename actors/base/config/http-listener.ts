@@ -1,5 +1,18 @@
-/** Chooses the address of this node's web pages for one-time links. */
-import type { HttpListener } from '../http-edge.ts';
+/** The HTTP listeners of a node, and the address of its web pages for one-time links. */
+
+/** The section of the key that configures a listener. */
+export type HttpRole = 'http' | 'https' | 'acme';
+
+export interface HttpListener {
+  readonly host: string;
+  readonly port: number;
+  /** `implicit`: from the first byte. */
+  readonly tls: 'none' | 'implicit';
+  /** Defaults to `http`. */
+  readonly role?: HttpRole;
+  /** Addresses and networks of proxies that start each connection with a PROXY header. */
+  readonly proxiesTrusted?: readonly string[];
+}
 
 /** Prefers `http.listen`, because the link is printed on the node. Returns '' if there is no listener. */
 export function webOriginOf(listeners: readonly HttpListener[], hostname: string): string {
