@@ -1,5 +1,5 @@
 /**
- * Tracked mail is the mail of applications: it has events, a signed return path and suppression (docs/events.md).
+ * Tracked mail is the mail of applications: it has events, a signed return path and suppression (docs/applications/events.md).
  *
  * `routing/tracker.ts` decides what is tracked, and only once the feature `sendingAtScale` is on. Other mail has none of these fields.
  */

@@ -33,7 +33,7 @@ export async function cutOff(cluster: RegionCluster, traffic: RegionTraffic, reg
 }
 
 /**
- * Destroys the leader region, and follows "Recover from the loss of a region" in docs/multi-region.md. Unless the loss is sudden,
+ * Destroys the leader region, and follows "Recover from the loss of a region" in docs/operate/multi-region.md. Unless the loss is sudden,
  * it comes at the worst time: while the second region is cut off, and so lacks whatever was acknowledged meanwhile.
  */
 export async function destroyLeaderRegion(

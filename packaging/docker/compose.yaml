@@ -1,4 +1,4 @@
-# Untested: this file is linted, but has never been run. docs/install.md has the commands that form the cluster.
+# Untested: this file is linted, but has never been run. docs/setup/install.md has the commands that form the cluster.
 # The three nodes share one machine, so this is a trial: it does not survive the loss of that machine.
 name: ringpost
 

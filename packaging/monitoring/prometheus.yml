@@ -19,7 +19,7 @@ scrape_configs:
     scheme: https
     authorization:
       credentials_file: /etc/prometheus/ringpost-token
-    # To discover the nodes instead, use http_sd_configs with https://NODE/metrics/targets. See docs/discovery.md.
+    # To discover the nodes instead, use http_sd_configs with https://NODE/metrics/targets. See docs/operate/discovery.md.
     static_configs:
       # List every node except a witness, and no load balancer. Add an entry with another label for each further cluster.
       - targets: [mx1.example.org, mx2.example.org, mx3.example.org]

@@ -1,4 +1,4 @@
-# Alert rules for Ringpost. They need Prometheus 2.42 or later. docs/prometheus.md describes how to install them.
+# Alert rules for Ringpost. They need Prometheus 2.42 or later. docs/monitor/prometheus.md describes how to install them.
 #
 # The name of the scrape job must start with "ringpost". Targets with the same `job` and `cluster` labels are one cluster, and
 # `cluster` is optional. `keep_firing_for` bridges a failover, during which no node reports the queues of the moving shards.

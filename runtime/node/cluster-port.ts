@@ -14,7 +14,7 @@ export interface ClusterSummary {
 
 /** A problem of one node. The text does not name the node. */
 export interface NodeProblem {
-  /** Stable. The codes are listed in `docs/health.md`. */
+  /** Stable. The codes are listed in `docs/monitor/health.md`. */
   readonly code: string;
   readonly what: string;
   /** The fix. `cure` is its public name in JSON. */

@@ -1,6 +1,6 @@
 /**
  * Three nodes behind a real HAProxy, from the generated configuration.
- * With RINGPOST_MEASURE_BALANCER=ROUNDS, it also measures the recovery times in docs/performance.md.
+ * With RINGPOST_MEASURE_BALANCER=ROUNDS, it also measures the recovery times in docs/evaluate/performance.md.
  */
 import assert from 'node:assert/strict';
 import { get } from 'node:https';

@@ -1,5 +1,5 @@
 /**
- * Logs the failed logins of all protocols in one form, which docs/security.md documents and packaging/fail2ban/ matches.
+ * Logs the failed logins of all protocols in one form, which docs/evaluate/security.md documents and packaging/fail2ban/ matches.
  *
  * The order of the fields is part of that form: all that a client chooses comes after the address, so it cannot forge one.
  */

@@ -1,4 +1,4 @@
-/** The forms of a notification: the webhook body, the alert for Alertmanager, and the mail. `docs/alerts.md` documents them. */
+/** The forms of a notification: the webhook body, the alert for Alertmanager, and the mail. `docs/monitor/alerts.md` documents them. */
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
 import type { Episode } from './ledger.ts';
 
@@ -17,7 +17,7 @@ export interface Notification extends Origin {
 export const testAlert = 'Test';
 
 const docsOf = ({ alert }: Episode): string =>
-  alert === testAlert ? 'docs/alerts.md' : `docs/troubleshooting.md#${alert.toLowerCase()}`;
+  alert === testAlert ? 'docs/monitor/alerts.md' : `docs/troubleshooting.md#${alert.toLowerCase()}`;
 
 export function subjectOf({ episode, status, cluster }: Notification): string {
   return `[${status.toUpperCase()}] ${episode.alert}${episode.node === null ? '' : ` ${episode.node}`} (${cluster})`;

@@ -1,4 +1,4 @@
-/** Builds the log lines of audit records, on the log thread. `docs/audit.md` lists the fields. */
+/** Builds the log lines of audit records, on the log thread. `docs/monitor/audit.md` lists the fields. */
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { entryOf } from '../../../runtime/observe/logs/entries.ts';
 import { auditEvent, type LogEntry } from '../../../runtime/observe/logs/record.ts';

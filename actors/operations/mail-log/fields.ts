@@ -1,4 +1,4 @@
-/** The public names of mail event lines. `docs/logs.md` describes them, and none may be renamed or removed. */
+/** The public names of mail event lines. `docs/monitor/logs.md` describes them, and none may be renamed or removed. */
 
 /** Each event, with the `text` of its line. */
 export const mailEventTexts = {

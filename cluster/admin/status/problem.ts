@@ -2,7 +2,7 @@
 import { problemOf } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 
-/** Public: scripts and alert rules match on these. They are described in `docs/health.md`. */
+/** Public: scripts and alert rules match on these. They are described in `docs/monitor/health.md`. */
 export type ProblemCode =
   | 'meshUnavailable'
   | 'nodeUnfit'

@@ -1,4 +1,4 @@
-/** A log line as the log thread passes it on, and the interface of those that consume it. `docs/logs.md` lists the fields. */
+/** A log line as the log thread passes it on, and the interface of those that consume it. `docs/monitor/logs.md` lists the fields. */
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../logger.ts';
 

@@ -184,7 +184,7 @@ function checkUrl(key: string, given: string, protocols: readonly string[]): voi
   if (target.username + target.password + target.search + target.hash !== '') {
     throw badConfigValue({
       problem: `${key} contains credentials, a query or a fragment.`,
-      fix: 'remove them. Secrets are read from files or the environment: see docs/log-shipping.md.',
+      fix: 'remove them. Secrets are read from files or the environment: see docs/monitor/log-shipping.md.',
     });
   }
 }

@@ -11,7 +11,7 @@ A command that talks to a running node finds it through the admin socket in its 
 
 | option | meaning |
 | --- | --- |
-| \`--data <dir>\` | The data directory of the node. The default is \`$RINGPOST_DATA\`, or else \`./data\` or [the installed node](../install.md#the-installed-node). |
+| \`--data <dir>\` | The data directory of the node. The default is \`$RINGPOST_DATA\`, or else \`./data\` or [the installed node](../setup/install.md#the-installed-node). |
 | \`--config <file>\` | The configuration file of the node, which names its data directory. |
 | \`--json\` | Print JSON for scripts. |`;
 

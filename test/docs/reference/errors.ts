@@ -5,7 +5,7 @@ import { code, page, table } from './page.ts';
 
 const introduction = `Every error has a stable code. Scripts should match on the code, because messages may be reworded. The command line prints
 \`ringpost: MESSAGE Fix: REMEDY [code]\` on standard error. With \`--json\` it prints an object \`error\` with the fields \`code\`,
-\`transient\`, \`text\` and, if there is a remedy, \`fix\`. The [HTTP API](../http-api.md) returns the code in the field \`code\`.
+\`transient\`, \`text\` and, if there is a remedy, \`fix\`. The [HTTP API](../applications/http-api.md) returns the code in the field \`code\`.
 
 After a transient error the same request may succeed later; SMTP answers with 4xx and HTTP with 503. After any other error,
 something must change first. Codes marked "mesh" give the reason why a connection or a request between nodes was rejected, and appear

@@ -14,7 +14,7 @@ export function metricsPage(): string {
     ]);
   return page('Metrics', [
     'Each node serves its own metrics at `/metrics` on `http.listen`, and with a token on `https.listen`, in the Prometheus text format. Every series also has the label\n' +
-      '`node`. Counters start at zero when the node starts. [Monitoring](../monitoring.md) says which ones to alert on.\n' +
+      '`node`. Counters start at zero when the node starts. [Monitoring](../monitor/monitoring.md) says which ones to alert on.\n' +
       'A superseded metric is still served unchanged, but its name, type or labels break the conventions of Prometheus.',
     table(['metric', 'type', 'labels', 'meaning'], rows),
   ]);

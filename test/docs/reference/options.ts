@@ -7,7 +7,7 @@ export function configurationPage(): string {
   // A default that depends on the machine is described in words, so these values do not appear.
   const keys = configSchema.keys({ hostname: 'mail.example.org', cores: 2 });
   return page('Configuration keys', [
-    'A configuration key applies to one node and takes effect at its next start. [Configuration](../configuration.md) explains\n' +
+    'A configuration key applies to one node and takes effect at its next start. [Configuration](../setup/configuration.md) explains\n' +
       'where to set it. `ringpost config describe` prints this list.',
     ...keys.map(({ key, does, form, defaultText, variable }) =>
       optionSection(key, does, { Default: defaultText, Allowed: form, Environment: code(variable) }),
@@ -27,7 +27,7 @@ export function settingsPage(): string {
   );
   return page('Settings', [
     'A setting applies to the whole cluster and takes effect at once. Change it with `ringpost set KEY VALUE`, and list the current\n' +
-      'values with `ringpost settings`. [Configuration](../configuration.md) explains durations and sizes.',
+      'values with `ringpost settings`. [Configuration](../setup/configuration.md) explains durations and sizes.',
     ...fixed,
     ...perDomain,
   ]);

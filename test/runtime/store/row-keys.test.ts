@@ -1,5 +1,5 @@
 /**
- * Row keys are not encrypted, so docs/encryption.md lists what they reveal. These tests fail when that list needs a review.
+ * Row keys are not encrypted, so docs/operate/encryption.md lists what they reveal. These tests fail when that list needs a review.
  * test/process/encrypted-files.test.ts searches the files of a real node for canaries.
  */
 import assert from 'node:assert/strict';
@@ -13,11 +13,11 @@ import { tieringKind } from '../../../runtime/store/body-locations.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 
 const review =
-  'Check that no key holds message text or a secret, and update "What row keys reveal" in docs/encryption.md.';
+  'Check that no key holds message text or a secret, and update "What row keys reveal" in docs/operate/encryption.md.';
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), 'utf8');
 
 void test('row keys: the documentation covers every kind of actor and every keyspace', () => {
-  const section = /## What row keys reveal\n([^]*?)\n## /.exec(read('docs/encryption.md'))![1]!;
+  const section = /## What row keys reveal\n([^]*?)\n## /.exec(read('docs/operate/encryption.md'))![1]!;
   const listed = Array.from(section.matchAll(/^\| (`[^|]*)/gm), ([, cell]) => cell!.match(/[a-z-]+/g)!).flat();
   assert.deepEqual(new Set(listed), new Set([...kinds.keys(), cutActors.kind, tieringKind]), review);
   assert.equal(Object.values(keyspace).sort().join(''), 'abdeghilmnoprstux', review);

@@ -17,7 +17,7 @@ export const invalidNextToken = (): OperationError =>
 export const unsupportedOperation = (what: string): OperationError =>
   refused('sesUnsupportedOperation', {
     problem: `Ringpost does not support the SES operation ${printable(what)}.`,
-    fix: 'see docs/ses.md for the supported operations.',
+    fix: 'see docs/applications/ses.md for the supported operations.',
   });
 
 /** Makes a value of the client safe to quote in an error. */

@@ -48,7 +48,7 @@ void test('mail events: the stored record of a refusal is not logged a second ti
 });
 
 void test('mail events: every event and field is documented', () => {
-  const page = readFileSync(new URL('../../../../docs/logs.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../../docs/monitor/logs.md', import.meta.url), 'utf8');
   assert.deepEqual(
     [...mailEventNames, ...mailEventFields].filter((name) => !page.includes(`\`${name}\``)),
     [],
