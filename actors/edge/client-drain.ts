@@ -1,5 +1,6 @@
 /** Tells the core thread when the clients of a drained node have left. `listener/follow-drain.ts` acts in the workers. */
 import type { Clock } from '../../runtime/base/clock.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import type { ClientDrainProgress } from '../../runtime/lifecycle/drain-progress.ts';
 import type { Edges } from '../../runtime/node/edges.ts';
 import { drainDelayMsOf, type MailConfig } from '../base/config/config.ts';
@@ -59,6 +60,6 @@ export class ClientDrain {
     if (delayMs === 0 || nodeCount <= 1) return;
     const untilMs = this.#clock.monotonicMs() + graceMs;
     while (this.#clock.monotonicMs() < untilMs && !(await this.progress()).isDone)
-      await new Promise<void>((resolve) => void this.#clock.after(checkEveryMs, resolve));
+      await sleep(this.#clock, checkEveryMs);
   }
 }

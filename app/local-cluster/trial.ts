@@ -6,6 +6,7 @@
  * Existing nodes are reused. A failed step reports its command and error, and leaves no process running.
  */
 import type { Clock } from '../../runtime/base/clock.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import { shardOf } from '../../runtime/actor/shard.ts';
 import { holdsNode } from '../../runtime/store/data-directory.ts';
 import { meshAddressOf, setsOf, type TrialNode } from './layout.ts';
@@ -115,7 +116,7 @@ export class Trial {
       const said = await run(['cluster', 'status', '--json', ...ofNode(node)], clock);
       if (said.status === 0) return JSON.parse(said.text) as TrialStatus;
       if (clock.monotonicMs() > endMs) throw new TrialError(`${node.id} is not responding: ${said.err.trim()}`);
-      await this.#pause();
+      await sleep(this.#io.clock, lookEveryMs);
     }
   }
 
@@ -124,7 +125,7 @@ export class Trial {
       const status = await this.#status(node);
       this.#io.progress(progressOf(status, this.nodes.length));
       if (isFullyReplicated(status, this.nodes.length)) return status;
-      await this.#pause();
+      await sleep(this.#io.clock, lookEveryMs);
     }
   }
 
@@ -162,10 +163,6 @@ export class Trial {
       if (child?.end == null) continue;
       throw new TrialError(`${node.id} ${formatEnd(child.end)}. Last lines of ${node.logPath}:\n${child.lastWords}`);
     }
-  }
-
-  #pause(): Promise<void> {
-    return new Promise((resolve) => void this.#io.clock.after(lookEveryMs, resolve));
   }
 }
 

@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import { type ErrorData, errorData } from '../../runtime/base/errors.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import type { RegistryConnection } from './connection.ts';
 import type { Registration } from './registry.ts';
@@ -102,7 +103,7 @@ export class Registrar {
       this.#isRegistered = false;
       this.#error = error;
       this.#failures++;
-      this.#dueMs = clock.monotonicMs() + Math.min(renewMs, retryMsMin * 2 ** this.#failuresInRow++);
+      this.#dueMs = clock.monotonicMs() + backoffMs(retryMsMin, this.#failuresInRow++, renewMs);
     }
   }
 }

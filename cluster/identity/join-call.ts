@@ -9,6 +9,7 @@ import type { X509Certificate } from 'node:crypto';
 import { request as httpRequest } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import type { Clock } from '../../runtime/base/clock.ts';
+import { withDeadline } from '../../runtime/base/waiting.ts';
 import type { Place } from '../mesh/addresses.ts';
 import { caHash, nodeOfCertificate } from './certificates.ts';
 import { isIssuedBy } from '../mesh/authority-bundle.ts';
@@ -144,10 +145,7 @@ function jsonOf(text: string): unknown {
 }
 
 function within<T>({ clock, address }: MemberCall, limitMs: number, what: string, act: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const cancel = clock.after(limitMs, () =>
-      reject(memberUnreachable(address, new Error(`${what} for ${limitMs / 1_000} s`))),
-    );
-    act.finally(cancel).then(resolve, reject);
-  });
+  return withDeadline(clock, limitMs, act, () =>
+    memberUnreachable(address, new Error(`${what} for ${limitMs / 1_000} s`)),
+  );
 }

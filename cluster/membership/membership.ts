@@ -11,6 +11,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { InvariantError } from '../../runtime/base/invariant.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import type { AboutNode } from './node-description.ts';
 import { ownProtocol } from '../mesh/hello.ts';
 import { type ClusterMap, type Mark, theCluster } from './metadata/protocol.ts';
@@ -110,7 +111,7 @@ export class Membership {
     for (
       let waitMs = againMsMin;
       !this.#isStopped && this.#isIn() !== true;
-      waitMs = Math.min(2 * waitMs, againMsMax)
+      waitMs = backoffMs(waitMs, 1, againMsMax)
     ) {
       try {
         await this.#say();

@@ -7,6 +7,7 @@
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import type { DialOutcome } from './dial-attempt.ts';
 import type { MeshSettings } from './settings.ts';
 
@@ -133,7 +134,7 @@ export class Dialler {
 
   #backOffMs(): number {
     const { retryMsMin, retryMsMax } = this.#options.settings;
-    return Math.min(retryMsMax, retryMsMin * 2 ** Math.min(this.#failures++, 20));
+    return backoffMs(retryMsMin, Math.min(this.#failures++, 20), retryMsMax);
   }
 
   /** The peer dials. Whether its machine refuses is asked at once; later it is told where this node is, should it not find it. */
@@ -163,7 +164,7 @@ export class Dialler {
   }
 
   #knockLater(delayMs: number): void {
-    this.#after(this.#jittered(delayMs), () => this.#knock(Math.min(this.#options.settings.knockMsMax, delayMs * 2)));
+    this.#after(this.#jittered(delayMs), () => this.#knock(backoffMs(delayMs, 1, this.#options.settings.knockMsMax)));
   }
 
   #knock(againMs: number): void {

@@ -13,6 +13,7 @@ import { type NodeId, randomText } from '../../runtime/base/ids.ts';
 import { invariant } from '../../runtime/base/invariant.ts';
 import { LruCache } from '../../runtime/base/lru-cache.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { waitAtMost } from '../../runtime/base/waiting.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 import { LinkAcceptor } from './link-acceptor.ts';
 import type { Place } from './addresses.ts';
@@ -136,12 +137,7 @@ export class WebSocketTransport implements Transport {
     const links = [...this.#peers.values()].flatMap(({ link }) => (link === null ? [] : [link]));
     for (const { dialler } of this.#peers.values()) dialler.stop();
     this.#peers.clear();
-    let cancel = (): void => {};
-    const longEnough = new Promise<void>((resolve) => {
-      cancel = this.#options.clock.after(this.#settings.farewellMsMax, resolve);
-    });
-    await Promise.race([Promise.all(links.map((link) => link.end())), longEnough]);
-    cancel();
+    await waitAtMost(this.#options.clock, this.#settings.farewellMsMax, Promise.all(links.map((link) => link.end())));
     for (const link of links) link.terminate();
   }
 

@@ -6,6 +6,7 @@
  */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 
 export interface LeaderView {
   readonly host: { serves(shard: ShardId): boolean; status(): readonly { readonly shard: ShardId }[] };
@@ -22,7 +23,7 @@ export async function leadersFound(cluster: LeaderView, clock: Clock): Promise<v
   const shards = cluster.host.status().map(({ shard }) => shard);
   const endMs = clock.monotonicMs() + waitMsMax;
   while (!areFound(cluster, shards) && clock.monotonicMs() < endMs) {
-    await new Promise<void>((resolve) => void clock.after(lookMs, resolve));
+    await sleep(clock, lookMs);
   }
 }
 

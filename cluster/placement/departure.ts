@@ -10,6 +10,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import type { LinkSlack } from '../mesh/link-slack.ts';
 import type { GroupStatus } from '../replication/status.ts';
 import { type ClusterMap, theCluster } from '../membership/metadata/protocol.ts';
@@ -82,7 +83,7 @@ export class Departure {
       } catch (error) {
         // Whoever leads the metadata may be changing just now.
         if (!(error instanceof OperationError) || !error.data.transient) throw error;
-        await new Promise<void>((resolve) => void clock.after(againMs, resolve));
+        await sleep(clock, againMs);
       }
     }
     return this.#isKnownToHaveGone;

@@ -1,6 +1,7 @@
 /** Transfers the leadership of a stopping node. Shards that are not transferred in time hold a normal election. */
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import type { GroupHost } from '../replication/host.ts';
 import { keepsUp } from './next-move.ts';
 import { moverSettings } from './settings.ts';
@@ -28,7 +29,7 @@ export async function handOver(options: HandOverOptions): Promise<void> {
   const { clock, slackMs = 0 } = options;
   const endMs = clock.monotonicMs() + handOverMsMax + Math.min(exchanges * slackMs, extraMsMax);
   while (giveAway(options) > 0 && clock.monotonicMs() < endMs) {
-    await new Promise<void>((resolve) => void clock.after(stepMsMin, resolve));
+    await sleep(clock, stepMsMin);
   }
 }
 

@@ -14,6 +14,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import type { NodeId } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import type { GroupHost } from '../replication/host.ts';
 import type { GroupStatus } from '../replication/status.ts';
 import { fraction } from '../membership/liveness/random-choice.ts';
@@ -128,7 +129,7 @@ export class Mover {
     let isAnyTaken = false;
     for (const act of acts) if (this.#carryOut(act)) isAnyTaken = true;
     const { stepMsMin, stepMsMax } = this.#settings;
-    this.#waitMs = isAnyTaken ? stepMsMin : Math.min(2 * this.#waitMs, stepMsMax);
+    this.#waitMs = isAnyTaken ? stepMsMin : backoffMs(this.#waitMs, 1, stepMsMax);
     if (acts.length > 0 || isWaiting) this.#lookIn(this.#waitMs);
   }
 

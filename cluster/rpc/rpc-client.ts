@@ -19,6 +19,7 @@ import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import type { NodeId, ShardId } from '../../runtime/base/ids.ts';
 import type { Random } from '../../runtime/base/random.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import { PendingCalls } from '../../runtime/threads/pending-calls.ts';
 import { secondRegionUnconfirmed } from '../replication/codes.ts';
 import { callsBusy, notReached, outcomeUnknown, routerStopping } from './codes.ts';
@@ -265,7 +266,7 @@ export class RpcClient {
   #watchSuspect(call: Call, suspect: NodeId): void {
     const { calls, clock, reach } = this.#o;
     const { attempt } = call;
-    call.cancelWait = clock.after(waitMsMax * 2 ** call.suspectsLeft + calls.slackMs(suspect), () => {
+    call.cancelWait = clock.after(backoffMs(waitMsMax, call.suspectsLeft) + calls.slackMs(suspect), () => {
       if (call.state !== 'sent' || call.attempt !== attempt) return;
       call.cancelWait = undefined;
       // The peer has recovered. A leader change during the wait was not acted on, so check for one now.
@@ -325,7 +326,7 @@ export class RpcClient {
     const { clock, random, reach } = this.#o;
     call.state = 'waiting';
     this.#track(call);
-    const fullMs = Math.min(waitMsMax, waitMsMin * 2 ** call.waits);
+    const fullMs = backoffMs(waitMsMin, call.waits, waitMsMax);
     const chance = (random.bytes(1)[0] ?? 0) / 256;
     // Drop a hint that is older than this node's own knowledge of the leader.
     if (reach.leaderOf(call.shard) !== call.believed) call.hint = null;

@@ -10,6 +10,7 @@
 import type { Clock } from '../../runtime/base/clock.ts';
 import { errorData, OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import { pack, unpack } from '../../runtime/codec/codec.ts';
 import { CorruptRowError } from '../../runtime/codec/row.ts';
 import { listIncomplete, notReached, outcomeUnknown, topicUnknown } from './codes.ts';
@@ -87,7 +88,7 @@ export class ScatterGather {
         const isIncomplete = error instanceof OperationError && error.code === 'listIncomplete';
         // A search may have taken long.
         if (!isIncomplete || left === 0 || clock.monotonicMs() > untilMs || how.needsAll === 'ifNothing') throw error;
-        await new Promise<void>((resolve) => void clock.after(againAfterMs, resolve));
+        await sleep(clock, againAfterMs);
       }
     }
   }

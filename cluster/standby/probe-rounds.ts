@@ -11,6 +11,7 @@ import { groupCount } from '../../runtime/actor/shard.ts';
 import type { Clock } from '../../runtime/base/clock.ts';
 import { OperationError } from '../../runtime/base/errors.ts';
 import { type NodeId, type ShardId, shardId } from '../../runtime/base/ids.ts';
+import { backoffMs } from '../../runtime/base/waiting.ts';
 import type { PeerCalls } from '../rpc/peer-calls.ts';
 import { kind } from '../rpc/wire.ts';
 import { decodePositions, encodeProbes, type PendingNotices, type ShardPosition } from './probe-wire.ts';
@@ -110,7 +111,7 @@ export class ProbeRounds {
   #continue(waitMs: number): void {
     const { clock, completed } = this.#o;
     if (this.#open.size > 0) {
-      this.#cancel = clock.after(waitMs, () => this.#probe(Math.min(2 * waitMs, retryMs.max)));
+      this.#cancel = clock.after(waitMs, () => this.#probe(backoffMs(waitMs, 1, retryMs.max)));
       return;
     }
     const { startedMs, monotonicMs, indexes } = this.#round;

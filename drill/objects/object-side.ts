@@ -3,8 +3,8 @@
  * nodes, a client that deletes and reads tiered mail meanwhile, and the final comparison of every large message.
  */
 import { join } from 'node:path';
-import { pause } from '../../runtime/backup/pacing.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
+import { sleep } from '../../runtime/base/waiting.ts';
 import { domain } from '../cluster/addresses.ts';
 import type { MailTraffic } from '../cluster/mail-traffic.ts';
 import type { Sandbox } from '../cluster/sandbox.ts';
@@ -102,13 +102,13 @@ export class ObjectSide {
   async #injectOutages(minio: Minio, chance: SeededRandom): Promise<never> {
     const { signal } = this.#finished;
     for (;;) {
-      await pause(systemClock, chance.between(...upMs), signal);
+      await sleep(systemClock, chance.between(...upMs), signal);
       const { length } = await this.#list(minio);
       await minio.kill();
       const holdMs = chance.between(...downMs);
       this.#progress(`outage ${++this.#outages} of S3, for ${(holdMs / 1000).toFixed(1)} s; ${length} objects`);
       try {
-        await pause(systemClock, holdMs, signal);
+        await sleep(systemClock, holdMs, signal);
       } finally {
         await minio.start();
       }

@@ -12,6 +12,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import type { LogIndex, ShardId } from '../base/ids.ts';
+import { backoffMs } from '../base/waiting.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { Activation } from './activation.ts';
 import { confirmNotice, type DurabilityGate } from './durability.ts';
@@ -253,7 +254,7 @@ export class NoticeChannels {
     channel.isWaiting = true;
     if (this.#isStopping) return;
     channel.cancelAlarm?.();
-    channel.cancelAlarm = this.#o.clock.after(Math.min(msMax, retryBaseMs * 2 ** channel.attempts), () => {
+    channel.cancelAlarm = this.#o.clock.after(backoffMs(retryBaseMs, channel.attempts, msMax), () => {
       channel.stopWaiting();
       this.#makeReady(channel);
     });

@@ -6,8 +6,9 @@
  */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
+import { sleep } from '../base/waiting.ts';
 import { type CopyProgress, CutCopier } from './cut-copier.ts';
-import { pause, type RetryPolicy, retrying, Throttle } from './pacing.ts';
+import { type RetryPolicy, retrying, Throttle } from './pacing.ts';
 import type { BackupSummary, BackupWriter, Inventory, Repository } from './repository/protocol.ts';
 import { type BackupRow, type BackupSource, type ClusterFacts, renewEveryMs } from './source.ts';
 
@@ -91,7 +92,7 @@ async function keepRenewed({ source, clock }: BackupJob, cutId: string, finished
   let delayMs = renewEveryMs / 2;
   while (!finished.aborted) {
     try {
-      await pause(clock, delayMs, finished);
+      await sleep(clock, delayMs, finished);
       await source.renew(cutId);
       delayMs = renewEveryMs / 2;
     } catch {

@@ -8,6 +8,7 @@ import { badCutRequest } from '../actor/cut/codes.ts';
 import { cutActorsByShard, type CutCommand, type CutProtocol, lockShard } from '../actor/cut/protocol.ts';
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
+import { sleep } from '../base/waiting.ts';
 import { clusterPort } from '../node/cluster-port.ts';
 import type { RowKey } from '../store/keys.ts';
 import type { CoreApi } from '../threads/core-api.ts';
@@ -56,7 +57,7 @@ class CutSource implements BackupSource {
         if (!(error instanceof OperationError) || error.code !== 'featureOff') throw error;
         if (this.#clock.monotonicMs() >= untilMs) throw new OperationError({ ...error.data, transient: false });
       }
-      await this.#sleep(featureWaitMs / 10);
+      await sleep(this.#clock, featureWaitMs / 10);
     }
   }
 
@@ -73,7 +74,7 @@ class CutSource implements BackupSource {
         const isTransient = error instanceof OperationError && error.transient;
         if (!isTransient || this.#clock.monotonicMs() >= untilMs) throw error;
       }
-      await this.#sleep(attemptDelayMs);
+      await sleep(this.#clock, attemptDelayMs);
     }
   }
 
@@ -137,10 +138,6 @@ class CutSource implements BackupSource {
     const actor = this.#actors[shard];
     if (actor === undefined) throw badCutRequest('shard');
     return actor;
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#clock.after(delayMs, resolve));
   }
 }
 

@@ -1,21 +1,7 @@
 /** How a backup job waits: for its rate limit, and before it repeats a call. */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
-
-/** Resolves after `delayMs`. @throws the reason of `signal`, as soon as it is aborted */
-export async function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
-  await new Promise<void>((resolve) => {
-    const wake = (): void => {
-      cancel();
-      signal.removeEventListener('abort', wake);
-      resolve();
-    };
-    const cancel = clock.after(delayMs, wake);
-    signal.addEventListener('abort', wake);
-  });
-  signal.throwIfAborted();
-}
+import { backoffMs, sleep } from '../base/waiting.ts';
 
 /** Shorter delays are saved up, because timers are not that exact. */
 const delayMsMin = 20;
@@ -41,7 +27,7 @@ export class Throttle {
     if (this.#bytesPerSecond === 0) return;
     const nowMs = this.#clock.monotonicMs();
     this.#paidMs = Math.max(this.#paidMs, nowMs - creditMsMax) + (bytes * 1000) / this.#bytesPerSecond;
-    if (this.#paidMs - nowMs >= delayMsMin) await pause(this.#clock, this.#paidMs - nowMs, signal);
+    if (this.#paidMs - nowMs >= delayMsMin) await sleep(this.#clock, this.#paidMs - nowMs, signal);
   }
 }
 
@@ -54,7 +40,7 @@ export interface RetryPolicy {
   onRetry(error: OperationError): void;
 }
 
-const backoffMs = { first: 200, max: 3_000 };
+const retryMs = { first: 200, max: 3_000 };
 
 /**
  * Repeats `call` with exponential back-off. A call that makes progress before it fails reports that, which restarts the timeout.
@@ -66,10 +52,10 @@ export async function retrying<Result>(
 ): Promise<Result> {
   const { clock, signal } = policy;
   let failingSinceMs: number | null = null;
-  let delayMs = backoffMs.first;
+  let delayMs = retryMs.first;
   const progressed = (): void => {
     failingSinceMs = null;
-    delayMs = backoffMs.first;
+    delayMs = retryMs.first;
   };
   for (;;) {
     signal.throwIfAborted();
@@ -82,7 +68,7 @@ export async function retrying<Result>(
       if (clock.monotonicMs() - failingSinceMs >= policy.timeoutMs) throw error;
       policy.onRetry(error);
     }
-    await pause(clock, delayMs, signal);
-    delayMs = Math.min(2 * delayMs, backoffMs.max);
+    await sleep(clock, delayMs, signal);
+    delayMs = backoffMs(delayMs, 1, retryMs.max);
   }
 }

@@ -11,6 +11,7 @@
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
 import { invariant } from '../base/invariant.ts';
+import { abortAtDeadline } from '../base/waiting.ts';
 import type { Logger } from '../observe/logger.ts';
 import { stageTooSlow, stoppedMeanwhile } from './codes.ts';
 
@@ -108,12 +109,6 @@ export class Stages {
   }
 
   async #within(limitMs: number, name: string, act: () => Promise<void>): Promise<void> {
-    const late = Promise.withResolvers<never>();
-    const cancel = this.#o.clock.after(limitMs, () => late.reject(stageTooSlow(name, limitMs)));
-    try {
-      await Promise.race([act(), late.promise]);
-    } finally {
-      cancel();
-    }
+    await abortAtDeadline(this.#o.clock, limitMs, act, () => stageTooSlow(name, limitMs));
   }
 }

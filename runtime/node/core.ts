@@ -13,6 +13,7 @@ import type { Clock } from '../base/clock.ts';
 import { type NodeId, randomText, type ShardId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import type { Random } from '../base/random.ts';
+import { sleep } from '../base/waiting.ts';
 import { decodeRow, encodeRow } from '../codec/row.ts';
 import { keepFirstSettings } from '../config/first-settings.ts';
 import { BodyTracker } from '../store/bodies.ts';
@@ -232,6 +233,6 @@ export async function confirmStore(directory: DataDirectory, store: Store): Prom
 const drainStepMs = 5;
 
 async function drained(engine: Engine, log: NodeLog, clock: Clock): Promise<void> {
-  while (!engine.isDrained) await new Promise<void>((resolve) => void clock.after(drainStepMs, resolve));
+  while (!engine.isDrained) await sleep(clock, drainStepMs);
   await log.drained();
 }

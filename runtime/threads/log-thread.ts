@@ -8,6 +8,7 @@ import { Worker } from 'node:worker_threads';
 import type { Outcome } from '../actor/request.ts';
 import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
+import { backoffMs } from '../base/waiting.ts';
 import { workerLost } from './codes.ts';
 import type { CoreApi } from './core-api.ts';
 import type { ThreadLog } from './edge-worker.ts';
@@ -107,7 +108,7 @@ export class LogThread {
     this.#pending.failAll(workerLost(logThreadName).data);
     if (this.#isStopping) return;
     const restartMs = ranMs >= limits.workerHealthyMs ? limits.workerRestartMsMin : this.#restartMs;
-    this.#restartMs = Math.min(restartMs * 2, limits.workerRestartMsMax);
+    this.#restartMs = backoffMs(restartMs, 1, limits.workerRestartMsMax);
     count('ringpost_worker_crashes_total', { thread: logThreadName }, 1);
     log.error({ thread: logThreadName, err, restartMs }, 'worker exited; restarting it');
     this.#cancelRestart = clock.after(restartMs, () => this.start());

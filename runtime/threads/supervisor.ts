@@ -9,6 +9,7 @@ import type { Clock } from '../base/clock.ts';
 import { errorData } from '../base/errors.ts';
 import { invariant } from '../base/invariant.ts';
 import { limits } from '../base/limits.ts';
+import { backoffMs } from '../base/waiting.ts';
 import { workerLost, workerStartFailed } from './codes.ts';
 import type { CertificateSet, EdgeControl, EdgeStats } from './control-channel.ts';
 import type { CoreTarget } from './core-target.ts';
@@ -159,7 +160,7 @@ export class Supervisor implements EdgeControl {
   #restartLater(reason: string): void {
     const delayMs = this.#restartMs;
     this.#status = 'waiting';
-    this.#restartMs = Math.min(delayMs * 2, limits.workerRestartMsMax);
+    this.#restartMs = backoffMs(delayMs, 1, limits.workerRestartMsMax);
     this.#o.log.error({ thread: this.name, reason, restartMs: delayMs }, 'worker exited; restarting it');
     this.#cancelRestart = this.#clock.after(delayMs, () => void this.#restart());
   }

@@ -11,6 +11,7 @@ import { actorAreas, clusterLayers } from './layers.ts';
 import { kebabNames, tellingNames } from './file-names.ts';
 import { importDirections } from './import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './left-behind.ts';
+import { inlineWaits } from './inline-waits.ts';
 import { fileLength, functionLength } from './lengths.ts';
 import { packageHomes } from './package-homes.ts';
 import { readRepository } from './repository.ts';
@@ -24,6 +25,7 @@ const rules: readonly Rule[] = [
   packageHomes,
   bannedCalls,
   neededAllowances,
+  inlineWaits,
   fileLength,
   functionLength,
   tellingNames,

@@ -1,5 +1,6 @@
 /** `ringpost certificate list|renew`. */
 import { minuteMs } from '../../../runtime/base/durations.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { safeText } from '../../../runtime/cli/units.ts';
@@ -55,7 +56,7 @@ async function awaitRenewals(cli: Cli, requested: readonly CertificateRow[]): Pr
   let shown = '';
   while (open().length > 0) {
     if (clock.monotonicMs() - progressMs > idleMsMax) throw renewalUnfinished(open().map(({ name }) => name));
-    await new Promise<void>((resolve) => void clock.after(pollMs, resolve));
+    await sleep(clock, pollMs);
     const rows = new Map((await cli.node.call(certificateList, {})).map((row) => [row.name, row]));
     for (const before of open()) {
       const row = rows.get(before.name) ?? before;

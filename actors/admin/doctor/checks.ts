@@ -1,6 +1,7 @@
 /** The checks of `ringpost doctor`, in the order of its report. They run at the same time, each within the time limit. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { checkCertificates, isCertificateCode } from './check-certificates.ts';
 import { checkDns, checkReverseDns } from './check-dns.ts';
 import { checkDnsbl } from './check-dnsbl.ts';
@@ -58,16 +59,10 @@ export async function reportOf(
   clock: Clock,
   msMax: number,
 ): Promise<CheckReport> {
-  const { summary, findings, isSkipped } = (await within(clock, msMax, result.catch(failed))) ?? timedOut();
+  const { summary, findings, isSkipped } = (await waitAtMost(clock, msMax, result.catch(failed))) ?? timedOut();
   const has = (severity: Severity): boolean => findings.some((finding) => finding.severity === severity);
   const state = has('problem') ? 'problem' : has('warning') ? 'warning' : isSkipped === true ? 'skipped' : 'ok';
   return { name, state, summary, findings };
-}
-
-/** Returns null if `work` does not settle in time. */
-export function within<Value>(clock: Clock, msMax: number, work: Promise<Value>): Promise<Value | null> {
-  const late = Promise.withResolvers<null>();
-  return Promise.race([work, late.promise]).finally(clock.after(msMax, () => late.resolve(null)));
 }
 
 /** A check that did not finish is a problem: a script must not take it for a pass. */

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { OperationError, problemOf, refused } from '../../../runtime/base/errors.ts';
 import { durationQuantity } from '../../../runtime/base/quantities.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { AdminClient } from '../../../runtime/cli/admin-client.ts';
 import { localOnly } from '../../../runtime/cli/remote-codes.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
@@ -24,7 +25,7 @@ import { dnsLookup } from '../dns/dns-lookup.ts';
 import { nodeStatus } from '../status/status.ts';
 import { publishedRecords } from './check-dns.ts';
 import { type CheckContext, type DoctorConfig, problem, type Severity } from './check.ts';
-import { type CheckReport, runCheck, within } from './checks.ts';
+import { type CheckReport, runCheck } from './checks.ts';
 import { doctorCluster, doctorProcess } from './doctor-admin.ts';
 import { type CheckName, checkNames } from './doctor-cli.ts';
 import { systemMachine } from './machine-probes.ts';
@@ -126,7 +127,7 @@ async function reachNode(
     if (error instanceof OperationError) return error;
     throw error;
   });
-  const answer = await within(clock, msMax, asked);
+  const answer = await waitAtMost(clock, msMax, asked);
   if (answer === null) {
     const fix = 'see its log and the load of this machine, and restart the node if it hangs';
     return { node: null, nodeFailure: problem('nodeNotAnswering', 'the node does not answer', fix) };
@@ -143,7 +144,7 @@ async function reachNode(
   const node: CheckContext['node'] = {
     process: answer instanceof OperationError ? null : answer,
     status: once(() => client.call(nodeStatus, {})),
-    cluster: once(() => within(clock, msMax, client.call(doctorCluster, {}).catch(ifAvailable))),
+    cluster: once(() => waitAtMost(clock, msMax, client.call(doctorCluster, {}).catch(ifAvailable))),
     call: (row, args) => client.call(row, args),
   };
   return { node, nodeFailure: null };

@@ -1,5 +1,6 @@
 /** `ringpost logs`: searches or follows the log stores of all nodes. */
 import { z } from 'zod';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -111,7 +112,7 @@ async function follow(cli: Cli, args: LogsArgs): Promise<never> {
   await printLines(cli, found.lines);
   warnOfMissing(cli, found.missingNodes);
   for (;;) {
-    if (!found.hasMore) await new Promise<void>((resolve) => cli.clock.after(followEveryMs, resolve));
+    if (!found.hasMore) await sleep(cli.clock, followEveryMs);
     const missingBefore = new Set(found.missingNodes.map(({ node }) => node));
     found = await cli.node.call(logs, { ...args, limit: followLinesMax, after });
     // A node that answers for the first time returns its newest lines, whatever their age.

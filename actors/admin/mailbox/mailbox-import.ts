@@ -8,6 +8,7 @@ import { hash } from 'node:crypto';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { OperationError, refused } from '../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { encodeFrameHead } from './message-frames.ts';
 import { type MailFormat, mailFormats, readMail, type SourceItem } from './mail-files/mail-source.ts';
@@ -184,6 +185,6 @@ async function sendBatch(
     } catch (error) {
       if (isLast || !(error instanceof OperationError) || !error.transient) throw error;
     }
-    await new Promise<void>((wake) => cli.clock.after(firstWaitMs * 2 ** (attempt - 1), wake));
+    await sleep(cli.clock, backoffMs(firstWaitMs, attempt - 1));
   }
 }

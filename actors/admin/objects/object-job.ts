@@ -1,6 +1,7 @@
 /** Runs `objects verify` or `objects recall` over the shards, with progress. It waits out a failover or a short outage of the store. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import type { ObjectFailure, ObjectStepRequest } from '../../../runtime/node/objects-port.ts';
@@ -40,7 +41,7 @@ export async function withRetries<T>({ clock }: Cli, call: () => Promise<T>): Pr
       const delayMs = retryDelaysMs[retries];
       const mayPass = error instanceof OperationError && error.transient && !lastingCodes.has(error.code);
       if (!mayPass || delayMs === undefined) throw error;
-      await new Promise<void>((resolve) => clock.after(delayMs, resolve));
+      await sleep(clock, delayMs);
     }
   }
 }

@@ -1,6 +1,7 @@
 /** Repeats a step while the node is restarting or has no quorum. The callers of sendmail do not retry by themselves. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 
 const pauseMs = 500;
 
@@ -18,6 +19,6 @@ export async function retrying<Value>(clock: Clock, waitMs: number, attempt: () 
       deadlineMs ??= clock.monotonicMs() + waitMs;
       if (clock.monotonicMs() >= deadlineMs) throw error;
     }
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await sleep(clock, pauseMs);
   }
 }

@@ -1,5 +1,6 @@
 /** Refreshes `ringpost top`: on the screen of a terminal, or as one frame after another. It keeps polling while the node is down. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { Terminal } from '../../../runtime/cli/terminal.ts';
 import type { StatsReport } from './report.ts';
@@ -45,7 +46,7 @@ async function printFrames(cli: Cli, options: TopOptions, first: StatsReport): P
   };
   await cli.io.out(`${text(first)}\n`);
   for (let shown = 1; shown < (options.times ?? 1); shown++) {
-    await new Promise<void>((resolve) => void cli.clock.after(options.intervalMs, resolve));
+    await sleep(cli.clock, options.intervalMs);
     await cli.io.out(`${cli.isJson ? '' : '\n'}${text(await refresh(options, plainSize))}\n`);
   }
 }

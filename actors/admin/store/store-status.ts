@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import { adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
@@ -53,7 +54,7 @@ async function untilConverted(cli: Cli, input: Input): Promise<StoreStatus> {
       if (phase === 'rewritingRows' || phase === 'rewritingFiles') progress.report(doneRows, share);
       else if (phase !== lastPhase) cli.note([`Conversion: ${phaseTexts[phase]}.`, ...findingLines(status)].join('\n'));
       lastPhase = phase;
-      await new Promise<void>((resolve) => void cli.clock.after(pollMs, resolve));
+      await sleep(cli.clock, pollMs);
     }
   } finally {
     progress.end();

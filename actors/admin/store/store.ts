@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import { type AdminRow, adminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -133,7 +134,7 @@ async function follow(cli: Cli, input: Input, first: CompactionState, compactor:
   try {
     while (state.result === null) {
       if (state.error !== null) throw new OperationError(state.error);
-      await new Promise<void>((resolve) => void cli.clock.after(pollMs, resolve));
+      await sleep(cli.clock, pollMs);
       const next = await compactor.state();
       // The node has restarted.
       if (next === null) throw compactionInterrupted();

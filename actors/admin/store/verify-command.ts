@@ -1,6 +1,7 @@
 /** Runs `ringpost store verify`: follows the check on the node, repairs from a backup if asked to, and prints the result. */
 import { OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { BackupReader } from '../../../runtime/backup/repository/protocol.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
@@ -49,7 +50,7 @@ async function check(cli: Cli, input: Input): Promise<void> {
   const progress = startProgress(cli.io, cli.clock, 'MiB checked', input.flag('progress'));
   try {
     for (;;) {
-      await new Promise<void>((resolve) => void cli.clock.after(pollMs, resolve));
+      await sleep(cli.clock, pollMs);
       const { isRunning, isComplete, bytes, share } = await cli.node.call(verifyProgress, {});
       progress.report(Math.round(bytes / mebibyte), share);
       if (isRunning) continue;

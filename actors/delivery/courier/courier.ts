@@ -11,6 +11,7 @@ import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
 import type { Random } from '../../../runtime/base/random.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import type { SourceAddress } from '../../base/config/courier.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -244,11 +245,9 @@ class Courier implements CourierHandle {
     const check = (): void => {
       if (isMet()) resolve();
     };
-    const cancel = this.#o.clock.after(timeoutMs, resolve);
     this.#waiters.add(check);
-    await promise;
+    await waitAtMost(this.#o.clock, timeoutMs, promise);
     this.#waiters.delete(check);
-    cancel();
   }
 
   #progressed(): void {

@@ -4,6 +4,7 @@
  * It uses the dialer's resolver, so the lookup is usually cached. A slow name server does not hold a connection slot.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import { domainOf } from '../delivery-domain/lanes.ts';
 import { type ClusterSettings, configuredProviderOf, providerByMx } from '../delivery-domain/policy.ts';
 import type { Provider } from '../delivery-domain/providers.ts';
@@ -74,9 +75,7 @@ export class ProviderFinder {
     }
     if (this.#pending.has(queue)) return null;
     const lookup = resolver.mx(domainOf(queue));
-    const timeout = Promise.withResolvers<null>();
-    const cancel = clock.after(waitMs, () => timeout.resolve(null));
-    const answer = await Promise.race([lookup, timeout.promise]).finally(cancel);
+    const answer = await waitAtMost(clock, waitMs, lookup);
     if (answer !== null) return answer;
     this.#pending.add(queue);
     void lookup.then((result) => {

@@ -7,6 +7,7 @@
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { ClusterSettings } from '../delivery-domain/policy.ts';
@@ -188,7 +189,7 @@ export class QueueClient {
         }
         if (clock.monotonicMs() >= untilMs || isStopping()) return 'handBack';
       }
-      await this.#pause(limits.repeatMsMin);
+      await sleep(this.#o.clock, limits.repeatMsMin);
     }
   }
 
@@ -225,8 +226,8 @@ export class QueueClient {
         // One alone may be refused for what comes with its answer.
         if (isForGood) return await this.#tell(begun, results, noMail);
       }
-      await this.#pause(waitMs);
-      waitMs = Math.min(waitMs * 2, limits.repeatMsMax);
+      await sleep(this.#o.clock, waitMs);
+      waitMs = backoffMs(waitMs, 1, limits.repeatMsMax);
     }
   }
 
@@ -245,9 +246,5 @@ export class QueueClient {
       askAgainLater(borrower);
       return null;
     }
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#o.clock.after(ms, resolve));
   }
 }

@@ -1,6 +1,7 @@
 /** Follows the current cluster settings, including the secrets that only a node may read. */
 import type { Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { ClusterSettings } from '../delivery-domain/policy.ts';
@@ -28,7 +29,7 @@ export function followSettings(
     } catch (error) {
       if (number !== latest) return;
       log.warn({ err: error }, 'could not read the relay password; retrying');
-      const nextMs = Math.min(waitMs * 2, limits.repeatMsMax);
+      const nextMs = backoffMs(waitMs, 1, limits.repeatMsMax);
       clock.after(waitMs, () => {
         if (number === latest) void read(published, number, nextMs);
       });

@@ -8,6 +8,7 @@
  * A slow courier is not fenced again and again: its own requests fence it only after a much longer time, and each fence of a
  * message doubles the time after which its next dialogue lapses.
  */
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import { abandon, attemptsPerTurnMax } from './doubt.ts';
 import { isFenceable } from './fence.ts';
 import type { CourierId, DeliveryDomainAnswers, DeliveryPolicy, Job } from './protocol.ts';
@@ -44,7 +45,7 @@ export function keepDialogue(queue: Queue, dialogue: string, facts: DialogueFact
   if (courier.recordsDots !== true) return turn.put(dialogueKey(dialogue), row);
   const fences = Math.max(0, ...jobs.map((job) => job.fences ?? 0));
   const baseMs = providerOfKey(turn.key) === null ? silenceMsMin : providerSilenceMs;
-  const silenceMs = Math.max(before?.silenceMs ?? 0, baseMs * 2 ** Math.min(fences, doublingsMax));
+  const silenceMs = Math.max(before?.silenceMs ?? 0, backoffMs(baseMs, Math.min(fences, doublingsMax)));
   const lapseMs = turn.nowMs + silenceMs;
   turn.put(dialogueKey(dialogue), { ...row, silenceMs, lapseMs } satisfies DialogueRow);
   head.lapseMs = head.dialogues === 1 ? lapseMs : Math.min(head.lapseMs ?? lapseMs, lapseMs);

@@ -11,6 +11,7 @@
 import type { QueryRequest, Settle } from '../../../runtime/actor/request.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { ShardId } from '../../../runtime/base/ids.ts';
+import { Sleeper } from '../../../runtime/base/waiting.ts';
 import type { ReadingsOf } from '../../../runtime/observe/metric-table.ts';
 import type { queueMetrics } from './metrics.ts';
 import { deliveryDomains, type QueueSummary, queueStates } from './protocol.ts';
@@ -85,11 +86,12 @@ export class QueueGauges {
   #walking: Promise<void> | null = null;
   #reading: Promise<void> | null = null;
   #isClosed = false;
-  #endPause: () => void = () => undefined;
+  readonly #sleeper: Sleeper;
   #hasBegun = false;
 
   constructor(options: QueueGaugesOptions) {
     this.#o = options;
+    this.#sleeper = new Sleeper(options.clock);
     this.#limits = options.limits ?? queueGaugesLimits;
     this.#endWatches = [
       options.engine.watchKind(deliveryDomains.kind, (key) => this.#changed(key)),
@@ -105,7 +107,7 @@ export class QueueGauges {
   async read(): Promise<ReadingsOf<typeof queueMetrics>> {
     this.#followLeadership();
     this.#startWalk();
-    if (!this.#hasBegun) this.#endPause();
+    if (!this.#hasBegun) this.#sleeper.wake();
     this.#reading ??= this.#readSome([...firstOf(this.#unread, this.#limits.readsMax)]).finally(() => {
       this.#reading = null;
     });
@@ -117,7 +119,7 @@ export class QueueGauges {
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const end of this.#endWatches) end();
-    this.#endPause();
+    this.#sleeper.wake();
     await Promise.all([this.#walking, this.#reading]);
   }
 
@@ -151,7 +153,7 @@ export class QueueGauges {
   async #walk(): Promise<void> {
     const { pageKeys, pageWaitMs, startWaitMs } = this.#limits;
     for (let after: string | null = null; ; ) {
-      await this.#pause(this.#hasBegun ? pageWaitMs : startWaitMs);
+      await this.#sleeper.sleep(this.#hasBegun ? pageWaitMs : startWaitMs);
       this.#hasBegun = true;
       if (this.#isClosed) return;
       const keys: readonly string[] = await this.#o.keys(after, pageKeys);
@@ -224,16 +226,6 @@ export class QueueGauges {
       ringpost_queue_domain_mails: longest.list,
       ringpost_queue_complete: isComplete ? 1 : 0,
     };
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.#o.clock.after(ms, resolve);
-      this.#endPause = () => {
-        cancel();
-        resolve();
-      };
-    });
   }
 }
 

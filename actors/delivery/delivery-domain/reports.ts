@@ -4,6 +4,7 @@
  * A report is a row until a courier has submitted it as a message. A message with a null reverse-path gets none (RFC 5321
  * §4.5.5).
  */
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import { wantsReport } from '../../mail/dsn-wishes.ts';
 import type { DeliveryDomainNotice, DeliveryPolicy, RecipientResult, Report } from './protocol.ts';
 import type { Item, Queue } from './queue.ts';
@@ -83,7 +84,7 @@ export function dueReports(queue: Queue, policy: DeliveryPolicy): readonly Repor
       continue;
     }
     const { handed, dueMs } = turn.get<ReportTimesRow>(reportTimesKey(id))!;
-    const nextMs = turn.nowMs + Math.min(againMsMax, againMsMin * 2 ** Math.min(handed, 10));
+    const nextMs = turn.nowMs + backoffMs(againMsMin, Math.min(handed, 10), againMsMax);
     turn.delete(reportDueKey(dueMs, id));
     turn.put(reportDueKey(nextMs, id), null);
     turn.put(reportTimesKey(id), { dueMs: nextMs, handed: handed + 1 } satisfies ReportTimesRow);

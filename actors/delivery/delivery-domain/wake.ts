@@ -5,6 +5,7 @@
  * early to make up for late ones. The long-term rate is exact. Any 60 s exceed `perMinute` by at most one attempt plus those of
  * one second.
  */
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Queue } from './queue.ts';
 import type { HeadRow } from './rows.ts';
 import { announceMsMax, type DeliveryPolicy, type Priority, priorities } from './protocol.ts';
@@ -56,7 +57,7 @@ export function nextWakeMs(queue: Queue): number | null {
   if (Number.isFinite(nextCallMs(queue))) times.push(nextCallMs(queue));
   if (times.length === 0) return null;
   // What is due now was announced by the turn that made it so; the timer only makes sure of it.
-  const againMs = turn.nowMs + Math.min(announceMsMax, announceMsMin * 2 ** Math.min(head.announced, 10));
+  const againMs = turn.nowMs + backoffMs(announceMsMin, Math.min(head.announced, 10), announceMsMax);
   return Math.min(...times.map((time) => (time <= turn.nowMs ? againMs : time)));
 }
 

@@ -1,5 +1,6 @@
 /** Keeps the rows of unsent reports within fixed limits, and hands each report to one node at a time. */
 import { hash } from 'node:crypto';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import {
@@ -65,7 +66,7 @@ const commands: CommandTable<Turn, ReportOutboxCommand, ReportOutboxAnswers> = {
     if (head === undefined) return { report: null };
     const { type, domain, beginMs, endMs, policy, omitted, attempts } = head;
     const submitter = head.submitter ?? offered;
-    const retryMs = Math.min(endMs - beginMs, 5 * 60_000) * 2 ** Math.min(attempts, 5);
+    const retryMs = backoffMs(Math.min(endMs - beginMs, 5 * 60_000), Math.min(attempts, 5));
     turn.delete(dueKey(head));
     schedule(turn, { ...head, submitter, attempts: attempts + 1, dueMs: turn.nowMs + retryMs });
     return { report: { type, domain, beginMs, endMs, policy, omitted, submitter } };

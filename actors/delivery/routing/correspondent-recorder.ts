@@ -5,6 +5,7 @@
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { correspondentDigest, correspondents, rememberedPerCommandMax } from '../../inbound/correspondents/protocol.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
@@ -61,7 +62,7 @@ export class CorrespondentRecorder {
         waiting.delete(digest);
         this.#recent.set(digest, this.#clock.monotonicMs());
       }
-      await new Promise<void>((wake) => this.#clock.after(intervalMs, wake));
+      await sleep(this.#clock, intervalMs);
     }
   }
 }

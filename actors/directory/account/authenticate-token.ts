@@ -4,6 +4,7 @@
  * A wrong token is delayed like a wrong password from the same client. A valid token always succeeds at once, because it cannot
  * be guessed: one application with a stale token does not lock out others behind the same address.
  */
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Authentication } from './authenticate.ts';
 import type { LoginThrottle } from './login-throttle.ts';
@@ -35,6 +36,6 @@ export async function refuseToken(
   const attempt = await throttle.start(clientAddress, `token ${tokenId}`);
   if (typeof attempt === 'number') return { kind: 'tooManyFailures', retryAfterMs: attempt };
   attempt.failed();
-  await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));
+  await sleep(throttle.clock, attempt.failureMs);
   return { kind: 'refused' };
 }

@@ -13,6 +13,7 @@
 import { clientOf } from '../../../runtime/base/client-network.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { LruCache } from '../../../runtime/base/lru-cache.ts';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 
 export interface ThrottleLimits {
   /**
@@ -186,7 +187,7 @@ export class LoginThrottle {
 
   #failureMs(count: number): number {
     const { failureMsMin, failureMsMax, slipsMax } = this.#limits;
-    return Math.min(failureMsMax, failureMsMin * 2 ** Math.min(30, Math.max(0, count - slipsMax)));
+    return backoffMs(failureMsMin, Math.max(0, count - slipsMax), failureMsMax);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Runs one check of a password under the limits of this thread and of the cluster. A failure is answered after a fixed delay. */
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { LoginThrottle } from './login-throttle.ts';
 import { type SharedAttempt, sharedThrottleOf } from './shared-throttle.ts';
@@ -46,6 +47,6 @@ export async function throttledLogin<Found>(
   // Recorded first, so that the attempts which wait for this one see it.
   await shared.failed().finally(() => attempt.failed());
   const leftMs = beganMs + attempt.failureMs - clock.monotonicMs();
-  if (leftMs > 0) await new Promise<void>((resolve) => clock.after(leftMs, resolve));
+  if (leftMs > 0) await sleep(clock, leftMs);
   return { kind: 'refused' };
 }

@@ -1,4 +1,5 @@
 /** The rows of second factors, and the checks of TOTP codes, recovery codes and passkey uses. */
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Turn, View } from '../../../runtime/actor/actor.ts';
 import { passkeyRejected } from './codes.ts';
 import type { FactorFacts, Passkey, PasskeyUse } from './protocol.ts';
@@ -61,7 +62,7 @@ export function useTotp(turn: Turn, code: string): boolean {
     return true;
   }
   const count = (turn.get<FailuresRow>(failuresKey)?.count ?? 0) + 1;
-  const lockMs = count < lockAtFailures ? 0 : Math.min(lockMsMax, lockMsMin * 2 ** (count - lockAtFailures));
+  const lockMs = count < lockAtFailures ? 0 : backoffMs(lockMsMin, count - lockAtFailures, lockMsMax);
   turn.put(failuresKey, { count, lockedUntilMs: turn.nowMs + lockMs } satisfies FailuresRow);
   return false;
 }

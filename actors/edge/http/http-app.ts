@@ -8,11 +8,11 @@ import type { HttpBindings } from '@hono/node-server';
 import { type Context, Hono } from 'hono';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData, tryLater } from '../../../runtime/base/errors.ts';
+import { withDeadline } from '../../../runtime/base/waiting.ts';
 import { scrapeTargets } from '../../../runtime/node/scrape-port.ts';
 import type { HealthReport } from '../../../runtime/observe/health.ts';
 import type { MetricsReport } from '../../../runtime/observe/metrics.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { inTime } from './in-time.ts';
 import type { RequestClient } from './request-client.ts';
 
 export interface RequestBindings extends HttpBindings {
@@ -42,7 +42,7 @@ export const unavailableText = 'The service is temporarily unavailable.';
 export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv> {
   const app = new Hono<HttpEnv>();
   const inspected = <Value>(topic: string): Promise<Value> =>
-    inTime(clock, answerMsMax, core.inspect(topic) as Promise<Value>, noAnswer);
+    withDeadline(clock, answerMsMax, core.inspect(topic) as Promise<Value>, noAnswer);
   app.use(async (c, next) => {
     await next();
     // The files of the web pages contain no data, and set their own caching.
@@ -71,7 +71,7 @@ export function httpApp({ core, clock, api, bug }: HttpAppOptions): Hono<HttpEnv
       c.req.query();
     if ((listener !== 'http' && listener !== 'https') || (by !== 'hostname' && by !== 'address'))
       return problem(400, 'bad request', 'listener must be http or https, and by must be hostname or address.');
-    const asked = inTime(clock, answerMsMax, scrapeTargets.call(core, { listener, by }), noAnswer);
+    const asked = withDeadline(clock, answerMsMax, scrapeTargets.call(core, { listener, by }), noAnswer);
     const groups = await asked.catch((error: unknown) => errorData(error));
     return 'code' in groups ? problem(503, 'targets unavailable', groups.text, { code: groups.code }) : c.json(groups);
   });

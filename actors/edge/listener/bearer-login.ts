@@ -4,6 +4,7 @@
  * Failures count against the client before the provider is asked, so that a client cannot flood the provider through this node.
  * They do not count against the account: a token cannot be guessed, and an expired one is routine.
  */
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { accountIdOfLogin, type Authentication } from '../../directory/account/authenticate.ts';
 import type { LoginThrottle } from '../../directory/account/login-throttle.ts';
@@ -52,7 +53,7 @@ async function throttled(
     return found;
   }
   attempt.failed();
-  await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));
+  await sleep(throttle.clock, attempt.failureMs);
   return { kind: 'refused' };
 }
 

@@ -2,6 +2,7 @@
  * Keeps lessons until every learner has had them. The queue is bounded in total and for each mailbox, and a lesson that keeps
  * failing is dropped. A newer lesson about a message replaces the one that waits, so retries cannot reverse their order.
  */
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import {
@@ -52,7 +53,7 @@ const commands: CommandTable<Turn, LessonsCommand, LessonsAnswers> = {
         return [];
       }
       turn.delete(key);
-      store(turn, { ...row, dueMs: turn.nowMs + firstLeaseMs * 2 ** row.attempts, attempts: row.attempts + 1 });
+      store(turn, { ...row, dueMs: turn.nowMs + backoffMs(firstLeaseMs, row.attempts), attempts: row.attempts + 1 });
       return [row];
     });
     save(turn, head);

@@ -5,10 +5,10 @@
  * that dies in between causes a repetition with the same id, never a loss.
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
-import { errorData, OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import { errorData, OperationError, problemOf, tryLater } from '../../../runtime/base/errors.ts';
+import { abortAtDeadline, backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { Bulletin } from './bulletin.ts';
-import { within } from './deadline.ts';
 import { type Episode, isFiring, isSilenced, type Ledger, told } from './ledger.ts';
 import type { Notification, Origin } from './notification.ts';
 import type { Receiver } from './receivers.ts';
@@ -72,10 +72,12 @@ export class Dispatcher {
   async attempt(timeoutMs: number, send: (signal: AbortSignal) => Promise<void>): Promise<string | null> {
     const { clock, stop, log } = this.#o;
     try {
-      await within(clock, timeoutMs, stop, send);
+      const late = (): Error => tryLater('deadlinePassed', `no answer within ${timeoutMs / 1_000} seconds`);
+      await abortAtDeadline(clock, timeoutMs, send, late, stop);
       return null;
     } catch (error) {
-      if (!(error instanceof OperationError)) log.error({ err: error }, 'unexpected error while sending an alert');
+      if (!(error instanceof OperationError) && error !== stop.reason)
+        log.error({ err: error }, 'unexpected error while sending an alert');
       return problemOf(errorData(error)).slice(0, 300);
     }
   }
@@ -89,7 +91,7 @@ export class Dispatcher {
       );
       if (error !== null) {
         const failures = attempts.get(episode.id)?.failures ?? 0;
-        const waitMs = Math.min(retryMs.max, retryMs.first * 2 ** failures);
+        const waitMs = backoffMs(retryMs.first, failures, retryMs.max);
         attempts.set(episode.id, { failures: failures + 1, nextMs: clock.monotonicMs() + waitMs, error });
         return log.warn({ alert: episode.alert }, `could not notify ${receiver.name}, and will retry: ${error}`);
       }

@@ -3,11 +3,11 @@
  * Its Message-ID is the same on every node, so the queue drops a repetition after a change of the notifier.
  */
 import { hash } from 'node:crypto';
-import { OperationError } from '../../../runtime/base/errors.ts';
+import { OperationError, tryLater } from '../../../runtime/base/errors.ts';
+import { abortAtDeadline } from '../../../runtime/base/waiting.ts';
 import { compose } from '../../mail/compose.ts';
 import { submit, type SubmitContext } from '../../delivery/routing/submit.ts';
 import { notificationFailed } from './codes.ts';
-import { within } from './deadline.ts';
 import { linesOf, type Notification, subjectOf } from './notification.ts';
 import type { SettingsCopy } from './settings-copy.ts';
 
@@ -46,21 +46,23 @@ export async function mailNotification(context: MailContext, to: string, notific
     );
   if (canCommit) {
     const bytes = await message();
-    const submitted = submit(context, {
-      reversePath: from,
-      submitter: null,
-      recipients: [{ address: to, notify: null, orcpt: null }],
-      bytes,
-      dsn: { ret: null, envelopeId: null },
-      smtpUtf8: false,
-      received: null,
-      sentCopy: null,
-      signs: true,
-      contentHash: hash('sha256', `${id} ${to}`, 'base64url'),
-      principal: { kind: 'node', id: 'alerts' },
-    });
+    const enqueue = (): Promise<unknown> =>
+      submit(context, {
+        reversePath: from,
+        submitter: null,
+        recipients: [{ address: to, notify: null, orcpt: null }],
+        bytes,
+        dsn: { ret: null, envelopeId: null },
+        smtpUtf8: false,
+        received: null,
+        sentCopy: null,
+        signs: true,
+        contentHash: hash('sha256', `${id} ${to}`, 'base64url'),
+        principal: { kind: 'node', id: 'alerts' },
+      });
     try {
-      await within(clock, submitMsMax, signal, () => submitted);
+      const late = (): Error => tryLater('deadlinePassed', `no answer within ${submitMsMax / 1_000} seconds`);
+      await abortAtDeadline(clock, submitMsMax, enqueue, late, signal);
       return;
     } catch (error) {
       // A full disk, or a quorum that was lost just now.

@@ -1,5 +1,6 @@
 /** When each job of the backup schedule is due. The actor, the runner and the status share these pure functions. */
 import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { Job, Plan, Progress, ScheduleState } from './protocol.ts';
 
 /** Of jobs that are due together, the backup runs last, so that backups that take longer than their interval cannot starve the others. */
@@ -38,7 +39,7 @@ export function dueMs(job: Job, state: ScheduleState, progress: Progress, plan: 
   if (isFailover || failure.settingsHash !== plan.settingsHash) return failure.atMs;
   // A test restore reads the entire target, which is too expensive to repeat every hour.
   const delayMsMax = job === 'verify' ? Math.min(plan.verifyEveryMs, dayMs) : Math.min(plan.everyMs, hourMs);
-  return failure.atMs + Math.min(firstRetryMs * 4 ** (failure.count - 1), delayMsMax);
+  return failure.atMs + backoffMs(firstRetryMs, 2 * (failure.count - 1), delayMsMax);
 }
 
 function plannedMsOf(job: Job, state: ScheduleState, progress: Progress, plan: Plan): number {

@@ -1,5 +1,6 @@
 /** The running parts of object storage on one node. `service.ts` loads this file only when they are needed. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import type { NodeProblem } from '../../../runtime/node/cluster-port.ts';
 import type { Core } from '../../../runtime/node/core.ts';
 import type { ObjectsHere, ShardTotals } from '../../../runtime/node/objects-port.ts';
@@ -140,15 +141,11 @@ export class NodeTier {
   /** Returns null while they are not known. */
   async #ledTotals(): Promise<ShardTotals[] | null> {
     const { core, clock, totals } = this.#o;
-    const late = Promise.withResolvers<null>();
-    const cancel = clock.after(totalsWaitMs, () => late.resolve(null));
     try {
-      return await Promise.race([totals(core.engine.tiering.ledShards()), late.promise]);
+      return await waitAtMost(clock, totalsWaitMs, totals(core.engine.tiering.ledShards()));
     } catch (error) {
       if (error instanceof OperationError) return null;
       throw error;
-    } finally {
-      cancel();
     }
   }
 

@@ -1,6 +1,7 @@
 /** The waiting times after failures: for one event, and for a receiver that is down. */
 import { hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import type { Random } from '../../../runtime/base/random.ts';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { PostFailure } from './http-post.ts';
 
 const retryDelaysMs = [2_000, 10_000, minuteMs, 5 * minuteMs, 15 * minuteMs, 30 * minuteMs, hourMs];
@@ -51,7 +52,7 @@ export class ReceiverHealth {
     if (this.#probeMs === null && this.#failures < outageFailures && waitMs === undefined) return;
     // The requests that were in flight when the outage began do not lengthen the wait.
     if (this.#probeMs === null || nowMs >= this.#probeMs) {
-      this.#delayMs = Math.min(Math.max(2 * this.#delayMs, probeMs.min), probeMs.max);
+      this.#delayMs = Math.max(backoffMs(this.#delayMs, 1, probeMs.max), probeMs.min);
       this.#probeMs = nowMs + this.#delayMs;
     }
     this.#probeMs = Math.max(this.#probeMs, nowMs + Math.min(waitMs ?? 0, retryAfterMsMax));

@@ -2,6 +2,7 @@
 import type { Actors, Principal } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 import { type LogBounds, partitionRef, partitions } from '../event-log/protocol.ts';
 
 export type BoundsListener = (partition: number, bounds: LogBounds) => void;
@@ -39,12 +40,12 @@ export class LogWatch {
       const bounds = await this.#core
         .query(partitionRef(partition), { kind: 'bounds' }, options)
         .catch(nullIfUnavailable);
-      delayMs = bounds === null || bounds.lastSeq === lastSeq ? Math.min(2 * delayMs, pollMs.max) : pollMs.min;
+      delayMs = bounds === null || bounds.lastSeq === lastSeq ? backoffMs(delayMs, 1, pollMs.max) : pollMs.min;
       if (bounds !== null) {
         lastSeq = bounds.lastSeq;
         for (const listener of this.#listeners) listener(partition, bounds);
       }
-      await new Promise<void>((resolve) => void this.#clock.after(delayMs, resolve));
+      await sleep(this.#clock, delayMs);
     }
     this.#polled.delete(partition);
   }

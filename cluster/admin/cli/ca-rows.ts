@@ -1,5 +1,6 @@
 /** `ringpost ca status` and `ca rotate`. The nodes carry out a rotation on their own (`cluster/identity/authority-keeper.ts`). */
 import { X509Certificate } from 'node:crypto';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { authorityChange, clusterReport } from '../endpoints.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
@@ -70,7 +71,7 @@ async function rotate(cli: Cli): Promise<void> {
     const progress = progressOf(report);
     if (progress !== null && progress !== shown) cli.note(progress);
     shown = progress ?? shown;
-    await new Promise<void>((resolve) => void cli.clock.after(lookEveryMs, resolve));
+    await sleep(cli.clock, lookEveryMs);
     report = await readReport(cli);
   }
   const { caCertificate } = report.map;

@@ -1,11 +1,12 @@
 /** The last steps of `ringpost drain`: waits for remote servers to confirm sent messages, and for clients to leave. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import type { DrainProgress } from '../../../runtime/lifecycle/drain-progress.ts';
 import { drainStatus } from '../endpoints.ts';
-import { lookMs, pause } from './member-watch.ts';
+import { lookMs } from './member-watch.ts';
 
 /** Returns the number of messages that are still unconfirmed after the node's `shutdown.graceMs`. */
 export async function waitForOutbound(cli: Cli): Promise<number> {
@@ -15,7 +16,7 @@ export async function waitForOutbound(cli: Cli): Promise<number> {
     cli.note(`Waiting for remote servers to confirm ${formatPlural(unconfirmed, 'sent message')}.`);
   }
   while (unconfirmed > 0 && cli.clock.monotonicMs() - beganMs < graceMs) {
-    await pause(cli, lookMs);
+    await sleep(cli.clock, lookMs);
     ({ unconfirmed, graceMs } = await progressOf(cli));
   }
   return unconfirmed;
@@ -32,7 +33,7 @@ export async function waitForClients(cli: Cli): Promise<void> {
     while (clients?.isDone === false) {
       most = Math.max(most, clients.imapSessions);
       if (most > 0 && !cli.isJson) progress.report(most - clients.imapSessions, 1 - clients.imapSessions / most);
-      await pause(cli, lookMs);
+      await sleep(cli.clock, lookMs);
       ({ clients } = await progressOf(cli));
     }
   } finally {

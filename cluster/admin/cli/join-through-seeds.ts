@@ -1,6 +1,7 @@
 /** Tries to join at each address that the seeds stand for, until a member admits the node or refuses it permanently. */
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../runtime/base/waiting.ts';
 
 export interface SeedJoinOptions<Joined> {
   readonly seeds: readonly string[];
@@ -30,7 +31,7 @@ export async function joinThroughSeeds<Joined>(options: SeedJoinOptions<Joined>)
     tokenUnknownSinceMs ??= clock.monotonicMs();
     return clock.monotonicMs() - tokenUnknownSinceMs < unknownTokenMsMax;
   };
-  for (let delayMs = retryMsMin; ; delayMs = Math.min(retryMsMax, delayMs * 2)) {
+  for (let delayMs = retryMsMin; ; delayMs = backoffMs(delayMs, 1, retryMsMax)) {
     for (const address of await addressesOf(options, report)) {
       try {
         return await join(address);
@@ -39,9 +40,7 @@ export async function joinThroughSeeds<Joined>(options: SeedJoinOptions<Joined>)
         report(error.code === 'meshAddressShared' ? `${address} is this node.` : error.data.text);
       }
     }
-    await new Promise<void>((resolve) => {
-      clock.after(delayMs, resolve);
-    });
+    await sleep(clock, delayMs);
   }
 }
 

@@ -2,6 +2,7 @@
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { clusterReport, memberOrder } from '../endpoints.ts';
@@ -12,7 +13,7 @@ import type { MemberPlan } from '../../membership/member-plan.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { waitForClients, waitForOutbound } from './drain-wait.ts';
 import { awayCodes } from './watch.ts';
-import { lookMs, pause, watchOrder, whoLeft } from './member-watch.ts';
+import { lookMs, watchOrder, whoLeft } from './member-watch.ts';
 import { formatSpan } from '../status/format.ts';
 
 const { permission } = memberOrder;
@@ -82,7 +83,7 @@ async function answerTo(cli: Cli, order: MemberOrder, isPlan: boolean): Promise<
       if (gone !== null) return { node: nodeId(gone), plan: nothingToDo, isOrdered: false, mapVersion: null };
       const waitMsMax = passingMsMax.get(error.code);
       if (waitMsMax === undefined || cli.clock.monotonicMs() - beganMs > waitMsMax) throw error;
-      await pause(cli, lookMs);
+      await sleep(cli.clock, lookMs);
     }
   }
 }

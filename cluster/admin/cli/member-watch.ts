@@ -6,6 +6,7 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import type { MemberAnswer, MemberOrder } from '../operations/orders.ts';
@@ -61,7 +62,7 @@ export async function watchOrder(
       cli.note(waitingNote(awaited));
       isWaitExplained = true;
     }
-    await pause(cli, lookMs);
+    await sleep(cli.clock, lookMs);
   }
   progress.end();
   return 0;
@@ -117,7 +118,7 @@ async function readOrGone(
     if (kind !== 'leave' || !(error instanceof OperationError) || !awayCodes.has(error.code)) throw error;
     for (let waitedMs = 0; waitedMs < goneMsMax; waitedMs += lookMs) {
       if ((await whoLeft(cli)) !== null) return null;
-      await pause(cli, lookMs);
+      await sleep(cli.clock, lookMs);
     }
     throw leaveUnfinished(cli.dataDirectory);
   }
@@ -128,6 +129,3 @@ export async function whoLeft({ dataDirectory }: Cli): Promise<string | null> {
   const { readLeft } = await import('../../identity/identity-files.ts');
   return (await readLeft(dataDirectory))?.node ?? null;
 }
-
-export const pause = (cli: Cli, forMs: number): Promise<void> =>
-  new Promise((resolve) => void cli.clock.after(forMs, resolve));

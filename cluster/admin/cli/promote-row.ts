@@ -1,5 +1,6 @@
 /** `ringpost promote`: recovery from permanent loss of quorum. Shows the plan, asks for confirmation and waits for the result. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { clusterPromote, clusterReport } from '../endpoints.ts';
@@ -14,7 +15,7 @@ import { isLacking, type Kept, keptKinds } from '../quorum-recovery/holdings.ts'
 import type { PromotedShard, PromotionPlan, PromotionUnderWay } from '../quorum-recovery/plan.ts';
 import { promotionSlow } from './codes.ts';
 import { factsOf } from '../status/facts.ts';
-import { lookMs, pause } from './member-watch.ts';
+import { lookMs } from './member-watch.ts';
 import { rangesOf } from '../status/format.ts';
 
 /** Its logs are read, and all shards elect themselves. */
@@ -134,7 +135,7 @@ async function untilServed(cli: Cli, { toGeneration }: PromotionUnderWay): Promi
   const progress = startProgress(io, clock, 'shards served', false);
   const endMs = clock.monotonicMs() + servedMsMax;
   while (clock.monotonicMs() < endMs) {
-    await pause(cli, lookMs);
+    await sleep(cli.clock, lookMs);
     try {
       const report = await node.call(clusterReport, {});
       const { generation, shardCount } = report;

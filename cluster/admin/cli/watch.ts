@@ -1,5 +1,6 @@
 /** `ringpost cluster watch`: redraws the status every second. It keeps polling while the node is down; any other error ends it. */
 import { OperationError } from '../../../runtime/base/errors.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import type { ClusterReport } from '../status/report.ts';
 import { statusJson, statusScreen } from '../status/screens.ts';
@@ -18,7 +19,7 @@ export const awayCodes: ReadonlySet<string> = new Set([
 export async function watch(cli: Cli, read: () => Promise<ClusterReport>, times: number): Promise<void> {
   for (let time = 1; time <= times; time++) {
     await cli.io.out(await frame(cli, read));
-    if (time < times) await new Promise<void>((resolve) => void cli.clock.after(everyMs, resolve));
+    if (time < times) await sleep(cli.clock, everyMs);
   }
 }
 

@@ -1,11 +1,12 @@
 /** `ringpost rebuild`: starts the rebuild of a full node and follows it. */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { Cli, CliRow } from '../../../runtime/cli/cli-row.ts';
 import { startProgress } from '../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../runtime/cli/units.ts';
 import { dryRun } from '../cli/member-rows.ts';
-import { lookMs, pause } from '../cli/member-watch.ts';
+import { lookMs } from '../cli/member-watch.ts';
 import { replicaRebuild } from './api.ts';
 import { rebuildDoesNotFit } from './codes.ts';
 import type { RebuildAction, RebuildState } from './replica-rebuild.ts';
@@ -42,7 +43,7 @@ async function ask(cli: Cli, action: RebuildAction): Promise<RebuildState> {
     } catch (error) {
       const mayPass = error instanceof OperationError && error.code === 'rebuildUnsafe';
       if (!mayPass || cli.clock.monotonicMs() > endMs) throw error;
-      await pause(cli, lookMs);
+      await sleep(cli.clock, lookMs);
     }
   }
 }
@@ -66,7 +67,7 @@ async function follow(cli: Cli, started: RebuildState): Promise<RebuildState> {
         progress?.end();
         throw rebuildDoesNotFit(node, formatPlural(shardsLeft, 'shard'));
       }
-      await pause(cli, lookMs);
+      await sleep(cli.clock, lookMs);
       state = await ask(cli, 'show');
     }
     progress?.end();

@@ -11,6 +11,7 @@
  * Leaves to others: which entries must stay (`compaction.ts`), and which bodies (`runtime/store/bodies.ts`).
  */
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import type { Compaction } from './compaction.ts';
@@ -132,7 +133,7 @@ export class Reclaimer {
     const { clock } = this.#o;
     const endMs = clock.monotonicMs() + stepMsMax;
     while (!this.#isStopped && !isDone() && clock.monotonicMs() < endMs) {
-      await new Promise<void>((resolve) => void clock.after(pollMs, resolve));
+      await sleep(clock, pollMs);
     }
   }
 }

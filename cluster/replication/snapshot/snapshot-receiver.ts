@@ -12,6 +12,7 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { NodeId } from '../../../runtime/base/ids.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
+import { backoffMs } from '../../../runtime/base/waiting.ts';
 import type { BodyTracker } from '../../../runtime/store/bodies.ts';
 import { isCovered, isCoveredKind } from '../../../runtime/store/body-locations.ts';
 import type { RowKey } from '../../../runtime/store/keys.ts';
@@ -211,7 +212,7 @@ export class SnapshotReceiver {
     job.askedMs = isFirst ? clock.monotonicMs() : pace.ask();
     this.#later(group, job, job.timeoutMs);
     // The first request may only be queued at the sender, which relies on its repetition.
-    if (!isFirst) job.timeoutMs = Math.min(2 * job.timeoutMs, backedOffMsMax);
+    if (!isFirst) job.timeoutMs = backoffMs(job.timeoutMs, 1, backedOffMsMax);
     wake();
   }
 

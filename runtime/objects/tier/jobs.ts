@@ -4,6 +4,7 @@
  * A step may outlast the time limit of a call. The call then returns null, and the same request later joins the running step.
  */
 import { minuteMs } from '../../base/durations.ts';
+import { waitAtMost } from '../../base/waiting.ts';
 import type { ObjectFailure, ObjectStep, ObjectStepRequest } from '../../node/objects-port.ts';
 import type { LocatedBody } from '../../tiering/protocol.ts';
 import { stillMoving } from './codes.ts';
@@ -30,14 +31,11 @@ export class ObjectJobs {
     const id = JSON.stringify([request.run, request.job, request.shard, request.after]);
     const result = this.#steps.get(id)?.result ?? this.#run(request);
     this.#steps.set(id, { result, askedMs });
-    const late = Promise.withResolvers<null>();
-    const cancel = clock.after(waitMsMax, () => late.resolve(null));
     let outcome: ObjectStep | null | undefined;
     try {
-      outcome = await Promise.race([result, late.promise]);
+      outcome = await waitAtMost(clock, waitMsMax, result);
       return outcome;
     } finally {
-      cancel();
       if (outcome !== null) this.#steps.delete(id);
     }
   }

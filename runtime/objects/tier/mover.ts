@@ -6,6 +6,7 @@
  */
 import { dayMs, hourMs, minuteMs } from '../../base/durations.ts';
 import { OperationError } from '../../base/errors.ts';
+import { backoffMs } from '../../base/waiting.ts';
 import type { NodeProblem } from '../../node/cluster-port.ts';
 import type { Candidate, CandidateCursor } from '../../tiering/protocol.ts';
 import { newName } from './names.ts';
@@ -198,7 +199,7 @@ export class Mover {
     const policy = this.#p.policy();
     if (policy === null) return backOffMs.first;
     const [jitter = 0] = random.bytes(1);
-    if (failures > 0) return Math.min(backOffMs.max, backOffMs.first * 2 ** (failures - 1)) * (1 - jitter / 512);
+    if (failures > 0) return backoffMs(backOffMs.first, failures - 1, backOffMs.max) * (1 - jitter / 512);
     if (this.#hasBacklog) return 0;
     const restMs = clamp(Math.min(policy.afterMs, policy.graceMs) / 2, 2_000, 30_000);
     return objects.health.isSuspect ? Math.min(restMs, 5_000) : restMs;

@@ -7,6 +7,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { OperationError } from '../../base/errors.ts';
 import { LruCache } from '../../base/lru-cache.ts';
+import { sleep, withDeadline } from '../../base/waiting.ts';
 import { FairPermits, withPermit } from '../../threads/fair-permits.ts';
 import type { ByteRange } from '../object-store.ts';
 import { readLate, tooManyReads } from './codes.ts';
@@ -64,9 +65,7 @@ export class ObjectReader {
       const at = (first + index) * blockBytes;
       result.set((await block).subarray(Math.max(0, start - at), end - at), Math.max(0, at - start));
     });
-    const late = Promise.withResolvers<never>();
-    const cancel = this.#clock.after(readMsMax, () => late.reject(readLate(readMsMax)));
-    await Promise.race([Promise.all(copies), late.promise]).finally(cancel);
+    await withDeadline(this.#clock, readMsMax, Promise.all(copies), () => readLate(readMsMax));
     return result;
   }
 
@@ -119,7 +118,7 @@ export class ObjectReader {
       } catch (error) {
         const delayMs = retryDelaysMs[retries];
         if (delayMs === undefined || !(error instanceof OperationError) || !retriedCodes.has(error.code)) throw error;
-        await new Promise<void>((resolve) => this.#clock.after(delayMs, resolve));
+        await sleep(this.#clock, delayMs);
       }
     }
   }

@@ -6,6 +6,7 @@
  */
 import { hourMs } from '../../base/durations.ts';
 import { type ErrorData, OperationError, problemOf } from '../../base/errors.ts';
+import { backoffMs } from '../../base/waiting.ts';
 import type { NodeProblem } from '../../node/cluster-port.ts';
 import type { Candidate } from '../../tiering/protocol.ts';
 import { uploadFailing } from './codes.ts';
@@ -95,7 +96,7 @@ export class Uploader {
   #postpone(hash: string, error: OperationError): void {
     const failures = (this.#postponed.get(hash)?.failures ?? 0) + 1;
     if (failures === 1 && this.#postponed.size >= postponedMax) return;
-    const untilMs = this.#p.clock.monotonicMs() + Math.min(hourMs, 250 * 4 ** failures);
+    const untilMs = this.#p.clock.monotonicMs() + backoffMs(250, 2 * failures, hourMs);
     this.#postponed.set(hash, { failures, untilMs, error: error.data });
   }
 }

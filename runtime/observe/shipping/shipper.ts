@@ -7,6 +7,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorData } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
+import { backoffMs } from '../../base/waiting.ts';
 import type { Logger } from '../logger.ts';
 import { auditEvent, type LogEntry, type RecordLevel, recordLevels } from '../logs/record.ts';
 import type { Destination, Outcome } from './destination.ts';
@@ -167,7 +168,7 @@ export class Shipper {
 
   /** The jitter keeps the nodes of a cluster from retrying at the same moment. */
   #backoffMs(retryAfterMs: number): number {
-    const fullMs = Math.min(backoffMsMax, backoffMsMin * 2 ** (this.#failuresInRow - 1));
+    const fullMs = backoffMs(backoffMsMin, this.#failuresInRow - 1, backoffMsMax);
     const jitteredMs = fullMs * (0.5 + this.#options.random.bytes(1)[0]! / 510);
     return Math.max(jitteredMs, Math.min(retryAfterMs, retryAfterMsMax));
   }

@@ -9,6 +9,7 @@ import { type EventEmitter, once } from 'node:events';
 import { connect as connectTcp, isIP } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Clock } from '../../base/clock.ts';
+import { sleep } from '../../base/waiting.ts';
 import { logReceiverUnreachable } from './codes.ts';
 import type { Connection, Outcome } from './destination.ts';
 
@@ -49,7 +50,7 @@ export class SyslogConnection implements Connection {
     const isNew = this.#channel === null;
     const channel = this.#channel ?? (await this.#connect());
     await channel.write(batch);
-    if (isNew) await pause(this.#target.clock, lateErrorMs);
+    if (isNew) await sleep(this.#target.clock, lateErrorMs);
     this.#throwIfFailed();
     if (this.#channel !== channel) throw logReceiverUnreachable('it closed the connection');
     return {};
@@ -111,13 +112,10 @@ async function datagramChannel({ host, port, clock }: SyslogTarget): Promise<Cha
     readyEvent: 'connect',
     async write(batch) {
       for (let start = 0; start < batch.length; start += datagramsPerBurst) {
-        if (start > 0) await pause(clock, 1);
+        if (start > 0) await sleep(clock, 1);
         await Promise.all(batch.slice(start, start + datagramsPerBurst).map(send));
       }
     },
     close: () => socket.close(),
   };
 }
-
-const pause = (clock: Clock, delayMs: number): Promise<void> =>
-  new Promise((resolve) => void clock.after(delayMs, resolve));

@@ -5,6 +5,7 @@
  * timeout, so a request that it gives up is not repeated here.
  */
 import type { Clock } from '../../base/clock.ts';
+import { waitAtMost } from '../../base/waiting.ts';
 import type { Logger } from '../logger.ts';
 import type { SpanBatch } from './tracer.ts';
 
@@ -53,10 +54,7 @@ export class ExportQueue {
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#cancelLinger?.();
-    const { promise: timeIsUp, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#parts.clock.after(stopMsMax, resolve);
-    await Promise.race([this.#drain(), timeIsUp]);
-    cancel();
+    await waitAtMost(this.#parts.clock, stopMsMax, this.#drain());
     this.#hasStopped = true;
     this.#batches.length = 0;
   }

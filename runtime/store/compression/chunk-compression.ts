@@ -8,6 +8,7 @@
  */
 import type { Clock } from '../../base/clock.ts';
 import { OperationError } from '../../base/errors.ts';
+import { waitAtMost } from '../../base/waiting.ts';
 import { CallThread } from '../../threads/call-thread.ts';
 import { runHeavyJob } from '../../threads/pool-permits.ts';
 import { compressChunkInPool } from './chunk-codec.ts';
@@ -36,14 +37,11 @@ interface Job {
 export async function compressChunks(chunks: readonly Uint8Array[], clock: Clock): Promise<readonly Uint8Array[]> {
   if (chunks.length === 0) return [];
   const job: Job = { chunks, results: [], isOver: false };
-  const deadline = Promise.withResolvers<void>();
-  const cancel = clock.after(waitMsMax, deadline.resolve);
   try {
-    await Promise.race([chunks.length <= poolChunksMax ? inPool(job) : inThread(job), deadline.promise]);
+    await waitAtMost(clock, waitMsMax, chunks.length <= poolChunksMax ? inPool(job) : inThread(job));
   } catch {
     // No permit, thread or memory was available. The mail is worth more than the space.
   }
-  cancel();
   job.isOver = true;
   return [...job.results];
 }

@@ -10,6 +10,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { type ErrorData, OperationError } from '../../base/errors.ts';
 import { invariant } from '../../base/invariant.ts';
+import { Sleeper } from '../../base/waiting.ts';
 import type { Logger } from '../../observe/logger.ts';
 import { type DataDirectory, dataFormatVersion } from '../data-directory.ts';
 import type { JournaledStore } from '../journaled-store.ts';
@@ -78,10 +79,11 @@ export class StoreConverter {
   /** Saves erasing the journal again at each retry of the cleanup. */
   #isJournalErased = false;
   #isStopped = false;
-  #wake: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
 
   constructor(options: StoreConverterOptions) {
     this.#o = options;
+    this.#sleeper = new Sleeper(options.clock);
     this.#record = readRecord(options.framed);
   }
 
@@ -122,7 +124,7 @@ export class StoreConverter {
   /** Resolves when the current step has ended. Stop the compactor too, because that step may be its compaction. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#wake?.();
+    this.#sleeper.wake();
     await this.#running;
   }
 
@@ -256,12 +258,6 @@ export class StoreConverter {
 
   #pause(ms: number): Promise<void> {
     if (this.#isStopped) return Promise.resolve();
-    return new Promise((resolve) => {
-      const cancel = this.#o.clock.after(ms, resolve);
-      this.#wake = () => {
-        cancel();
-        resolve();
-      };
-    });
+    return this.#sleeper.sleep(ms);
   }
 }

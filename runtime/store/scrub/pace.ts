@@ -1,5 +1,6 @@
 /** Divides a scan into short slices with pauses between them, so that it does not delay commits on the same thread. */
 import type { Clock } from '../../base/clock.ts';
+import { Sleeper } from '../../base/waiting.ts';
 
 export interface Speed {
   readonly bytesPerSecond: number;
@@ -25,11 +26,12 @@ export class Pace {
   #sliceStartMs: number;
   #sliceBytes = 0;
   #isStopped = false;
-  #endPause: (() => void) | undefined;
+  readonly #sleeper: Sleeper;
 
   constructor(clock: Clock, speed: Speed) {
     this.#clock = clock;
     this.#speed = speed;
+    this.#sleeper = new Sleeper(clock);
     this.#sliceStartMs = clock.monotonicMs();
   }
 
@@ -47,15 +49,7 @@ export class Pace {
 
   /** @throws {ScanStoppedError} */
   async pause(delayMs: number): Promise<void> {
-    if (!this.#isStopped) {
-      await new Promise<void>((resolve) => {
-        const cancel = this.#clock.after(Math.ceil(delayMs), resolve);
-        this.#endPause = () => {
-          cancel();
-          resolve();
-        };
-      });
-    }
+    if (!this.#isStopped) await this.#sleeper.sleep(Math.ceil(delayMs));
     if (this.#isStopped) throw new ScanStoppedError();
     this.#sliceStartMs = this.#clock.monotonicMs();
     this.#sliceBytes = 0;
@@ -63,6 +57,6 @@ export class Pace {
 
   stop(): void {
     this.#isStopped = true;
-    this.#endPause?.();
+    this.#sleeper.wake();
   }
 }

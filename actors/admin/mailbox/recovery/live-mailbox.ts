@@ -1,5 +1,6 @@
 /** What `mailbox undelete` and `mailbox restore` share: reading the current mailbox, selecting folders, and retrying. */
 import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { foldName, parseFolderName } from '../../../user-data/mailbox/folder-names.ts';
@@ -43,8 +44,6 @@ export function intoOption(input: Input): string | null {
 export const isWithin = (name: string, selected: string | null): boolean =>
   selected === null || `${foldedName(name)}/`.startsWith(`${foldedName(selected)}/`);
 
-export const pause = (cli: Cli, ms: number): Promise<void> => new Promise((wake) => cli.clock.after(ms, wake));
-
 /**
  * Repeats a batch while a part of it has a transient error. What an earlier attempt added counts as added.
  * @throws {OperationError} a transient error that persists, such as a full disk, because all further batches would meet it too
@@ -64,6 +63,6 @@ export async function sendWithRetries(
     } catch (error) {
       if (isLast || !(error instanceof OperationError) || !error.transient) throw error;
     }
-    await pause(cli, firstWaitMs * 2 ** (attempt - 1));
+    await sleep(cli.clock, backoffMs(firstWaitMs, attempt - 1));
   }
 }

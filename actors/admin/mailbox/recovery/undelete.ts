@@ -1,10 +1,11 @@
 /** Runs `ringpost mailbox undelete`: chooses the kept messages that are missing from the mailbox, and brings them back. */
 import { refused } from '../../../../runtime/base/errors.ts';
+import { sleep } from '../../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { keepDeletedKey, type KeptId, type KeptMessage } from '../../../user-data/mailbox/protocol.ts';
-import { intoOption, isWithin, type LiveMailbox, pause, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
+import { intoOption, isWithin, type LiveMailbox, readLiveMailbox, sendWithRetries } from './live-mailbox.ts';
 import { RecoveryReport } from './recovery-report.ts';
 import { mailboxKept, mailboxUndelete, undeleteBatchMax } from './retention-admin.ts';
 import { parseTimeOption } from '../../time-option.ts';
@@ -62,7 +63,7 @@ async function readKept(cli: Cli, address: string, sinceMs: number): Promise<Kep
     }
     kept.push(...messages);
     if (messages.length > 0) after = messages.at(-1)!.id;
-    else if (isDeletingFolder) await pause(cli, sweepPollMs);
+    else if (isDeletingFolder) await sleep(cli.clock, sweepPollMs);
     else return kept;
   }
 }

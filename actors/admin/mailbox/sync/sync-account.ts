@@ -1,5 +1,6 @@
 /** Copies all folders of one account. It reconnects after a transient failure on either side, and reports any other. */
 import { type ErrorData, OperationError } from '../../../../runtime/base/errors.ts';
+import { backoffMs, sleep } from '../../../../runtime/base/waiting.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import { type MappedFolder, mapFolders } from './folder-map.ts';
 import { planFolder } from './folder-plan.ts';
@@ -61,7 +62,7 @@ export async function syncAccount(
     } finally {
       await source?.close();
     }
-    await new Promise<void>((wake) => cli.clock.after(firstWaitMs * 2 ** (attempt - 1), wake));
+    await sleep(cli.clock, backoffMs(firstWaitMs, attempt - 1));
   }
 }
 

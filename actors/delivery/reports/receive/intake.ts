@@ -1,5 +1,6 @@
 /** Archives the reports of accepted messages in the background, one at a time. A failure is only logged and counted. */
 import { errorData } from '../../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
 import { asNode, type ReportContext, reportsFeature } from '../context.ts';
 
@@ -35,9 +36,7 @@ export class ReportIntake {
 
   /** Waits for the reports that were offered, but not so long that it delays a shutdown. */
   async idle(): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const cancel = this.#context.clock.after(2_000, late.resolve);
-    await Promise.race([this.#last, late.promise]).finally(cancel);
+    await waitAtMost(this.#context.clock, 2_000, this.#last);
   }
 
   async #archive(file: Uint8Array, author: string, mailId: string): Promise<void> {

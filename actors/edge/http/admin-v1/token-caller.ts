@@ -4,6 +4,7 @@
  * An invalid token is logged, delayed and counted like a wrong password. A valid one always succeeds at once, because it cannot
  * be guessed: a script with an expired token does not lock out the operators behind the same address.
  */
+import { sleep } from '../../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import type { Caller } from '../../../admin/access/caller.ts';
 import { isKnownPermission } from '../../../admin/access/permissions.ts';
@@ -42,7 +43,7 @@ export async function authenticateOperatorToken(
   logins.record({ clientAddress, login: '' }, outcome);
   if (typeof attempt === 'number') return outcome;
   attempt.failed();
-  await new Promise<void>((resolve) => throttle.clock.after(attempt.failureMs, resolve));
+  await sleep(throttle.clock, attempt.failureMs);
   return outcome;
 }
 

@@ -6,10 +6,10 @@
  */
 import { hash } from 'node:crypto';
 import { errorData, type OperationError, tryLater } from '../../../../runtime/base/errors.ts';
+import { withDeadline } from '../../../../runtime/base/waiting.ts';
 import { endAfter, type Span } from '../../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../../runtime/observe/tracing/tracer.ts';
 import { sesSubmissionFields } from '../../ses-submission.ts';
-import { inTime } from '../in-time.ts';
 import { statusOf } from '../v1/problem.ts';
 import { logRefusedRequest } from '../v1/refusal-lines.ts';
 import { answerMsMax, submitDraft } from '../v1/send.ts';
@@ -39,7 +39,7 @@ export async function sendMessage(
   let draft: SesDraft | undefined;
   const work = async (): Promise<string> => commit(request, (draft = await draftOf()), entry, span);
   try {
-    return await endAfter(span, inTime(context.clock, timeoutMs, work(), outcomeUnknown));
+    return await endAfter(span, withDeadline(context.clock, timeoutMs, work(), outcomeUnknown));
   } catch (error) {
     const data = errorData(error);
     context.core.count('ringpost_mails_refused_total', { reason: `http ${statusOf(data)}` }, 1);

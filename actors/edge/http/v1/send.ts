@@ -6,6 +6,7 @@
  */
 import type { Context } from 'hono';
 import { errorData } from '../../../../runtime/base/errors.ts';
+import { withDeadline } from '../../../../runtime/base/waiting.ts';
 import type { Span } from '../../../../runtime/observe/tracing/span.ts';
 import { tracer } from '../../../../runtime/observe/tracing/tracer.ts';
 import { formatDate } from '../../../mail/received.ts';
@@ -15,7 +16,6 @@ import { authorsToOwn } from '../../../delivery/routing/redirect.ts';
 import { routeLimits, RecipientRouter } from '../../../delivery/routing/recipient-router.ts';
 import { type ReceivedLine, type Submission, type Submitted, submit } from '../../../delivery/routing/submit.ts';
 import { suppressedOf } from '../../../delivery/routing/suppression-step.ts';
-import { inTime } from '../in-time.ts';
 import type { ApiContext, ApiEnv, Caller } from './api-context.ts';
 import { answerUnknown, messageTooLarge, notYourAddress, unsupportedMediaType } from './codes.ts';
 import type { MailSeed } from '../../../mail/compose.ts';
@@ -91,7 +91,7 @@ async function sent(context: ApiContext, c: Context<ApiEnv>, span: Span | null, 
       return { mailId, suppressed: suppressedOf(leftOut) };
     };
     const done = once(context, caller.principal, key, payload, work);
-    const { seed, ...outcome } = await inTime(context.clock, answerMsMax, done, answerUnknown);
+    const { seed, ...outcome } = await withDeadline(context.clock, answerMsMax, done, answerUnknown);
     return { ...outcome, messageId: draft.messageId(seed) };
   });
 }

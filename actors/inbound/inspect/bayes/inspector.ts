@@ -2,6 +2,7 @@
  * Scores messages with this thread's copy of the model. The copy follows the model in the background, so a message costs no
  * query, and an unavailable model delays no mail: the last copy is used, or none.
  */
+import { waitAtMost } from '../../../../runtime/base/waiting.ts';
 import { FeatureCheck } from '../../../../runtime/node/feature-check.ts';
 import { modelChangedTopic } from '../../spam-model/protocol.ts';
 import type { Hooks, InspectedMail, Inspector, Step, Verdict } from '../inspector.ts';
@@ -32,10 +33,7 @@ export class BayesInspector implements Inspector {
     this.#context = context;
     this.#copy = new ModelCopy(core);
     this.#feature = new FeatureCheck(core, clock, 'spamLearning');
-    const waited = Promise.withResolvers<void>();
-    const cancel = clock.after(firstLoadMsMax, waited.resolve);
-    this.#firstLoad = Promise.race([this.#update(), waited.promise]).then(() => {
-      cancel();
+    this.#firstLoad = waitAtMost(clock, firstLoadMsMax, this.#update()).then(() => {
       this.#firstLoad = null;
     });
     this.#unsubscribe = core.subscribe(modelChangedTopic, () => {

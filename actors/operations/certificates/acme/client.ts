@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { z } from 'zod';
 import type { Clock } from '../../../../runtime/base/clock.ts';
 import { retryAfterMs } from '../../../../runtime/base/retry-after.ts';
+import { backoffMs, sleep } from '../../../../runtime/base/waiting.ts';
 import { acmeBadResponse, acmeTimeout } from '../codes.ts';
 import { ProblemError, problemSchema } from './problem.ts';
 import type { AcmeRequest, AcmeResponse, Send } from './transport.ts';
@@ -68,13 +69,13 @@ export class AcmeClient {
   async poll<T>(what: string, url: string, schema: z.ZodType<T>, isDone: (resource: T) => boolean): Promise<T> {
     const { clock } = this.#o;
     const deadlineMs = clock.monotonicMs() + pollMs.total;
-    for (let ownMs: number = pollMs.first; ; ownMs = Math.min(2 * ownMs, pollMs.max)) {
+    for (let ownMs: number = pollMs.first; ; ownMs = backoffMs(ownMs, 1, pollMs.max)) {
       const response = await this.post(url);
       const resource = parseBody(url, response, schema);
       if (isDone(resource)) return resource;
       const delayMs = Math.max(ownMs, retryAfterMs(response.headers['retry-after'], clock.nowMs()) ?? 0);
       if (clock.monotonicMs() + delayMs > deadlineMs) throw acmeTimeout(what);
-      await this.#sleep(delayMs);
+      await sleep(clock, delayMs, this.#o.signal);
     }
   }
 
@@ -92,7 +93,7 @@ export class AcmeClient {
       if (error.type === 'badNonce' && badNonces++ < badNonceRetriesMax) continue;
       const waitMs = error.retryAfterMs ?? Infinity;
       if (waitMs > shortPause.msMax || pauses++ >= shortPause.retriesMax) throw error;
-      await this.#sleep(waitMs);
+      await sleep(this.#o.clock, waitMs, this.#o.signal);
     }
   }
 
@@ -112,21 +113,6 @@ export class AcmeClient {
     const key = { key: this.#key, dsaEncoding: 'ieee-p1363' } as const;
     const signature = await promisify(sign)('sha256', Buffer.from(`${header}.${payload}`), key);
     return JSON.stringify({ protected: header, payload, signature: signature.toString('base64url') });
-  }
-
-  /** Ends early when the order is aborted. The next request then throws. */
-  #sleep(delayMs: number): Promise<void> {
-    const { clock, signal } = this.#o;
-    signal.throwIfAborted();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const cancel = clock.after(delayMs, end);
-      signal.addEventListener('abort', end);
-    });
   }
 }
 
