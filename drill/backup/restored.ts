@@ -31,11 +31,7 @@ export async function restoreCluster(
   await cluster.waitServed({ isAtGoal: true, timeoutMs: waitMsMax });
   progress(`killing ${first.id}`);
   await first.kill();
-  const hasFailedOver = async (): Promise<boolean> => {
-    const { nodes, shards } = await cluster.status(second);
-    return shards.served === shards.total && nodes.some(({ alive }) => !alive);
-  };
-  await until('the joined nodes serve every shard', hasFailedOver, waitMsMax, 250);
+  await cluster.waitFailedOver();
   return [second, third];
 }
 

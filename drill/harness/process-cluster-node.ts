@@ -7,6 +7,7 @@ import { nodeProgram } from './child.ts';
 import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { type CliResult, expectDone, runCommand } from './process-command.ts';
 import { type Exit, formatExit, type NodeSpec, programPath, RingpostNode } from './process-node.ts';
+import type { NodeProblem } from '../../runtime/node/cluster-port.ts';
 
 /** Several nodes start on few cores, while others are under load. */
 const readyMsMax = 90_000;
@@ -115,8 +116,13 @@ export class ClusterNode {
   async start(): Promise<void> {
     await this.spawn();
     const hasNoProbe = this.isWitness || this.#o.sets.includes('http.listen=off');
-    if (hasNoProbe) await until(`${this.id} responds`, () => this.#answers(), readyMsMax);
+    if (hasNoProbe) await this.waitListening();
     else await this.life.ready(readyMsMax);
+  }
+
+  /** Waits until all workers listen. Unlike `/readyz`, this needs no HTTP listener, quorum or free space. */
+  async waitListening(): Promise<void> {
+    await until(`the workers of ${this.id} listen`, () => this.#isListening(), readyMsMax, 100);
   }
 
   /** kill -9. The ports of the network before it are shut in the same turn. */
@@ -162,11 +168,14 @@ export class ClusterNode {
     return JSON.parse(text) as T;
   }
 
-  async #answers(): Promise<boolean> {
+  async #isListening(): Promise<boolean> {
     const { exit, lastWords } = this.life;
     if (exit !== undefined) throw new Error(`${this.id} failed to start: ${formatExit(exit)}\n${lastWords}`);
     // One that was killed has left its socket behind.
-    return (await this.report().catch(() => undefined)) !== undefined;
+    const status = await this.life
+      .admin<{ readonly problems: readonly NodeProblem[] }>('status')
+      .catch(() => undefined);
+    return status?.problems.every(({ code }) => code !== 'nodeNotReady') ?? false;
   }
 
   /** What `ringpost cluster …` is made of. undefined: a stand-in, which has the CLI alone. */

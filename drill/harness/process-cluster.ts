@@ -15,6 +15,7 @@
 import { join } from 'node:path';
 import { until } from './wait.ts';
 import { factsOf } from '../../cluster/admin/status/facts.ts';
+import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { leadersJson, statusJson } from '../../cluster/admin/status/screens.ts';
 import { ClusterNode } from './process-cluster-node.ts';
 import { expectDone } from './process-command.ts';
@@ -172,13 +173,13 @@ export class ProcessCluster {
     return `${this.#meshHosts.dialHost}:${link?.proxy.port ?? to.meshPort}`;
   }
 
-  /** `init`, `join`, `start`; until each shard has all its copies. @param count of nodes that are there then */
+  /** `init`, `join`, `start`; until the cluster has settled. @param count of nodes that are there then */
   async form(count = this.nodes.length): Promise<void> {
     const [first, ...others] = this.nodes.slice(0, count) as [ClusterNode, ...ClusterNode[]];
     await first.make(['init']);
     await first.start();
     for (const node of others) await this.join(node, first);
-    await this.waitServed({ through: [first, ...others], isAtGoal: true, timeoutMs: goalMsMax });
+    await this.waitSettled([first, ...others]);
   }
 
   /** @param member admits the node, at `address` */
@@ -293,6 +294,38 @@ export class ProcessCluster {
     }
   }
 
+  /**
+   * Waits until nothing changes by itself any more: each shard has all its replicas and its assigned leader, and each node
+   * has the cluster map that records every start. Features are switched on with those records.
+   */
+  async waitSettled(through: readonly ClusterNode[] = this.nodes): Promise<void> {
+    await this.waitServed({ through, isAtGoal: true, timeoutMs: goalMsMax });
+    await untilReports('the cluster has settled', through, (report, all) => {
+      const { map, placement } = report;
+      const unrecorded = all.find(
+        ({ self }) => map?.nodes.find(({ id }) => id === self.id)?.started?.incarnation !== self.incarnation,
+      );
+      if (unrecorded !== undefined) return `its map lacks the start of ${unrecorded.self.id}`;
+      const moving = leadersJson(factsOf(report)).filter(
+        ({ shard, leader }) => leader === null || leader !== (placement?.assigned[shard] ?? leader),
+      );
+      return moving.length === 0 ? null : `${moving.length} shards lack their assigned leader`;
+    });
+  }
+
+  /** Waits until each running node has noticed that the others are down, and knows a running leader for every shard. */
+  async waitFailedOver(): Promise<void> {
+    const running = this.nodes.filter(({ isRunning }) => isRunning);
+    const isDown = (id: string | null): boolean => !running.some((node) => node.id === id);
+    await untilReports('the running nodes serve every shard', running, (report) => {
+      const { nodes, shards } = statusJson(report);
+      const unnoticed = nodes.find(({ id, alive }) => alive && isDown(id));
+      if (unnoticed !== undefined) return `it sees ${unnoticed.id} as alive`;
+      if (leadersJson(factsOf(report)).some(({ leader }) => isDown(leader))) return 'some shards have no leader';
+      return shards.served === shards.total ? null : `${shards.served} of ${shards.total} shards are served`;
+    });
+  }
+
   async close(): Promise<void> {
     for (const node of this.nodes) await node.end();
     for (const { proxy } of this.#links) proxy.close();
@@ -310,6 +343,32 @@ export class ProcessCluster {
       if (link.from === to && link.to === from) act(link.proxy, 'backward');
     }
   }
+}
+
+/** Polls the nodes until `problemOf` returns null for all their reports. A stand-in has no report, and always passes. */
+async function untilReports(
+  what: string,
+  nodes: readonly ClusterNode[],
+  problemOf: (report: ClusterReport, all: readonly ClusterReport[]) => string | null,
+): Promise<void> {
+  let problems: string[] = [];
+  const isReached = async (): Promise<boolean> => {
+    problems = [];
+    const reports: ClusterReport[] = [];
+    for (const node of nodes) {
+      if (node.life.exit !== undefined) throw new Error(`${node.id} has exited: ${formatExit(node.life.exit)}`);
+      const report = await node.report().catch((error: Error) => void problems.push(`${node.id}: ${error.message}`));
+      if (report !== undefined) reports.push(report);
+    }
+    for (const report of reports) {
+      const problem = problemOf(report, reports);
+      if (problem !== null) problems.push(`${report.self.id}: ${problem}`);
+    }
+    return problems.length === 0;
+  };
+  await until(what, isReached, goalMsMax, copiesEveryMs).catch((error: Error) => {
+    throw new Error([error.message, ...problems].join('; '), { cause: error });
+  });
 }
 
 export async function tokenOf({ life }: ClusterNode): Promise<string> {

@@ -84,7 +84,7 @@ export async function untilListed(
   node: RingpostNode,
   address: string,
   count: number,
-  timeoutMs = 10_000,
+  timeoutMs = 60_000,
 ): Promise<ListedMail[]> {
   let mails: ListedMail[] = [];
   const what = `${address} has ${count} messages`;

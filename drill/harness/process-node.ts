@@ -166,7 +166,7 @@ export class RingpostNode {
   }
 
   /** SIGTERM. */
-  async stop(timeoutMs = 25_000): Promise<Exit> {
+  async stop(timeoutMs = endMsMax): Promise<Exit> {
     this.signal('SIGTERM');
     try {
       return await this.ended(timeoutMs);

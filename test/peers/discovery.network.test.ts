@@ -99,7 +99,7 @@ void test('service discovery', async (t) => {
   await Promise.all(others.map((node) => cluster.join(node, first)));
   expectDone(await first.cli(['domain', 'add', 'example.org']), 'domain add');
   await addAccount(first.life, ann);
-  await cluster.waitServed({ isAtGoal: true, timeoutMs: 300_000 });
+  await cluster.waitSettled();
   for (const [index, [name, skip, start]] of registries.entries())
     await t.test(name, skip, async (t) => scenario(t, cluster, await start(t), index + 1));
 });

@@ -67,9 +67,7 @@ void test('greylisting, DNS lists and their traces in a cluster', requiresTool('
 
   await t.test('after that node is killed, the others recognise the retries and remember the clients', async () => {
     await n1.kill();
-    const hasFailedOver = async (node: ClusterNode): Promise<boolean> =>
-      (await cluster.leaders(node)).every(({ leader }) => leader !== null && leader !== n1.id);
-    for (const node of [n2, n3]) await until('the others lead every shard', () => hasFailedOver(node), 30_000, 250);
+    await cluster.waitFailedOver();
     const trace = await run(`trace ${deferral}`);
     assert.match(trace, /checked +verdict defer · by greylist .*greylist new\n.*deferred +command RCPT/);
     for (const network of networks) assert.match(await send(n2, `${network}.2`, 'a@small.example'), /^250/);

@@ -46,7 +46,6 @@ void test('reports in a cluster', requiresTool('ip'), async (t) => {
   const cluster = await ProcessCluster.lay({ nodes: 3, directory: tempDir(t), proxies: false, sets });
   atEnd(t, () => cluster.close());
   await cluster.form(3);
-  await cluster.waitServed();
   const living = (): ClusterNode => cluster.nodes.find((node) => node.isRunning) ?? assert.fail();
   const run = async (line: string, input = '') =>
     expectDone(await living().cli(line.split(' '), input), line).toString();

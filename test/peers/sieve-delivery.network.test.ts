@@ -35,7 +35,6 @@ void test('Sieve at delivery', async (t) => {
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);
-  await cluster.waitServed();
   await n1.ask(['set', 'relay', `127.0.0.1:${remote.port}`]);
   await n1.ask(['domain', 'add', 'example.org']);
   const account = async (name: string, script: string): Promise<void> => {

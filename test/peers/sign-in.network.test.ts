@@ -8,7 +8,6 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, testPassword } from '../../drill/harness/process-mailboxes.ts';
 import { requiresTool } from '../../drill/harness/tools.ts';
-import { until } from '../../drill/harness/wait.ts';
 import { AuthClient, tokenOfLink } from '../support/auth-client.ts';
 import { ann, atEnd, tempDir } from '../support/process-place.ts';
 import { enterOwnNetwork } from './own-network.ts';
@@ -49,11 +48,7 @@ void test('sign-in on three nodes', requiresTool('oathtool'), async (t) => {
 
   await t.test('sessions and used codes survive the loss of a node', async () => {
     await n1.kill();
-    const hasFailedOver = async (): Promise<boolean> => {
-      const { nodes, shards } = await cluster.status(n2);
-      return shards.served === shards.total && nodes.some(({ alive }) => !alive);
-    };
-    await until('the other nodes serve every shard', hasFailedOver, 60_000, 250);
+    await cluster.waitFailedOver();
     [owner.origin, operator.origin] = [originOf(n2), originOf(n3)];
     assert.equal(await owner.stage(), 'complete');
     assert.equal((await operator.ok('/admin/v1/whoami')).name, 'local');

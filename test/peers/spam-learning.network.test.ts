@@ -59,7 +59,6 @@ void test('spam learning', async (t) => {
   const cluster = await ProcessCluster.lay({ nodes: 3, directory, proxies: false, listeners: ['imaps'], sets });
   atEnd(t, () => cluster.close().then(() => dns.stop()));
   await cluster.form();
-  await cluster.waitServed();
   const shard = shardOf(spamLessons.kind, spamLessons.key, shardCount);
   const leader = cluster.node((await cluster.leaders()).find((row) => row.shard === shard)!.leader!);
   const [one, two] = cluster.nodes.filter((node) => node !== leader) as [ClusterNode, ClusterNode];

@@ -97,11 +97,6 @@ async function startWorld(t: TestContext) {
     run('set queue.retry 1h'),
   ]);
   await addAccount(n1.life, ann);
-  const isSpread = async (): Promise<boolean> => {
-    const leaders = await cluster.leaders();
-    return [n2, n3].every(({ id }) => leaders.filter(({ leader }) => leader === id).length >= 70);
-  };
-  await until('every node leads shards', isSpread, 120_000, 250);
   const leaders = await cluster.leaders();
   const remote = Array.from({ length: 100 }, (_, i) => `remote${i}.example`).find((domain) => {
     const shard = shardOf(deliveryDomains.kind, domain, shardCountOfNewCluster);

@@ -26,7 +26,6 @@ void test('account limits', async (t) => {
   atEnd(t, () => cluster.close());
   const [n1, n2] = cluster.nodes as [ClusterNode, ClusterNode];
   await cluster.form(2);
-  await cluster.waitServed();
   const run = async (line: string) => expectDone(await n1.cli(line.split(' ')), line).toString();
   await run('domain add example.org');
   await run('set sending.recipientsPerHourMax 3');

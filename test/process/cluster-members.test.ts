@@ -56,7 +56,7 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
   );
 
   await cluster.join(n4, n1);
-  await cluster.waitServed({ isAtGoal: true, timeoutMs: 200_000 });
+  await cluster.waitSettled();
 
   await done(n4, 'drain');
   await untilTold(n4, 421, 503);
@@ -73,11 +73,7 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
 
   assert.match((await say(n1, 'remove', 'n3')).stderr, /n3\b.*ringpost leave.*\[nodeLives\]/s);
   await n3.kill();
-  const isTakenOver = async (): Promise<boolean> => {
-    const { nodes, shards } = await cluster.status(n1);
-    return nodes.some(({ id, alive }) => id === 'n3' && !alive) && shards.served === shards.total;
-  };
-  await until('n3 is missed, and others lead what it led', isTakenOver, 30_000);
+  await cluster.waitFailedOver();
   const metrics = await (await fetch(`http://127.0.0.1:${n1.httpPort}/metrics`)).text();
   assert.match(metrics, /^ringpost_shards_without_spare(\{.*\})? [1-9]/m);
   await done(n1, 'set', 'copies.repairAfter', '1s');

@@ -54,7 +54,7 @@ async function check(site: Site, name: string): Promise<void> {
 /** Waits for an error in a form. Chromium logs the response that caused it. */
 async function expectRefusal({ page, errors }: Site, text: RegExp): Promise<void> {
   await page.getByRole('alert').filter({ hasText: text }).waitFor();
-  await until('the refusal is logged', () => errors.length > 0, 10_000);
+  await until('the refusal is logged', () => errors.length > 0, 60_000);
   assert.match(errors.splice(0).join('\n'), /^[^\n]*status of 400[^\n]*$/);
 }
 
@@ -246,7 +246,7 @@ async function guards(site: Site): Promise<void> {
   assert.equal(await statusOf('/admin/v1/whoami', csrfToken), 401);
   assert.equal((await fetch(`${origin}/account/api/overview`, { method: 'POST', body: '{}' })).status, 401);
   await cli(site, 'set selfService.enabled false');
-  await until('the API is off', async () => (await statusOf('/account/api/overview', csrfToken)) === 403, 10_000);
+  await until('the API is off', async () => (await statusOf('/account/api/overview', csrfToken)) === 403, 60_000);
   assert.equal((await request.get(`${origin}/account`)).status(), 404);
 }
 

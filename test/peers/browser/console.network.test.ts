@@ -259,7 +259,7 @@ async function drainsAnotherNode(world: World): Promise<void> {
   const { page, cluster } = world;
   const readiness = async (): Promise<number> =>
     (await fetch(`http://127.0.0.1:${cluster.node('n2').httpPort}/readyz`)).status;
-  await cluster.waitServed({ isAtGoal: true, timeoutMs: 300_000 });
+  await cluster.waitSettled();
   await open(page, 'Cluster');
   await click(page, 'Drain n2');
   await click(page, 'Drain');
