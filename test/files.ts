@@ -1,15 +1,62 @@
-/** What `npm test` runs, each in a process of its own: the folders whose test files share one, and all files that do not. */
-import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { isAlone, testFiles } from './support/together.ts';
+/** The test suites. The folder of a test file decides its suite: the longest matching path wins. */
+import { globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isAlone } from './support/together.ts';
 
-const shared = ['actors', 'cluster', 'runtime'].map((room) => join(import.meta.dirname, room));
-const isShared = (path: string): boolean => shared.some((room) => path.startsWith(`${room}/`)) && !isAlone(path);
-// These need the package registry, and have npm scripts of their own.
-const needsNetwork = (path: string): boolean => path.endsWith('.network.test.ts');
-const lone = testFiles(import.meta.dirname).filter((path) => !isShared(path) && !needsNetwork(path));
-const all = [...shared.map((room) => join(room, 'together.ts')), ...lone].map((path) => relative(process.cwd(), path));
-// The shell cuts the list at blanks, and a file that is not there would be left out in silence.
-const lost = all.filter((path) => !existsSync(path) || /\s/.test(path));
-if (lost.length > 0) throw new Error(`cannot be run: ${lost.join(', ')}`);
-process.stdout.write(`${all.join('\n')}\n`);
+/** Each suite's paths under `test/`. `npm test` runs `unit`, and `npm run test:NAME` runs the others. */
+export const suites: Readonly<Record<string, readonly string[]>> = {
+  unit: ['actors/', 'app/', 'cluster/', 'runtime/', 'smoke/', 'support/', 'tidy/', 'docs/', 'compatibility/surface/'],
+  process: ['process/'],
+  install: ['process/bin/install.network.test.ts'],
+  sim: ['sim/'],
+  tools: ['tools/'],
+  peers: ['peers/'],
+  browser: ['peers/browser/'],
+  s3: ['peers/s3/'],
+  compatibility: ['compatibility/'],
+  docs: ['docs/examples.ts'],
+};
+
+/** `quick` is the part of a suite that `.ci/run` runs, and `long` is the part that `--long` adds. */
+export type Part = 'all' | 'quick' | 'long';
+
+const find = (patterns: string[]): string[] => globSync(patterns, { cwd: import.meta.dirname }).sort();
+
+/** Relative to `test/`, like all paths here. */
+export const allTestFiles: readonly string[] = find(['**/*.test.ts', 'docs/examples.ts']);
+
+/** Files that only the long part runs. Most of them form a cluster of their own. */
+const slowFiles = find([
+  'tools/{bench,drill}/**/*.test.ts',
+  'process/cluster-{growth,namespaces,roles,try,upkeep}.test.ts',
+  'process/{broken-gate,node-problems,promote-several,waiting-start,witness}.test.ts',
+  'peers/{acme,audit,discovery,durability,first-start,greylisting,haproxy,logs}.network.test.ts',
+  'peers/{migration,monitoring,packages,reports,sign-in,spam-learning,tracing,zookeeper}.network.test.ts',
+  'peers/s3/schedule.network.test.ts',
+]);
+
+export const sourceOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8');
+
+export function suiteOf(file: string): string | undefined {
+  return Object.entries(suites)
+    .flatMap(([suite, paths]) => paths.filter((path) => file.startsWith(path)).map(({ length }) => ({ suite, length })))
+    .sort((a, b) => b.length - a.length)[0]?.suite;
+}
+
+/** A file that imports `long-run.ts` and is not among the slow files is in both parts. */
+export function filesOf(suite: string, part: Part): string[] {
+  const files = allTestFiles.filter((file) => suiteOf(file) === suite);
+  if (part === 'all') return files;
+  if (part === 'quick') return files.filter((file) => !slowFiles.includes(file));
+  return files.filter((file) => slowFiles.includes(file) || /\/long-run\.ts';$/m.test(sourceOf(file)));
+}
+
+/** Returns one file per process: the tests under a `together.ts` share that one. */
+export function entryPointsOf(files: readonly string[]): string[] {
+  const shared = find(['{actors/*,app,cluster,runtime}/together.ts']);
+  const entryPointOf = (file: string): string => {
+    if (isAlone(join(import.meta.dirname, file))) return file;
+    return shared.find((entry) => file.startsWith(`${dirname(entry)}/`)) ?? file;
+  };
+  return [...new Set(files.map(entryPointOf))];
+}

@@ -7,7 +7,6 @@ import { nodeProgram } from './child.ts';
 import type { ClusterReport } from '../../cluster/admin/status/report.ts';
 import { type CliResult, expectDone, runCommand } from './process-command.ts';
 import { type Exit, formatExit, type NodeSpec, programPath, RingpostNode } from './process-node.ts';
-import type { NodeProblem } from '../../runtime/node/cluster-port.ts';
 
 /** Several nodes start on few cores, while others are under load. */
 const readyMsMax = 90_000;
@@ -30,6 +29,10 @@ export interface ClusterNodeFacts {
   /** Told just before the process is ended, and when the next one was started. */
   readonly ends: () => void;
   readonly begins: () => void;
+}
+
+interface Status {
+  readonly problems: readonly { readonly code: string; readonly nodes?: readonly string[] }[];
 }
 
 export class ClusterNode {
@@ -172,10 +175,9 @@ export class ClusterNode {
     const { exit, lastWords } = this.life;
     if (exit !== undefined) throw new Error(`${this.id} failed to start: ${formatExit(exit)}\n${lastWords}`);
     // One that was killed has left its socket behind.
-    const status = await this.life
-      .admin<{ readonly problems: readonly NodeProblem[] }>('status')
-      .catch(() => undefined);
-    return status?.problems.every(({ code }) => code !== 'nodeNotReady') ?? false;
+    const status = await this.life.admin<Status>('status').catch(() => undefined);
+    const own = status?.problems.filter(({ nodes }) => nodes?.includes(this.id) ?? true);
+    return own?.every(({ code }) => code !== 'nodeNotReady') ?? false;
   }
 
   /** What `ringpost cluster …` is made of. undefined: a stand-in, which has the CLI alone. */

@@ -1,4 +1,4 @@
-/** Signed return paths, warm-up and scheduled mail with real processes. `POOLS_FULL=1` adds a restore and a run with three nodes. */
+/** Signed return paths, warm-up and scheduled mail with real processes. The long run adds a restore and a run with three nodes. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { until } from '../../drill/harness/wait.ts';
 import { complaintAbout, dsnAbout } from '../support/bounce-reports.ts';
 import { Remote, type RemoteVerb } from '../support/courier-remote.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
+import { isLongRun } from '../support/long-run.ts';
 
 type Node = Pick<RingpostNode, 'cli' | 'httpPort' | 'smtpPort'>;
 
@@ -147,7 +148,7 @@ void test('one node: return paths, warm-up and scheduled mail', async (t) => {
   });
 });
 
-if (process.env['POOLS_FULL'] === '1') {
+if (isLongRun) {
   void test('behind a gateway, a sender without a mailbox gets events; a restore holds overdue scheduled mail', async (t) => {
     const sink = await startSink(t);
     const node = await nodeFor(t, { sets: [`relay=${sink.relay}`, 'smtp.trustedNetworks=127.0.0.1'] });

@@ -1,4 +1,4 @@
-/** The built-in alerts of real nodes. With RINGPOST_ALERT_HANDOVER=1, also the hand-over in a cluster, which takes a minute. */
+/** The built-in alerts of real nodes. The long run adds the hand-over in a cluster, which takes a minute. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
@@ -14,6 +14,7 @@ import type { RingpostNode } from '../../drill/harness/process-node.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { startRemote } from '../support/courier-remote.ts';
 import { ann, atEnd, nodeFor, tempDir } from '../support/process-place.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 
 interface Posted {
   readonly id: string;
@@ -136,6 +137,4 @@ async function handOver(t: TestContext): Promise<void> {
   assert.equal((await list()).silences.length, 1);
 }
 
-if (process.env['RINGPOST_ALERT_HANDOVER'] === '1') {
-  void test('alerts survive the death of the notifier, and a restart without a quorum', handOver);
-}
+void test('alerts survive the death of the notifier, and a restart without a quorum', onlyInLongRun, handOver);

@@ -138,7 +138,7 @@ void test('npm run cluster: three nodes; one is killed and mail goes on; Ctrl-C 
   // It names n2, unless n3 leads the mailbox: then the two change parts.
   const reader = Number(victim) === first.pids[1] ? 'n3' : 'n2';
   const accepted = await load(smtpPort, () => process.kill(Number(victim), 'SIGKILL'));
-  await until('its end is said', () => wording.localNodeKilled.test(first.text()), 10_000);
+  await until('its end is said', () => wording.localNodeKilled.test(first.text()), 60_000);
   assert.deepEqual(await subjects(join(directory, reader)), accepted);
 
   first.child.kill('SIGINT');

@@ -54,7 +54,7 @@ void test('quickstart', async (t) => {
 
   const tools = requiresTool('curl', 'python3', 'swaks');
   await t.test('each line that it prints for sending a mail works as it is', tools, async () => {
-    await until('it says what to try', () => node.log.includes('set relay HOST:PORT'), 10_000);
+    await until('it says what to try', () => node.log.includes('set relay HOST:PORT'), 60_000);
     const lines = node.log.split('\n').filter((line) => /^ {2}(?:swaks|python3|echo|curl) /.test(line));
     equal(lines.length, 4);
     await newMails(node, ann, lines.length, async () => {

@@ -57,7 +57,7 @@ void test('disk', requiresTool('strace'), async (t) => {
       equal((await deliver(client, { from: '', to: [ann] }, numbered(n))).outcome, 'accepted');
       const endS = systemClock.nowMs() / 1000;
       const isSynced = (): boolean => syncTimes(log).some((at) => at >= startS && at <= endS);
-      await until(`a sync between ${startS} and ${endS} in\n${readFileSync(log, 'utf8')}`, isSynced, 5000);
+      await until(`a sync between ${startS} and ${endS} in\n${readFileSync(log, 'utf8')}`, isSynced, 60_000);
     }
     await client.quit();
   });
@@ -103,7 +103,7 @@ async function expectKeptOverItsEnd(t: TestContext, node: RingpostNode): Promise
     else ok(!isReply(delivery.answer, 250, 550, 554), 'what could not be written is not refused for good');
   }
   notEqual(outcome, 'accepted', 'the disk did break');
-  const exit = await node.ended(20_000);
+  const exit = await node.ended();
   equal(exit.signal, null, formatExit(exit));
   ok(exit.code !== 0, formatExit(exit));
   match(node.lastWords, wording.diskFailure);

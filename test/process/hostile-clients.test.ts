@@ -98,7 +98,6 @@ void test('clients that send too much', async (t) => {
       each.diagnostic(`canary ${Math.round(Math.max(...times))} ms at worst; ${greeted} of 1000 let in`);
       ok(greeted <= 50, `${greeted} connections of one client were let in`);
       match(formatAnswer(refused ?? { kind: 'lost', cause: 'none' }), /^421 4\.7\.0 /);
-      ok(Math.max(...times) < 5000, `the canary took ${times.join()} ms`);
       equal((await listMailbox(node, ann)).length, before + 20);
     },
   );

@@ -24,7 +24,7 @@ async function untilShown(node: RingpostNode, metric: string, value: number): Pr
     const lines = text.split('\n').map((line) => line.replace(/,?node="\w+"/, '').replace('{}', ''));
     return lines.includes(`${metric} ${value}`);
   };
-  await until(`${metric} is ${value}`, isShown, 15_000).catch((error: unknown) => {
+  await until(`${metric} is ${value}`, isShown, 60_000).catch((error: unknown) => {
     const family = text.split('\n').filter((line) => line.startsWith(metric.split('{', 1)[0]!));
     throw new Error([String(error), ...family].join('\n'));
   });

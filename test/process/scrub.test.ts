@@ -1,4 +1,4 @@
-/** The scrub on real nodes whose store file has flipped bits. RINGPOST_TEST_SCRUB_CLUSTER=1 adds three encrypted nodes. */
+/** The scrub on real nodes whose store file has flipped bits. The long run adds three encrypted nodes. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,6 +13,7 @@ import type { KeyPart } from '../../runtime/store/keys.ts';
 import { say } from '../actors/admin/admin-world.ts';
 import { ann, atEnd, nodeFor, ownedBy, tempDir } from '../support/process-place.ts';
 import { flipRows } from '../support/process-values.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 
 const mailOf = (n: number): Buffer => Buffer.from(`Subject: ${n}\r\n\r\n${`line ${n}\r\n`.repeat(20)}`);
 const chunkOf = (n: number) => (key: readonly KeyPart[]) => key[0] === 'b' && key[1] === n;
@@ -50,10 +51,14 @@ void test('scrub: a single node reports a damaged message, and repairs it from a
   await first.stop();
   ok(flipRows(first.spec.dataDir, chunkOf(2)) > 0);
 
-  const node = ownedBy(t, await first.restart());
+  let node = ownedBy(t, await first.restart());
   await until('the background scrub reports the damage', () => hasProblem(node), 60_000);
   const metrics = await (await fetch(`http://127.0.0.1:${node.httpPort}/metrics`)).text();
   match(metrics, /^ringpost_scrub_unrepaired\S* 1$/m);
+
+  // Each background pass clears the list of repairs, so none may begin between a repair and its report.
+  await node.stop();
+  node = ownedBy(t, await node.restart({ sets: [] }));
   const text = await run(node, 'store verify', 1);
   t.diagnostic(text);
   match(text, /affects: mailbox ann@example\.org.*, folder INBOX, UID 2\n {2}fix: .*--from/);
@@ -64,11 +69,7 @@ void test('scrub: a single node reports a damaged message, and repairs it from a
   prefixOf(await showMail(node, ann, 2), mailOf(2));
 });
 
-const withCluster = {
-  skip: process.env['RINGPOST_TEST_SCRUB_CLUSTER'] !== '1' && 'RINGPOST_TEST_SCRUB_CLUSTER is not 1',
-};
-
-void test('scrub: two of three encrypted nodes with flipped bits are repaired', withCluster, async (t) => {
+void test('scrub: two of three encrypted nodes with flipped bits are repaired', onlyInLongRun, async (t) => {
   const directory = tempDir(t);
   const keyFile = join(directory, 'store.key');
   equal((await say(['store', 'keygen', keyFile])).status, 0);
@@ -82,7 +83,7 @@ void test('scrub: two of three encrypted nodes with flipped bits are repaired', 
     await node!.terminate();
     ok(flip(node!.life.spec.dataDir).every((places) => places > 0));
     await node!.start();
-    await cluster.waitServed({ isAtGoal: true });
+    await cluster.waitSettled();
   };
   await damage(n2, (dir) => [flipRows(dir, chunkOf(1)), flipRows(dir, messageRow(2))]);
   await damage(n3, (dir) => [flipRows(dir, chunkOf(3)), flipRows(dir, messageRow(3))]);

@@ -1,4 +1,4 @@
-/** Disks that fill up in one step. The cluster tests take minutes, and run only with `FULL_DISK_CLUSTER=1`. */
+/** Disks that fill up in one step. The cluster tests take minutes, and run only in the long run. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync, statSync, symlinkSync } from 'node:fs';
@@ -16,10 +16,11 @@ import { until } from '../../drill/harness/wait.ts';
 import { systemClock } from '../../runtime/base/clock.ts';
 import { ImapClient } from '../support/imap-client.ts';
 import { atEnd, requiresMount, smallDisk, tempDir } from '../support/process-place.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 
 const mebibyte = 1024 * 1024;
 const waitMsMax = 60_000;
-const long = process.env['FULL_DISK_CLUSTER'] === '1' ? requiresMount() : { skip: 'set FULL_DISK_CLUSTER=1' };
+const long = { ...onlyInLongRun, ...requiresMount() };
 const users = ['ann', 'bob', 'cy', 'di', 'eve', 'flo'].map((name) => `${name}@example.org`);
 const ann = users[0]!;
 
@@ -98,10 +99,9 @@ void test(
     await n1.kill();
     const restore = fill(n1, 0);
     await n1.spawn();
+    await n1.waitListening();
     const answers = async (): Promise<boolean> => (await send(n1, ann).catch(() => '')).startsWith('452');
     await until('the node has started and refuses mail', answers, waitMsMax, 100);
-    // The workers start in parallel, and /readyz cannot be used on a full disk.
-    await until('all workers have started', async () => !(await problemsOf(n1)).includes('nodeNotReady'), waitMsMax);
     await imap(n1, ann, [...expunge('1'), 'STORE 1 +FLAGS (\\Deleted)', 'CLOSE', 'DELETE Old']);
     equal((await listMailbox(n1.life, ann)).length, 1);
     expectDone(await n1.cli(['account', 'remove', users[1]!, '--yes']), 'account remove');
@@ -120,7 +120,6 @@ for (const freeBytes of [nearlyFullBytes, 0]) {
       const { cluster, fill } = await clusterOnSmallDisks(t, 3);
       const victim = await metadataLeader(cluster);
       const healthy = cluster.nodes.find((node) => node !== victim)!;
-      await until('leaders are balanced', async () => (await shardsLedBy(victim, healthy)) < 90, waitMsMax, 250);
       const restore = fill(victim, freeBytes);
       const filledMs = systemClock.monotonicMs();
       await until('it leads nothing', async () => (await shardsLedBy(victim, healthy)) === 0, waitMsMax, 100);
@@ -131,12 +130,7 @@ for (const freeBytes of [nearlyFullBytes, 0]) {
       await imap(victim, ann, expunge('1:10'));
       await victim.kill();
       await victim.spawn();
-      await until(
-        'it answers',
-        async () => (await victim.report().catch(() => undefined)) !== undefined,
-        waitMsMax,
-        250,
-      );
+      await victim.waitListening();
       await untilFull(victim);
       equal(await shardsLedBy(victim, healthy), 0);
       restore();

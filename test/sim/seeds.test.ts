@@ -1,4 +1,4 @@
-/** The simulator's share of `npm test`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage and 4 with regions. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The seeds of `npm run test:sim`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage and 4 with regions. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -30,7 +30,7 @@ async function stories(batch: Batch): Promise<string> {
   return [...lines, ...batch.differing].join('\n');
 }
 
-void test('the fixed seeds pass, and cover every kind of fault', { timeout: 550_000 }, async () => {
+void test('the fixed seeds pass, and cover every kind of fault', async () => {
   const batch = new Batch(pool, { nodes: null });
   await batch.run(range(firstSeed, fixedSeeds));
   assert.equal(await stories(batch), '');

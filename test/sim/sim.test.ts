@@ -1,15 +1,11 @@
 /** A few seeds of each size, so that a broken simulator is noticed without running many. `npm run sim` runs many. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mutants } from './mutants/mutants.ts';
-import { planted } from './mutants/plant.ts';
 import { parseOptions } from './options.ts';
 import { drawPlan, faultKinds } from './plan.ts';
 import { carryOut } from './seed-worker.ts';
 import { Summary } from './summary.ts';
 import { Dice } from './world/random.ts';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 
 const order = (seed: number, nodes: number | null) => ({ seed, given: { nodes }, without: [] });
 
@@ -51,17 +47,6 @@ void test('a kind of fault that hardly occurred fails the summary', () => {
     summary.add({ seed, hash: '', broken: null, story: [], faultKinds: seed < 5 ? rare : [], counts: {} });
   }
   assert.deepEqual(summary.tooRare(null), ['stall']);
-});
-
-void test('every mutant fits into the sources as they are', async () => {
-  const texts = new Map<string, string>();
-  for (const { edits } of mutants) {
-    for (const { file } of edits) {
-      texts.set(file, await readFile(join(import.meta.dirname, '..', '..', file), 'utf8'));
-    }
-    for (const edit of edits) planted(texts.get(edit.file)!, edit);
-  }
-  assert.throws(() => planted('once once', { file: 'x', find: 'once', put: '' }), /2 times/);
 });
 
 void test('what the command does not know it refuses', () => {

@@ -5,7 +5,7 @@ import { connect as connectTls } from 'node:tls';
 import { constants, createDeflateRaw, createInflateRaw } from 'node:zlib';
 import { systemClock } from '../../runtime/base/clock.ts';
 
-const silenceMsMax = 10_000;
+const silenceMsMax = 60_000;
 
 export class ImapClient {
   readonly socket: Socket;

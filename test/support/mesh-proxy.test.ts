@@ -7,7 +7,7 @@ import { FakeClock } from './fake-clock.ts';
 import { MeshProxy, type MeshProxyOptions } from '../../drill/harness/mesh-proxy.ts';
 import { loopTurns } from './smtp-until.ts';
 
-const waitMsMax = 5_000;
+const waitMsMax = 60_000;
 
 /** One end of a connection, and what it has seen. */
 class End {

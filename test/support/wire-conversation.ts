@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { systemClock } from '../../runtime/base/clock.ts';
 
-const silenceMsMax = 10_000;
+const silenceMsMax = 60_000;
 
 export class WireConversation {
   readonly #socket: Socket;

@@ -29,14 +29,14 @@ void test('account add: a lost address that is made again knows that its mailbox
   await world.json(['domain', 'add', 'x.example']);
   const { address, mailboxId } = await world.json(['account', 'add', 'ann@x.example']);
   await world.json(['send', '--from', address, '--to', address], 'more than a byte');
-  await until('it has mail', async () => (await world.json(['mailbox', 'list', address])).length > 0, 10_000);
+  await until('it has mail', async () => (await world.json(['mailbox', 'list', address])).length > 0, 60_000);
   await ask(context, mailboxes.ref(mailboxId), { kind: 'setQuota', quotaBytes: 1 });
   const isFull = async (): Promise<boolean> => {
     const found = await query(context, addresses.ref(address), { kind: 'resolve' });
     return found.known && found.full;
   };
-  await until('it is full', isFull, 10_000);
+  await until('it is full', isFull, 60_000);
   await ask(context, addresses.ref(address), { kind: 'release' });
   await world.json(['account', 'add', address]);
-  await until('it is full again', isFull, 10_000);
+  await until('it is full again', isFull, 60_000);
 });

@@ -308,7 +308,7 @@ void test('account add: wherever the mending of a lost mailbox is cut off, the n
       const found = await core.query(addresses.ref(address), { kind: 'resolve' }, { principal });
       return found.known && found.full;
     };
-    await until(`cut ${cut}: the address hears that its mailbox is full`, isFull, 10_000);
+    await until(`cut ${cut}: the address hears that its mailbox is full`, isFull, 60_000);
     return isDone;
   });
 });

@@ -151,6 +151,7 @@ const localText = fc.array(fc.oneof(nasty, fc.string({ minLength: 1, maxLength: 
 });
 
 void test('a normalised address parses to itself, whatever it was made of', () => {
+  const accepted = { quoted: 0, plain: 0 };
   fc.assert(
     fc.property(localText, fc.boolean(), (characters, isQuoted) => {
       const text = characters.join('');
@@ -162,6 +163,7 @@ void test('a normalised address parses to itself, whatever it was made of', () =
         assert.ok(error instanceof OperationError);
         return;
       }
+      accepted[isQuoted ? 'quoted' : 'plain']++;
       assert.deepEqual(parseSender(address.normalised), address);
       assert.equal(formatAddress(address.local, address.domain), address.normalised);
       assert.ok(Buffer.byteLength(address.normalised) <= 900);
@@ -170,6 +172,7 @@ void test('a normalised address parses to itself, whatever it was made of', () =
     }),
     { numRuns: 5000 },
   );
+  assert.ok(accepted.quoted >= 100 && accepted.plain >= 100, `too few were accepted: ${JSON.stringify(accepted)}`);
 });
 
 void test('any text is an address or a refusal, never another error', () => {

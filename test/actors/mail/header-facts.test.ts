@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { headerFacts } from '../../../actors/mail/header-facts.ts';
+import { cpuBudget } from '../../support/cpu-time.ts';
 
 const scan = (text: string, encoding: BufferEncoding = 'utf8') => headerFacts(Buffer.from(text, encoding));
 const lines = (...list: string[]): string => list.map((line) => `${line}\r\n`).join('');
@@ -133,9 +134,9 @@ void test('the largest hostile header takes no longer than a plain one of its si
   ];
   for (const text of hostile) {
     const bytes = Buffer.from(text);
-    const started = performance.now();
+    const assertWithinBudget = cpuBudget(1_000, JSON.stringify(text.slice(0, 20)));
     headerFacts(bytes);
     // Each takes a few milliseconds; what is not linear takes minutes.
-    assert.ok(performance.now() - started < 1000, JSON.stringify(text.slice(0, 20)));
+    assertWithinBudget();
   }
 });

@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { headerFacts } from '../../../actors/mail/header-facts.ts';
 import { headerBytesMax, headerFields } from '../../../actors/mail/header-fields.ts';
 import { checkSubmittedHeader, headerFieldsMax } from '../../../actors/mail/submitted-header.ts';
+import { cpuBudget } from '../../support/cpu-time.ts';
 
 const check = (text: string): number => checkSubmittedHeader(Buffer.from(text, 'latin1'));
 
@@ -46,9 +47,9 @@ void test('so many fields and bytes are taken, and not one more', () => {
 void test('what is far too large is refused at once', () => {
   for (const hostile of ['a:\r\n', 'a', ' \r\n', 'a: x\r\n\t\r\n']) {
     const bytes = Buffer.from(`From: a@x\r\n${hostile.repeat(20_000_000 / hostile.length)}\r\n`);
-    const beganMs = performance.now();
+    const assertWithinBudget = cpuBudget(200, JSON.stringify(hostile));
     assert.throws(() => checkSubmittedHeader(bytes), { code: 'headerTooLarge' });
-    assert.ok(performance.now() - beganMs < 200, hostile);
+    assertWithinBudget();
   }
 });
 

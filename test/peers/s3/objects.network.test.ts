@@ -1,4 +1,4 @@
-/** Object storage on real nodes with a real S3 server. OBJECTS_FULL=1 uses three nodes instead of one, and adds the slow store. */
+/** Object storage on real nodes with a real S3 server. The long run uses three nodes instead of one, and adds the slow store. */
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -13,13 +13,13 @@ import { openObjectStore } from '../../../runtime/objects/open.ts';
 import { ImapClient } from '../../support/imap-client.ts';
 import { ann, atEnd, tempDir } from '../../support/process-place.ts';
 import { startFaultProxy, type StoreFault } from './fault-proxy.ts';
+import { isLongRun } from '../../support/long-run.ts';
 
 interface Status {
   readonly totals: { readonly objects: number; readonly retired: number } | null;
   readonly problems: readonly { readonly code: string }[];
 }
 
-const isFull = process.env['OBJECTS_FULL'] === '1';
 const faults: readonly (readonly [StoreFault, string])[] = [
   ['down', 'objectStoreDown'],
   ['expired', 'objectStoreCredentials'],
@@ -31,7 +31,7 @@ const waitFor = (what: string, isTrue: () => Promise<boolean>): Promise<number> 
 async function startWorld(t: TestContext) {
   const directory = tempDir(t);
   const spec = {
-    nodes: isFull ? 3 : 1,
+    nodes: isLongRun ? 3 : 1,
     directory,
     proxies: false,
     listeners: ['imap'],
@@ -172,7 +172,7 @@ void test('mail moves to a bucket, survives its faults, and comes back', async (
     await untilHealthy();
   });
 
-  if (isFull) {
+  if (isLongRun) {
     await t.test('a slow store is reported, and still serves', async () => {
       proxy.fault = 'slow';
       for (let times = 0; times < 2; times++) match(await fetch('2 BODY.PEEK[]'), /^t OK/m);

@@ -1,6 +1,6 @@
 /**
  * Mail in object storage on real nodes, with a real S3 server: what clients see during an outage, backups, restores and quorum
- * recovery. Run it with `npm run test:s3`. The slow cases need `SLOW_S3_TESTS=1`.
+ * recovery. Run it with `npm run test:s3`. The long run adds the slow cases.
  */
 import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -19,8 +19,7 @@ import { until } from '../../../drill/harness/wait.ts';
 import { packedStructureOf } from '../../../actors/mail/mime/packed.ts';
 import { ImapClient } from '../../support/imap-client.ts';
 import { ann, atEnd, tempDir } from '../../support/process-place.ts';
-
-const isSlowWanted = process.env['SLOW_S3_TESTS'] === '1';
+import { isLongRun } from '../../support/long-run.ts';
 
 function messageOf(subject: string, parts: number): string {
   const part = (index: number): string =>
@@ -176,7 +175,7 @@ void test('mail in object storage, during an outage and after a restore', async 
   });
 });
 
-if (isSlowWanted) {
+if (isLongRun) {
   void test('a first backup fails during an outage, and lists a lost object as omitted', async (t) => {
     const { directory, node, minio, names } = await tieredCluster(t, 1);
     const target = join(directory, 'backups');

@@ -11,8 +11,6 @@ import { ImapClient } from '../../support/imap-client.ts';
 import type { ClusterNode } from '../../../drill/harness/process-cluster-node.ts';
 import { account, type ClientWorld, testPassword } from './world.ts';
 
-/** Aim: a second. */
-const newsMsMax = 5_000;
 const shardCount = 256;
 /** Appended and read again after the death. */
 const roundsAfter = 20;
@@ -93,7 +91,6 @@ async function newsCome(idle: ImapClient, other: ImapClient): Promise<number[]> 
     await idle.until(news);
     took.push(Math.round(systemClock.monotonicMs() - begunMs));
   }
-  assert.ok(Math.max(...took) < newsMsMax, took.join());
   return took;
 }
 

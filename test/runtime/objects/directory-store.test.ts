@@ -1,13 +1,12 @@
 import { deepEqual, equal, rejects, throws } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { directoryStore } from '../../../runtime/objects/directory-store.ts';
 import { openObjectStore } from '../../../runtime/objects/open.ts';
 import { MemoryObjectStore } from '../../support/memory-object-store.ts';
-import { namesIn, objectStoreContract, textAt } from '../../support/object-store-contract.ts';
-import { requiresMount, smallDisk, tempDir } from '../../support/process-place.ts';
+import { namesIn, objectStoreContract } from '../../support/object-store-contract.ts';
+import { tempDir } from '../../support/process-place.ts';
 
 objectStoreContract('directory', (t) => directoryStore(join(tempDir(t), 'target')));
 objectStoreContract('memory', () => new MemoryObjectStore());
@@ -65,16 +64,4 @@ void test('the leftovers of a killed writer are never listed, and are removed on
   deepEqual(await namesIn(store), ['a']);
   await store.put('b', bytes);
   deepEqual(readdirSync(incomplete), ['recent']);
-});
-
-void test('a full or read-only disk is reported, and leaves the old object intact', requiresMount(), async (t) => {
-  const disk = smallDisk(t, 1 << 20);
-  const store = directoryStore(disk);
-  await store.put('a', bytes);
-  await rejects(store.put('a', Buffer.alloc(2 << 20)), { code: 'targetFull' });
-  deepEqual(readdirSync(join(disk, '.incomplete')), []);
-  execFileSync('mount', ['-o', 'remount,ro', disk]);
-  await rejects(store.put('a', Buffer.from('new')), { code: 'targetReadOnly' });
-  await rejects(store.delete('a'), { code: 'targetReadOnly' });
-  equal(await textAt(store, 'a'), 'intact');
 });

@@ -79,7 +79,8 @@ void test('a reader that hangs gets the next lines when it reads again, and hold
     Array.from({ length: 200 }, (_, n) => n),
   );
   const worker = threadLogger('smtp-1', 'info', pipe);
-  const beganMs = systemClock.monotonicMs();
+  const wait = t.mock.method(Atomics, 'wait');
   for (let n = 0; n < 500; n++) worker.info({ n }, 'x'.repeat(1_000));
-  assert.ok(systemClock.monotonicMs() - beganMs < 5_000);
+  const waits = wait.mock.callCount();
+  assert.ok(waits > 0 && waits <= 10, `${waits} waits: only the first line that does not fit may wait`);
 });

@@ -32,13 +32,13 @@ void test('heavy jobs get a quarter of the pool and leave one core', () => {
 void test('all threads share one bound, and the permits of a dead worker return', { timeout: 60_000 }, async (t) => {
   const bound = heavyJobsMax(availableParallelism(), process.env['UV_THREADPOOL_SIZE']);
   const first = await hoarder(t, 'first');
-  await until('the first worker holds all permits', () => first.started() >= bound, 20_000);
+  await until('the first worker holds all permits', () => first.started() >= bound, 60_000);
   const second = await hoarder(t, 'second');
   await second.worker.control.stats();
   assert.deepEqual([first.started(), second.started()], [bound, 0]);
 
   await first.worker.kill();
-  await until('the second worker holds all permits', () => second.started() >= bound, 20_000);
+  await until('the second worker holds all permits', () => second.started() >= bound, 60_000);
   let hasRun = false;
   const onCore = runHeavyJob('core', async () => void (hasRun = true));
   await second.worker.control.stats();

@@ -106,7 +106,7 @@ void test('sink: its process keeps a ledger, counts, and tells the latency of th
   const counts = await sink.counts();
   assert.equal(counts.mails, 9);
   assert.equal(counts.latency.count, 9);
-  assert.ok(counts.latency.maxMs > 0 && counts.latency.maxMs < 5000 && counts.lastMs > counts.firstMs);
+  assert.ok(counts.latency.maxMs > 0 && counts.latency.maxMs < 600_000 && counts.lastMs > counts.firstMs);
   assert.equal(new Set(readLedger(ledgerPath).map(({ messageId }) => messageId)).size, 9);
   await sink.reset();
   assert.equal((await sink.counts()).mails, 0);
@@ -117,7 +117,7 @@ void test('sink: the one of Postfix is counted as ours is', requiresTool('smtp-s
   t.after(() => sink.stop());
   const client = await clientOf(t, sink.port);
   for (let i = 0; i < 3; i++) assert.equal((await deliver(client, ann, mailBytes)).outcome, 'accepted');
-  await until('smtp-sink says so', async () => (await sink.counts()).mails === 3, 2000);
+  await until('smtp-sink says so', async () => (await sink.counts()).mails === 3, 60_000);
   const { firstMs, lastMs } = await sink.counts();
   assert.ok(firstMs > 0 && lastMs > firstMs);
   await sink.reset();

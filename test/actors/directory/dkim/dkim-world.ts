@@ -11,6 +11,7 @@ import type { NewDkimKey } from '../../../../actors/directory/local-domain/proto
 import { systemRandom } from '../../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { findTool } from '../../../../drill/harness/tools.ts';
+import { signatureLines } from '../../../../actors/directory/dkim/sign.ts';
 
 export const domain = 'example.org';
 /** Past for whoever runs this: opendkim reads the machine's clock and takes no signature from the future. */
@@ -66,4 +67,42 @@ export async function opendkimSays(message: Buffer): Promise<string[]> {
   } finally {
     await rm(directory, { recursive: true });
   }
+}
+
+export const head = [
+  'Received: from a.example (a.example [192.0.2.1])\r\n\tby mail.example.org; Sat, 28 Nov 2026 12:00:00 +0000',
+  'From: Ann <ann@example.org>',
+  'To: bob@example.net',
+  'Subject: hello',
+  'Date: Sat, 28 Nov 2026 12:00:00 +0000',
+  'Message-ID: <a1@example.org>',
+].join('\r\n');
+
+export const mails: Readonly<Record<string, Buffer>> = {
+  plain: Buffer.from(`${head}\r\n\r\nHello.\r\n`),
+  'with white space of all kinds': Buffer.from(
+    `${head}\r\nReferences:\t<a@b> \r\n\t <c@d>\t\r\nIn-Reply-To :  <c@d>  \r\n\r\nA  line \t\r\n\tand\t\tmore\r\n\r\n \r\n\r\n`,
+  ),
+  'in UTF-8': Buffer.from(`${head}\r\nX-No: not signed\r\nReply-To: Zoë <zoë@example.org>\r\n\r\nGrüße\r\n`),
+  'in no charset': Buffer.concat([
+    Buffer.from(`${head}\r\nCc: `),
+    Buffer.from([0xe9, 0xa0]),
+    Buffer.from('\r\n\r\nx\r\n'),
+  ]),
+  'with an empty body': Buffer.from(`${head}\r\n\r\n`),
+  'without a body': Buffer.from(`${head}\r\n`),
+  'without a last line end': Buffer.from(`${head}\r\n\r\nHello`),
+  'with fields several times': Buffer.from(`${head}\r\nTo: eve@example.net\r\nTo: zoe@example.net\r\n\r\nHello.\r\n`),
+  'of a list, with parts': Buffer.from(
+    `${head}\r\nList-Unsubscribe: <https://example.org/u>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n` +
+      `MIME-Version: 1.0\r\nContent-Type: multipart/mixed;\r\n boundary="b"\r\n\r\n--b\r\n\r\nx\r\n--b--\r\n`,
+  ),
+  'with a field of 20,000 characters': Buffer.from(
+    `${head}\r\nReferences: ${'<a@example.org>\r\n '.repeat(1_000)}<b@example.org>\r\n\r\n${'x'.repeat(5_000)}\r\n`,
+  ),
+};
+
+export async function signed(mail: Buffer): Promise<Buffer> {
+  const lines = await signatureLines(fakeCore().core, domain, mail, nowMs);
+  return Buffer.concat([Buffer.from(lines, 'latin1'), mail]);
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import { request as secureRequest } from 'node:https';
-import { connect, type Socket } from 'node:net';
+import { Server, connect, type Socket } from 'node:net';
 import { after, test } from 'node:test';
 import { ConnectionSlots, defaultPlaces } from '../../../../actors/edge/http/connection-slots.ts';
 import { type EdgeLimits, startHttpEdge } from '../../../../actors/edge/http/http-edge.ts';
@@ -78,9 +78,7 @@ for (const tls of ['none', 'implicit'] as const) {
     const closed = inside.map(closeOf);
     let isOpen = true;
     void Promise.race(closed).then(() => (isOpen = false));
-    const beganMs = systemClock.monotonicMs();
     await closeOf(connect(port, '127.0.0.1'));
-    assert.ok(systemClock.monotonicMs() - beganMs < 10_000, 'at once, and not for its silence');
     assert.ok(isOpen, 'who came before stays');
     inside[0]?.destroy();
     await closed[0];
@@ -91,12 +89,13 @@ for (const tls of ['none', 'implicit'] as const) {
   });
 }
 
-void test('who sends no headers, or half of them, is cut off when their time is up and not half a minute later', async () => {
+void test('who sends no headers, or half of them, is cut off when their time is up and not half a minute later', async (t) => {
+  const listen = t.mock.method(Server.prototype, 'listen');
   const port = await edgeWith('none', { places: defaultPlaces, headersMsMax: 100 });
-  const beganMs = systemClock.monotonicMs();
   const silent = connect(port, '127.0.0.1');
   const half = connect(port, '127.0.0.1');
   half.write('GET /healthz HTTP/1.1\r\nx-a: ');
   await Promise.all([closeOf(silent), closeOf(half)]);
-  assert.ok(systemClock.monotonicMs() - beganMs < 10_000);
+  // By default, Node checks for late headers only every 30 s.
+  assert.equal(Reflect.get(listen.mock.calls[0]!.this as Server, 'connectionsCheckingInterval'), 1_000);
 });

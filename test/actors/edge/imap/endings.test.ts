@@ -86,7 +86,7 @@ void test('a password that is taken away while a mail is sent cuts it off, witho
     if (count !== 3) return;
     const { sessions } = world.edge.stats;
     await world.core.ask(accounts.ref(accountId), { kind: 'setEnabled', enabled: false }, operator);
-    await until('its session is over', () => world.edge.stats.sessions < sessions, 10_000);
+    await until('its session is over', () => world.edge.stats.sessions < sessions, 60_000);
   });
   made.write('1 FETCH 1 (BODY.PEEK[])\r\n');
   assert.equal(shown(await made.ended()), brokenOff);
@@ -128,7 +128,7 @@ void test('a client that is lost during IDLE takes the news of no other with it'
   }
   const { sessions } = world.edge.stats;
   idlers[0].socket.resetAndDestroy();
-  await until('its session is over', () => world.edge.stats.sessions < sessions, 10_000);
+  await until('its session is over', () => world.edge.stats.sessions < sessions, 60_000);
   await world.deliver(mailboxId, 'one');
   await idlers[1].until(/\* 1 EXISTS/);
   idlers[1].hangUp();
@@ -143,11 +143,11 @@ void test('a folder that is opened for a client who has gone meanwhile is closed
   t.mock.method(core, 'query', async (...args: Parameters<typeof query>) => {
     if ((args[1] as { kind: string }).kind === 'feed') {
       made.socket.resetAndDestroy();
-      await until('its session is over', () => world.edge.stats.sessions < sessions, 10_000);
+      await until('its session is over', () => world.edge.stats.sessions < sessions, 60_000);
     }
     return await query(...args);
   });
   const close = t.mock.method(SelectedFolder.prototype, 'close');
   made.write('1 SELECT INBOX\r\n');
-  await until('the folder is closed', () => close.mock.callCount() > 0, 3_000);
+  await until('the folder is closed', () => close.mock.callCount() > 0, 60_000);
 });

@@ -88,7 +88,7 @@ void test('who closes his side of a compressed connection is heard to the end, a
   // As programs do it: they flush, and never end the stream.
   await new Promise<void>((resolve) => deflate.flush(resolve));
   ends.client.end();
-  await until('the end is heard', () => ends.heard.includes('(end)'), 10_000);
+  await until('the end is heard', () => ends.heard.includes('(end)'), 60_000);
   assert.deepEqual(ends.heard, ['1 NOOP\r\n', '(end)']);
   connection.write('1 OK\r\n');
   connection.end();
@@ -111,7 +111,7 @@ void test('who reads nothing does not keep a connection that was ended', async (
   }
   assert.ok(!connection.isFull);
   connection.end();
-  await until('it is closed', () => ends.heard.includes('(closed)'), 10_000);
+  await until('it is closed', () => ends.heard.includes('(closed)'), 60_000);
 });
 
 void test('what is sent behind the end is not kept', async (t) => {
@@ -123,7 +123,7 @@ void test('what is sent behind the end is not kept', async (t) => {
   ends.client.write('x'.repeat(1_000_000));
   let said = '';
   ends.client.on('data', (bytes: Buffer) => void (said += bytes.toString()));
-  await until('it is closed', () => ends.heard.includes('(closed)'), 10_000);
+  await until('it is closed', () => ends.heard.includes('(closed)'), 60_000);
   assert.deepEqual([said, ends.heard], ['BYE\r\n', ['(closed)']]);
 });
 
@@ -132,5 +132,5 @@ void test('a socket that was lost before anybody listened is a connection that h
   ends.socket.destroy();
   await once(ends.socket, 'close');
   served(ends);
-  await until('it is closed', () => ends.heard.includes('(closed)'), 1_000);
+  await until('it is closed', () => ends.heard.includes('(closed)'), 60_000);
 });

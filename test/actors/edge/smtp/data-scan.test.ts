@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { DataScan } from '../../../../actors/edge/smtp/data-scan.ts';
 import { dotStuffed } from '../../../../drill/harness/smtp-delivery.ts';
+import { cpuBudget } from '../../../support/cpu-time.ts';
 
 interface Scanned {
   readonly body: string;
@@ -153,9 +154,9 @@ void test('data: normalising keeps the lines and dots that the sender meant', ()
 
 void test('data: chunks full of bare line ends take linear time', () => {
   const chunk = Buffer.alloc(64 * 1024, '\n');
-  const begun = process.hrtime.bigint();
+  const assertWithinBudget = cpuBudget(3_000);
   for (let i = 0; i < 20; i++) scanChunks([chunk]);
-  assert.ok(process.hrtime.bigint() - begun < 3_000_000_000n);
+  assertWithinBudget();
 });
 
 void test('data: what is odd among many plain lines is noticed', () => {

@@ -4,6 +4,7 @@ import { after, before, beforeEach, test } from 'node:test';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { expectReply, formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import { submissionListener, SmtpWorld } from '../../../support/smtp-edge-world.ts';
+import { cpuBudget } from '../../../support/cpu-time.ts';
 
 let world: SmtpWorld;
 before(async () => {
@@ -125,10 +126,10 @@ void test('submission: a core that cannot say whose an address is puts the mail 
 });
 
 void test('submission: a header beyond all measure is refused before anybody looks into it', async () => {
-  const beganMs = performance.now();
+  const assertWithinBudget = cpuBudget(2_000);
   const mail = `From: ann@example.org\r\n${'a:\r\n'.repeat(1_000_000)}\r\n`;
   assert.match(await handIn(mail, ['bob@example.org']), /^552 5\.3\.4 Header exceeds/);
-  assert.ok(performance.now() - beganMs < 2_000);
+  assertWithinBudget();
   assert.deepEqual(world.core.mails, []);
 });
 

@@ -20,8 +20,20 @@ const led: LeaderView = {
 const safe: RebuildFacts = { self: n(3), own: [own], led: [led], isAlive: () => true, isFull: (node) => node === 'n3' };
 const five = [1, 2, 3, 4, 5].map(n);
 
-void test('a full follower may discard its replicas when two other nodes have them', () => {
-  assert.doesNotThrow(() => requireSafeRebuild(safe));
+void test('a full follower may discard its replicas exactly when a majority of complete replicas remains', () => {
+  const verdict = (view: Partial<LeaderView>): string => {
+    try {
+      requireSafeRebuild({ ...safe, led: [{ ...led, ...view }] });
+      return 'allowed';
+    } catch (error) {
+      return (error as { code: string }).code;
+    }
+  };
+  assert.deepEqual([verdict({}), verdict({ behind: [n(2)] })], ['allowed', 'rebuildUnsafe']);
+  assert.deepEqual(
+    [[], [4], [3, 4], [4, 5]].map((behind) => verdict({ voters: five, behind: behind.map(n) })),
+    ['allowed', 'allowed', 'allowed', 'rebuildUnsafe'],
+  );
 });
 
 const refusals: readonly (readonly [string, Partial<RebuildFacts>, string])[] = [

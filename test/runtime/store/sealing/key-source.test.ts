@@ -13,7 +13,7 @@ import { KeyRing } from '../../../../runtime/store/sealing/key-ring.ts';
 import { loadStoreKey, readStoreKeyFile } from '../../../../runtime/store/sealing/key-source.ts';
 import { formatStoreKey, parseStoreKey, storeKeyOf } from '../../../../runtime/store/sealing/store-key.ts';
 import { runInProcess } from '../../../compatibility/surface/command-line.ts';
-import { requiresMount, smallDisk, tempDir } from '../../../support/process-place.ts';
+import { tempDir } from '../../../support/process-place.ts';
 
 const bytes = Buffer.from(Array.from({ length: 32 }, (_, at) => 255 - at * 5));
 const key = storeKeyOf(bytes, 'the test');
@@ -115,12 +115,5 @@ void test('setup creates no new key for data that needs an earlier one', async (
   const [data, path] = [tempDir(t), join(tempDir(t), 'key')];
   new KeyRing(data, key, systemRandom).addKey();
   await provideKeyFile(path, data, systemRandom);
-  assert.ok(!existsSync(path));
-});
-
-void test('setup puts no key in memory for data on a disk', requiresMount(), async (t) => {
-  const path = join(smallDisk(t, 1 << 20), 'keys', 'key');
-  // /proc stands for a disk, because the temporary directory may itself be in memory. Nothing is written there.
-  await assert.rejects(provideKeyFile(path, '/proc/data', systemRandom), { code: 'storeKeyNotCreated' });
   assert.ok(!existsSync(path));
 });

@@ -1,5 +1,4 @@
 /** The routes of `/auth` and `/admin/v1` on real actors that run on benches, with a clock that the test moves. */
-import { execFileSync } from 'node:child_process';
 import { Hono } from 'hono';
 import { localCaller } from '../../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../../actors/admin/access/invoke.ts';
@@ -18,6 +17,7 @@ import type { ActorBench } from '../../../../support/actor-bench.ts';
 import { AuthClient } from '../../../../support/auth-client.ts';
 import { BenchCore } from '../../../../support/bench-core.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
+import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
 
 export const origin = 'https://mail.example.org';
 export const password = 'correct horse battery';
@@ -120,9 +120,10 @@ export class AuthWorld {
 
   code(secret: string, stepsAhead = 0): string {
     const seconds = Math.floor(this.core.clock.nowMs() / 1_000) + 30 * stepsAhead;
-    return execFileSync('oathtool', ['--totp', '--base32', '--now', `@${seconds}`, secret], {
-      encoding: 'utf8',
-    }).trim();
+    const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
+    const bits = secret.replaceAll(/./g, (digit) => alphabet.indexOf(digit).toString(2).padStart(5, '0'));
+    const key = bits.replaceAll(/.{4}/g, (nibble) => Number.parseInt(nibble, 2).toString(16));
+    return totpCode(key, Math.floor(seconds / 30));
   }
 
   /** Returns a browser that has entered the password. */

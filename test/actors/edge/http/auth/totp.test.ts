@@ -5,11 +5,8 @@ import { authenticate } from '../../../../../actors/directory/account/authentica
 import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
 import { changesMax } from '../../../../../actors/edge/http/self-service/change-limit.ts';
 import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
-import { requiresTool } from '../../../../../drill/harness/tools.ts';
 import { tryLater } from '../../../../../runtime/base/errors.ts';
 import { AuthWorld, ann, minuteMs, password } from './auth-world.ts';
-
-const oathtool = requiresTool('oathtool');
 
 async function enrolledOperator() {
   const world = new AuthWorld();
@@ -24,7 +21,7 @@ void test('TOTP codes match the vectors of RFC 6238', () => {
   assert.deepEqual(codes, ['287082', '081804', '353130']);
 });
 
-void test("an operator's password allows only adding the first factor", oathtool, async () => {
+void test("an operator's password allows only adding the first factor", async () => {
   const world = new AuthWorld();
   await world.addOperator('olga');
   const [browser, other] = [await world.withPassword('operator', 'Olga'), await world.withPassword('operator', 'olga')];
@@ -44,7 +41,7 @@ void test("an operator's password allows only adding the first factor", oathtool
   assert.equal(await browser.outcome('totp/remove'), 'lastFactor');
 });
 
-void test('a code works once, within one step of the clock', oathtool, async () => {
+void test('a code works once, within one step of the clock', async () => {
   const { world, secret } = await enrolledOperator();
   const browsers = await Promise.all([1, 2, 3].map(() => world.withPassword('operator', 'olga')));
   assert.equal(await browsers[0]!.outcome('code', { code: world.code(secret) }), 'wrongCode');
@@ -58,7 +55,7 @@ void test('a code works once, within one step of the clock', oathtool, async () 
   assert.equal(await late.outcome('code', { code: world.code(secret, -1) }), 'ok');
 });
 
-void test('five wrong codes lock TOTP on all nodes, and each further one doubles the wait', oathtool, async () => {
+void test('five wrong codes lock TOTP on all nodes, and each further one doubles the wait', async () => {
   const { world, secret, recoveryCodes } = await enrolledOperator();
   const attempt = async (code: string) => (await world.withPassword('operator', 'olga')).outcome('code', { code });
   const wrong = world.code(secret, -100);
@@ -73,7 +70,7 @@ void test('five wrong codes lock TOTP on all nodes, and each further one doubles
   assert.match(world.auditText(), /wrongCode/);
 });
 
-void test('a recovery code works once, in any spelling, and no secret is stored as it is', oathtool, async () => {
+void test('a recovery code works once, in any spelling, and no secret is stored as it is', async () => {
   const { world, browser, secret, recoveryCodes } = await enrolledOperator();
   const attempt = async (code: string) => (await world.withPassword('operator', 'olga')).outcome('code', { code });
   const typed = ` ${recoveryCodes[0]!.toUpperCase().replaceAll('0', 'O').replaceAll('-', ' ')}\n`;
@@ -87,7 +84,7 @@ void test('a recovery code works once, in any spelling, and no secret is stored 
   }
 });
 
-void test('changing factors or operators needs a recent sign-in', oathtool, async () => {
+void test('changing factors or operators needs a recent sign-in', async () => {
   const { world, browser } = await enrolledOperator();
   world.advance(10 * minuteMs);
   for (const path of ['totp/begin', 'passkeys/begin', 'recovery-codes', '/admin/v1/operator-second-factor-reset']) {
@@ -96,7 +93,7 @@ void test('changing factors or operators needs a recent sign-in', oathtool, asyn
   assert.equal(await browser.outcome('/admin/v1/whoami'), 'ok');
 });
 
-void test('resetting an operator ends the sessions, is audited, and shows at the next sign-in', oathtool, async () => {
+void test('resetting an operator ends the sessions, is audited, and shows at the next sign-in', async () => {
   const { world, browser } = await enrolledOperator();
   assert.deepEqual(await world.admin('operator-second-factor-reset', { name: 'olga' }), {
     hadFactors: true,
@@ -108,7 +105,7 @@ void test('resetting an operator ends the sessions, is audited, and shows at the
   assert.match(world.auditText(), /operator-second-factor-reset/);
 });
 
-void test('an account refuses its password in mail clients only while it has a second factor', oathtool, async () => {
+void test('an account refuses its password in mail clients only while it has a second factor', async () => {
   const world = new AuthWorld();
   await world.addAccount();
   const throttle = new LoginThrottle({ monotonicMs: () => 0, after: (_: number, wake: () => void) => wake() } as any);
@@ -127,7 +124,7 @@ void test('an account refuses its password in mail clients only while it has a s
   assert.equal(world.core.calls.filter((call) => call === 'deliver').length, 1);
 });
 
-void test('a wrong recovery code and an attempt while TOTP is locked are audited', oathtool, async () => {
+void test('a wrong recovery code and an attempt while TOTP is locked are audited', async () => {
   const { world, secret } = await enrolledOperator();
   const browser = await world.withPassword('operator', 'olga');
   assert.equal(await browser.outcome('code', { code: 'aaaa-bbbb-cccc-dddd' }), 'wrongCode');
@@ -150,7 +147,7 @@ void test('a user cannot fill the audit log with changes of factors', async () =
   assert.equal(await browser.outcome('totp/begin'), 'ok');
 });
 
-void test('changing the settings of sign-in needs a recent sign-in', oathtool, async () => {
+void test('changing the settings of sign-in needs a recent sign-in', async () => {
   const { world, browser } = await enrolledOperator();
   const set = (key: string, value: string) => browser.outcome('/admin/v1/settings-set', { key, value });
   assert.equal(await set('oidc.roles', 'staff=observer'), 'ok');
@@ -160,7 +157,7 @@ void test('changing the settings of sign-in needs a recent sign-in', oathtool, a
   assert.equal(await set('queue.expire', '4d'), 'ok');
 });
 
-void test('creating a token or an app password for an account needs a recent sign-in', oathtool, async () => {
+void test('creating a token or an app password for an account needs a recent sign-in', async () => {
   const { world, browser } = await enrolledOperator();
   await world.addAccount();
   const create = async () => [
@@ -172,7 +169,7 @@ void test('creating a token or an app password for an account needs a recent sig
   assert.deepEqual(await create(), ['recentSignInRequired', 'recentSignInRequired']);
 });
 
-void test('a notice switches an account to app passwords if the request could not', oathtool, async (t) => {
+void test('a notice switches an account to app passwords if the request could not', async (t) => {
   const world = new AuthWorld();
   await world.addAccount();
   const browser = await world.withPassword('account', ann);

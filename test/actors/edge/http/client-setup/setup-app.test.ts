@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { setupApp } from '../../../../../actors/edge/http/client-setup/setup-app.ts';
 import type { ClientService } from '../../../../../actors/base/config/client-services.ts';
 import { type AdminWorld, adminWorld } from '../../../admin/admin-world.ts';
+import { cpuBudget } from '../../../../support/cpu-time.ts';
 
 const host = 'mail.example.org';
 const services: readonly ClientService[] = [
@@ -78,8 +79,8 @@ void test('nothing is told of domains of others, or where there is nothing to us
 });
 
 void test('autodiscover: blanks in place of an address cost no time', async () => {
-  const beganMs = performance.now();
+  const assertWithinBudget = cpuBudget(2_000);
   assert.equal((await discover(`${' '.repeat(3_000)}<x/>`)).status, 404);
-  assert.ok(performance.now() - beganMs < 2_000, `took ${performance.now() - beganMs} ms`);
+  assertWithinBudget();
   assert.equal(texts(await (await discover('\n  ann@example.org  ')).text(), 'LoginName')[0], 'ann@example.org');
 });

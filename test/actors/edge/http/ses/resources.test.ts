@@ -41,7 +41,7 @@ async function eventsOf(mailId: string, count: number): Promise<MailEvent[]> {
     found = events.filter(({ mail }) => mail.mailId === mailId);
     return found.length >= count;
   };
-  await until('the events are stored', hasAll, 10_000, 5);
+  await until('the events are stored', hasAll, 60_000, 5);
   return found;
 }
 

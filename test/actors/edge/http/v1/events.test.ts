@@ -15,7 +15,7 @@ void test('an account reads the events of its own mail, and no others', async ()
   const body = { from: 'ann@example.org', to: ['bob@example.org'], subject: 'Receipt', text: 'hi', tags: ['shop'] };
   const { id } = (await world.call('POST', '/v1/messages', { auth, body })).json;
   const read = async (query = '', as = auth) => await world.call('GET', `/v1/events${query}`, { auth: as });
-  await until('both events are stored', async () => (await read()).json.events.length === 2, 10_000, 5);
+  await until('both events are stored', async () => (await read()).json.events.length === 2, 60_000, 5);
   const first = (await read('?limit=1')).json;
   const second = (await read(`?cursor=${first.cursor}`)).json;
   assert.deepEqual([first.hasMore, second.hasMore], [true, false]);

@@ -14,6 +14,7 @@ import {
 } from '../../../../../actors/edge/imap/syntax/response.ts';
 import { parseSearch } from '../../../../../actors/edge/imap/syntax/search-keys.ts';
 import { parseStore } from '../../../../../actors/edge/imap/syntax/store-items.ts';
+import { cpuBudget } from '../../../../support/cpu-time.ts';
 
 const latin1 = (text: string): string => Buffer.from(text, 'utf8').toString('latin1');
 const refusal = (run: () => unknown): string => {
@@ -163,10 +164,10 @@ void describe('the arguments of an IMAP command', () => {
       ' ',
       '{1}\r\na ',
     ].map(repeated);
-    const began = performance.now();
+    const assertWithinBudget = cpuBudget(2_000);
     for (const text of hostile)
       for (const parse of [parseFetch, parseSearch, parseStore, parseList])
         refusal(() => parse(new ArgumentReader(text)));
-    assert.ok(performance.now() - began < 2000, `took ${performance.now() - began} ms`);
+    assertWithinBudget();
   });
 });

@@ -230,7 +230,7 @@ void test('authentication: a silent name server ends at the deadline and hides n
   const { send, dns, world, results } = await start(t, { zone: { 'TXT s._domainkey.list.example': 'silence' } });
   await send(signed('bank.example', fromBank));
   const reply = send(signed('list.example', signed('bank.example', fromBank)));
-  await until('the key is requested', () => dns.asked.includes('TXT s._domainkey.list.example'), 10_000);
+  await until('the key is requested', () => dns.asked.includes('TXT s._domainkey.list.example'), 60_000);
   world.clock.advance(15_000);
   assert.equal(await reply, 'INBOX');
   assert.match(results(), /dkim=temperror .* dkim=pass header\.d=bank\.example/);

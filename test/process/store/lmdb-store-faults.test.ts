@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { openLmdbStore } from '../../../runtime/store/lmdb-store.ts';
 import { requiresTool } from '../../../drill/harness/tools.ts';
-import { Child } from './child.ts';
-import { wholeBatches } from './numbered-batches.ts';
-import { directoryOf } from './temporary-directory.ts';
+import { Child } from '../../runtime/store/child.ts';
+import { wholeBatches } from '../../runtime/store/numbered-batches.ts';
+import { directoryOf } from '../../runtime/store/temporary-directory.ts';
 
 async function batchesIn(path: string): Promise<number> {
   const store = await openLmdbStore({ path, clock: systemClock, fatal: (error) => assert.fail(String(error)) });
