@@ -10,23 +10,23 @@
  *
  * A single node is a cluster of one and runs the same code. The simulator runs this class over its own transport, disk and
  * clock.
- * Leaves to others: sockets, certificates and files (`node/node-cluster.ts`).
+ * Leaves to others: the wiring of RPC (`rpc/cluster-rpc.ts`) and of placement (`placement/placement-tasks.ts`);
+ * sockets, certificates and files (`node/node-cluster.ts`).
  */
 import type { DurabilityGate } from '../runtime/actor/durability.ts';
 import type { Engine } from '../runtime/actor/engine.ts';
 import type { NodeLog } from '../runtime/actor/log.ts';
 import type { Outcome } from '../runtime/actor/request.ts';
-import { groupCount, metadataShard, shardOf } from '../runtime/actor/shard.ts';
+import { groupCount, metadataShard } from '../runtime/actor/shard.ts';
 import type { NodeId, ShardId } from '../runtime/base/ids.ts';
 import { invariant } from '../runtime/base/invariant.ts';
-import { bodyInfo, readBody } from '../runtime/store/body-rows.ts';
 import type { CoreCluster } from '../runtime/node/core.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
 import { adminTarget } from './admin/admin-target.ts';
 import type { ClusterOptions } from './cluster-options.ts';
 import { removedHere } from './membership/codes.ts';
 import { GroupHost } from './replication/host.ts';
-import { FreeSpaceWatch } from './placement/free-space-watch.ts';
+import type { FreeSpaceWatch } from './placement/free-space-watch.ts';
 import { FullReplicas } from './placement/full-replicas.ts';
 import { handOver } from './placement/hand-over.ts';
 import { KnownPeers } from './membership/known-peers.ts';
@@ -38,21 +38,23 @@ import { type ClusterMap, theCluster } from './membership/metadata/protocol.ts';
 import { type Channel, ChannelMultiplexer, channel } from './mesh/channel-multiplexer.ts';
 import { type LinkSlack, linkSlackOf } from './mesh/link-slack.ts';
 import type { Transport } from './mesh/transport.ts';
-import { AbsenceWatch } from './placement/absence.ts';
-import { Departure } from './placement/departure.ts';
+import type { AbsenceWatch } from './placement/absence.ts';
+import type { Departure } from './placement/departure.ts';
 import { MetadataClient } from './membership/metadata-client.ts';
 import { asPlaced } from './membership/metadata/duties.ts';
 import { candidatesOf, type DesiredPlacement, desiredOf } from './placement/desired-placement.ts';
 import { ruleOfMap, ruleWithoutMap } from './placement/durability-rule.ts';
 import { isWanted } from './placement/leftovers.ts';
-import { Mover } from './placement/mover.ts';
+import type { Mover } from './placement/mover.ts';
+import { assemblePlacement } from './placement/placement-tasks.ts';
 import type { Configuration } from './raft/protocol.ts';
-import { ChangeHints } from './rpc/change-hints.ts';
-import { pollingOf, replicaAgesOf } from './rpc/local-reads.ts';
-import { NoticeTransport } from './rpc/notice-transport.ts';
-import { PeerCalls } from './rpc/peer-calls.ts';
+import type { ChangeHints } from './rpc/change-hints.ts';
+import { assembleRpc } from './rpc/cluster-rpc.ts';
+import { pollingOf } from './rpc/local-reads.ts';
+import type { NoticeTransport } from './rpc/notice-transport.ts';
+import type { PeerCalls } from './rpc/peer-calls.ts';
 import type { ReplicaAges } from './rpc/replica-ages.ts';
-import { ShardRouter } from './rpc/shard-router.ts';
+import type { ShardRouter } from './rpc/shard-router.ts';
 
 export class Cluster implements CoreCluster {
   readonly host: GroupHost;
@@ -116,19 +118,29 @@ export class Cluster implements CoreCluster {
     });
     this.host = this.#newHost();
     this.host.regionGate.rule = ruleWithoutMap(options.about, options.parts.shardCount);
-    this.calls = this.#newCalls();
-    const { clock } = options.parts;
-    const linkedPeers = (): readonly NodeId[] => this.#linkedPeers();
-    this.hints = new ChangeHints({ calls: this.calls, clock, linkedPeers, kinds: options.hintedKinds ?? [] });
-    this.#ages = replicaAgesOf(options.parts, this);
-    this.router = this.#newRouter();
-    this.route = this.#newNoticeTransport();
-    this.mover = this.#newMover();
+    const shared = { parts: options.parts, host: this.host, liveness: this.liveness };
+    const rpc = assembleRpc({
+      ...shared,
+      events,
+      channels: this.#channels,
+      leaders: this.#leaders,
+      hintedKinds: options.hintedKinds ?? [],
+      engine: () => this.#engine!,
+      isLinked: (node) => transport.isLinked(node),
+    });
+    ({ calls: this.calls, hints: this.hints, ages: this.#ages, router: this.router, route: this.route } = rpc);
     const commands = new MetadataClient(this.router, options.parts.self, options.parts.random);
     this.membership = this.#newMembership(commands);
-    this.absence = this.#newAbsence(commands);
-    this.#departure = this.#newDeparture(commands);
-    this.#freeSpace = this.#newFreeSpaceWatch(commands);
+    const tasks = assemblePlacement({
+      ...shared,
+      commands,
+      map: () => this.membership.map,
+      desired: () => this.#desired,
+      repairAfterMs: options.repairAfterMs ?? (() => 0),
+      isFull: () => this.#isFull(),
+      movedOff: () => events.movedOff?.(),
+    });
+    ({ mover: this.mover, absence: this.absence, departure: this.#departure, freeSpace: this.#freeSpace } = tasks);
   }
 
   /** Starts all parts. Called after the engine is created and before it runs. */
@@ -368,85 +380,6 @@ export class Cluster implements CoreCluster {
     });
   }
 
-  #linkedPeers(): readonly NodeId[] {
-    const { transport } = this.#o;
-    return this.liveness
-      .peers()
-      .map(({ node }) => node)
-      .filter((node) => transport.isLinked(node));
-  }
-
-  #newCalls(): PeerCalls {
-    const { parts, events } = this.#o;
-    return new PeerCalls({
-      transport: this.#channels.of(channel.calls),
-      clock: parts.clock,
-      limits: parts.limits,
-      slackMs: this.#slackMs,
-      reports: { refusedFrame: (from, error) => events.refused(from, 'an RPC frame', error) },
-    });
-  }
-
-  #newRouter(): ShardRouter {
-    const { self, clock, random, shardCount, limits } = this.#o.parts;
-    return new ShardRouter({
-      self,
-      clock,
-      random,
-      limits,
-      calls: this.calls,
-      engine: {
-        ask: (request, settle) => this.#engine!.ask(request, settle),
-        query: (request, settle) => this.#engine!.query(request, settle),
-      },
-      shardOf: (kind, key) => shardOf(kind, key, shardCount),
-      serves: (shard) => this.host.serves(shard),
-      holds: (shard) => this.host.holds(shard),
-      ages: this.#ages,
-      roundTripMs: (node) => this.liveness.roundTripMs(node),
-      leaderOf: (shard) => this.#leaders.of(shard),
-      isAlive: (node) => this.liveness.isAlive(node),
-      linkedPeers: () => this.#linkedPeers(),
-    });
-  }
-
-  #newNoticeTransport(): NoticeTransport {
-    const { parts, events } = this.#o;
-    const { self, clock, store, shardCount } = parts;
-    return new NoticeTransport({
-      self,
-      clock,
-      slackMs: this.#slackMs,
-      valueBounds: this.calls.valueBounds,
-      transport: this.#channels.of(channel.notices),
-      shards: groupCount(shardCount),
-      serves: (shard) => this.host.serves(shard),
-      leaderOf: (shard) => this.#leaders.of(shard),
-      isAlive: (node) => this.liveness.isAlive(node),
-      linkedPeers: () => this.#linkedPeers(),
-      bodies: {
-        size: (hash) => bodyInfo(store, hash)?.sizeBytes,
-        read: (hash, offset, length) => readBody(store, hash, { offset, length }),
-      },
-      receive: (received) => this.#engine!.receiveNotice(received),
-      reports: {
-        refusedFrame: (from, error) => events.refused(from, 'a notice frame', error),
-        undeliverable: (error) => events.undeliverable(error),
-      },
-    });
-  }
-
-  #newMover(): Mover {
-    return new Mover({
-      ...this.#o.parts,
-      host: this.host,
-      desired: () => this.#desired,
-      peers: () => this.liveness.peers(),
-      roundTripMs: () => this.liveness.roundTripMs(),
-      mayLead: () => this.liveness.mayLead,
-    });
-  }
-
   /** A witness stores no mail, so it keeps replicating on a full disk. */
   #isFull(): boolean {
     return this.#o.isWitness !== true && (this.#isDiscarding || this.#o.parts.isRoomLow?.(true) === true);
@@ -455,44 +388,6 @@ export class Cluster implements CoreCluster {
   #newFullReplicas(): FullReplicas {
     const { self, shardCount, isExhausted = () => false } = this.#o.parts;
     return new FullReplicas({ self, shardCount, isExhausted, host: () => this.host, isFull: () => this.#isFull() });
-  }
-
-  #newFreeSpaceWatch(commands: MetadataClient): FreeSpaceWatch {
-    const { self, clock, isRoomLow } = this.#o.parts;
-    return new FreeSpaceWatch({
-      self,
-      clock,
-      commands,
-      map: () => this.membership.map,
-      isLow: () => isRoomLow?.(false) === true,
-      isFull: () => this.#isFull(),
-    });
-  }
-
-  #newAbsence(commands: MetadataClient): AbsenceWatch {
-    const { self, clock, shardCount } = this.#o.parts;
-    return new AbsenceWatch({
-      self,
-      clock,
-      repairAfterMs: this.#o.repairAfterMs ?? (() => 0),
-      isAlive: (node) => this.liveness.isAlive(node),
-      leadsMetadata: () => this.host.serves(metadataShard(shardCount)),
-      map: () => this.membership.map,
-      say: (command) => commands.ask(theCluster, command),
-    });
-  }
-
-  #newDeparture(commands: MetadataClient): Departure {
-    const { self, clock, shardCount } = this.#o.parts;
-    return new Departure({
-      self,
-      clock,
-      commands,
-      metadataShard: metadataShard(shardCount),
-      slackMs: this.#slackMs,
-      status: () => this.host.status(),
-      movedOff: () => this.#o.events.movedOff?.(),
-    });
   }
 
   #newMembership(commands: MetadataClient): Membership {

@@ -1,5 +1,6 @@
 /**
- * Assembles the cluster side of a running node: its identity, the mesh, and the `Cluster` on top of them.
+ * Assembles the cluster side of a running node: its identity (`member-state.ts`), the mesh (`node-mesh.ts`), the `Cluster` on top
+ * of them, and the services that administer it.
  *
  *     identity files, marks ─> WebSocketTransport <─ addresses ─ map, gossip, configuration
  *                                   │ links                        ^
@@ -9,35 +10,26 @@
  * When `open` resolves, a single node serves all its shards. A member of a larger cluster may still be waiting for its peers, and
  * routes requests in the meantime.
  */
-import { type Explanation, explained, OperationError } from '../../runtime/base/errors.ts';
+import { type Explanation, explained } from '../../runtime/base/errors.ts';
 import { formatTime } from '../../runtime/cli/units.ts';
-import { dnsServersOf } from '../../runtime/config/host-ports.ts';
 import { meshAddress } from '../mesh/advertised-address.ts';
 import type { CoreParts } from '../../runtime/node/core.ts';
 import type { Inspection } from '../../runtime/node/core-target.ts';
 import type { Readings } from '../../runtime/observe/metric-table.ts';
 import { type AboutNode, aboutNode } from '../membership/node-description.ts';
 import { Cluster } from '../cluster.ts';
-import { linkCut } from '../membership/codes.ts';
 import { EvictionDetector } from './eviction-detector.ts';
-import { Gossip } from '../membership/gossip/gossip.ts';
 import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
-import { seedLookup } from '../membership/gossip/seed-lookup.ts';
-import { Seeds } from '../membership/gossip/seeds.ts';
 import { AuthorityKeeper } from '../identity/authority-keeper.ts';
-import { foundCluster, openIdentity, settleFounding } from '../identity/founding.ts';
-import { type Identity, readLeft, writeLeft, writeMembers } from '../identity/identity-files.ts';
+import { openIdentity } from '../identity/founding.ts';
+import { type Identity, readLeft } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
-import { rememberedOf } from '../identity/remembered-map.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
-import { type Feature, feature, isOn, requireFeature } from '../membership/metadata/features.ts';
+import { type Feature, feature, isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
 import { scrapeTargetsOf } from './scrape-targets.ts';
-import { channel } from '../mesh/channel-multiplexer.ts';
-import { WebSocketTransport } from '../mesh/websocket-transport.ts';
 import { scrapeTargets } from '../../runtime/node/scrape-port.ts';
 import { mailHostsOf } from '../membership/metadata/duties.ts';
-import { judgeFeatures, ownFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { MemberOperations, type AskedOrder } from '../admin/operations/member-operations.ts';
 import { hasLeft } from '../admin/operations/codes.ts';
@@ -58,7 +50,9 @@ import { clusterPort } from '../../runtime/node/cluster-port.ts';
 import type { ActorKind } from '../../runtime/actor/actor.ts';
 import { type ClusterConfig, livenessSettingsOf } from '../membership/config.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
-import { placesToDial } from './peer-places.ts';
+import type { Transport } from '../mesh/transport.ts';
+import { MemberState } from './member-state.ts';
+import { NodeMesh } from './node-mesh.ts';
 import { untilServedAlone } from './served-alone.ts';
 import { type ListenerSections, sharedListenersOf } from '../identity/shared-listeners.ts';
 
@@ -95,8 +89,6 @@ export interface CopySettings {
 
 /** Applies until the cluster settings are known. */
 const repairAfterMsDefault = 15 * 60_000;
-/** Copies of a shard in a new cluster. */
-const replicasOfNewCluster = 3;
 /** A disk that was copied while its node ran is found out by the marks made since. */
 const markEveryMs = 10 * 60_000;
 
@@ -106,22 +98,18 @@ export class NodeCluster {
   readonly #parts: CoreParts;
   readonly #about: AboutNode;
   readonly #marks: Marks;
-  readonly #transport: WebSocketTransport;
-  readonly #gossip: Gossip;
+  readonly #state: MemberState;
+  readonly #mesh: NodeMesh;
   readonly #commands: MetadataClient;
   readonly #reporting: StatusReporter;
   readonly #operating: MemberOperations;
   readonly #spares: SpareReplicaMonitor;
   readonly #keeper: AuthorityKeeper;
   readonly #joining: JoinService;
-  readonly #seeds: Seeds;
   readonly #cancels = new Map<string, () => void>();
   readonly #promotions: PromotionCoordinator;
   readonly #lag: LagMonitor;
-  #identity: Identity;
-  #map: ClusterMap | null = null;
   readonly #eviction: EvictionDetector;
-  #writing: Promise<void> = Promise.resolve();
   #copySettings: CopySettings = { repairAfterMs: repairAfterMsDefault, copyBytesPerSecond: 0 };
 
   private constructor(
@@ -133,7 +121,7 @@ export class NodeCluster {
   ) {
     this.#o = o;
     this.#parts = parts;
-    this.#identity = identity;
+    this.#state = new MemberState(parts, identity, o.log, () => this.#mesh.transport.identityChanged());
     this.#marks = marks;
     this.#about = aboutNode(o.config, { version: o.version, features: o.features });
     const address = (): string | null => this.#about.address || null;
@@ -144,15 +132,25 @@ export class NodeCluster {
       self,
       fatal: parts.fatal,
       turnedAway: () => this.cluster.turnedAway(),
-      map: () => this.#map,
-      remembered: () => this.#identity.nodes,
+      map: () => this.#state.map,
+      remembered: () => this.#state.identity.nodes,
     });
-    this.#seeds = this.#newSeeds();
-    this.#transport = this.#newTransport();
-    this.cluster = this.#newCluster();
-    this.#gossip = this.#newGossip();
+    this.#mesh = new NodeMesh({
+      ...o,
+      parts,
+      marks,
+      about: this.#about,
+      state: this.#state,
+      reporting: this.#reporting,
+      joinEndpoint: () => this.#joining.endpoint,
+      refused: (refusal) => {
+        if (!this.#promotions.follows(refusal)) this.#eviction.refused(refusal);
+      },
+      clusterOver: (transport) => this.#newCluster(transport),
+    });
+    this.cluster = this.#mesh.cluster;
     this.#commands = new MetadataClient(this.cluster.router, self, parts.random);
-    this.#reporting.of(this.cluster, this.#transport, this.#gossip);
+    this.#reporting.of(this.cluster, this.#mesh.transport, this.#mesh.gossip);
     this.#keeper = this.#newKeeper();
     this.#joining = new JoinService({
       clock,
@@ -161,7 +159,7 @@ export class NodeCluster {
       log: o.log,
       address,
       directory: directory.path,
-      identity: () => this.#identity,
+      identity: () => this.#state.identity,
       staleToken: (refusal) => void this.#reporting.refused('a joining node', refusal),
       ...(identity.isWitness === true ? {} : { listeners: sharedListenersOf(o.config) }),
       planOf: (map, newcomer) => this.#operating.planOfJoin(map, newcomer),
@@ -182,8 +180,8 @@ export class NodeCluster {
       kinds: o.kinds,
       lostMs: (peer) => this.#reporting.lostMs(peer),
       recoveryPointOf: (shard) => this.#lag.pointOf(shard),
-      generation: () => this.#generation,
-      identity: () => this.#identity,
+      generation: () => this.#state.generation,
+      identity: () => this.#state.identity,
       files: promotionFiles(directory.path),
     });
     this.#operating = new MemberOperations({
@@ -208,14 +206,13 @@ export class NodeCluster {
     const node = new NodeCluster(o, parts, identity, await openMarks(tree, random), promotion);
     try {
       await node.#promotions.carryOut();
-      await node.#listen();
+      await node.#mesh.listen();
     } catch (error) {
       // Its timers would keep alive a process that serves nobody, and whoever watches over it would see no end of it.
       await node.cluster.stop();
       throw error;
     }
-    node.#findPeers();
-    node.#seeds.start();
+    node.#mesh.start();
     await untilServedAlone(node.cluster.host, parts);
     return node;
   }
@@ -225,31 +222,31 @@ export class NodeCluster {
     return new Map<string, Inspection>([
       clusterApi.report.handledBy(() => {
         const standby = this.#lag.report();
-        return { ...this.#reporting.report(this.#map), ...(standby === null ? {} : { standby }) };
+        return { ...this.#reporting.report(this.#state.map), ...(standby === null ? {} : { standby }) };
       }),
       clusterApi.ledGroups.handledBy((which) => this.#reporting.ledHere(which === 'lacking')),
       clusterApi.createJoinToken.handledBy((order) => this.#joining.create(order)),
-      clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#map)),
+      clusterApi.rotateAuthority.handledBy(() => this.#keeper.change(this.#state.map)),
       // `withMergedReports` has added the report by now.
       clusterApi.orderMembers.handledBy((order) => this.#operating.take(order as AskedOrder)),
       clusterApi.promote.handledBy((wish) => this.#promotions.asked(wish)),
       ...regionSettingHandlers(this.#commands),
-      clusterPort.publicHosts.handledBy(() => (this.#map === null ? [] : mailHostsOf(this.#map))),
-      scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#map, this.#o.config.node.id, query)),
-      clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#map)),
+      clusterPort.publicHosts.handledBy(() => (this.#state.map === null ? [] : mailHostsOf(this.#state.map))),
+      scrapeTargets.handledBy((query) => scrapeTargetsOf(this.#state.map, this.#o.config.node.id, query)),
+      clusterPort.backupFacts.handledBy(() => backupFactsOf(this.#state.map)),
       clusterPort.requireRetention.handledBy(() => {
-        if (this.#map !== null) requireFeature(this.#map, feature.keepDeleted);
+        if (this.#state.map !== null) requireFeature(this.#state.map, feature.keepDeleted);
       }),
       clusterPort.requireFeature.handledBy((name) => {
-        if (this.#map !== null) requireFeature(this.#map, name as Feature);
-        else if (!isOn(this.#identity, name as Feature)) throw featureOff(name, []);
+        if (this.#state.map !== null) requireFeature(this.#state.map, name as Feature);
+        else if (!isOn(this.#state.identity, name as Feature)) throw featureOff(name, []);
       }),
     ]);
   }
 
   /** Uses the remembered features until the cluster map is readable. */
   get keepsDeletedMail(): boolean {
-    return isOn(this.#map ?? this.#identity, feature.keepDeleted);
+    return isOn(this.#state.map ?? this.#state.identity, feature.keepDeleted);
   }
 
   set copySettings(settings: CopySettings) {
@@ -271,24 +268,14 @@ export class NodeCluster {
   }
 
   readings(): Readings {
-    const readings = readingsOf(this.#transport, this.cluster, this.#spares, this.#parts.shardCount);
+    const readings = readingsOf(this.#mesh.transport, this.cluster, this.#spares, this.#parts.shardCount);
     return { ...readings, ...standbyReadings(this.#lag.report()) };
-  }
-
-  async #listen(): Promise<void> {
-    const { log, isDefaultListen } = this.#o;
-    try {
-      await this.#transport.open();
-    } catch (error) {
-      if (!isDefaultListen || !(error instanceof OperationError)) throw error;
-      this.#reporting.meshProblem = error.data;
-      log.warn({ code: error.data.code }, `other nodes cannot join through this node: ${error.data.text}`);
-    }
   }
 
   #connected(): void {
     const load = openLoadMeter();
-    const say = () => this.#gossip.say({ address: this.#about.address, version: this.#about.version, load: load() });
+    const say = () =>
+      this.#mesh.gossip.say({ address: this.#about.address, version: this.#about.version, load: load() });
     say();
     this.#every('gossip', loadEveryMs, async () => say());
     this.#keeper.start();
@@ -303,11 +290,11 @@ export class NodeCluster {
 
   async #stop(): Promise<void> {
     for (const cancel of this.#cancels.values()) cancel();
-    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#seeds, this.#gossip];
+    const parts = [this.#promotions, this.#spares, this.#keeper, this.#joining, this.#mesh];
     for (const part of parts) part.stop();
     await this.#lag.stop();
-    await this.#transport.close();
-    await this.#writing;
+    await this.#mesh.transport.close();
+    await this.#state.written;
   }
 
   /** Again and again; what fails is tried again the next time. */
@@ -323,57 +310,12 @@ export class NodeCluster {
   }
 
   #mapChanged(map: ClusterMap): void {
-    if (this.#map === null && this.#identity.role === 'founder') void this.#settleFounding(map);
-    this.#map = map;
+    this.#state.mapChanged(map);
     this.#reporting.mapChanged(map);
     this.#keeper.mapChanged(map);
     this.#lag.mapChanged(map);
-    const members = rememberedOf(map, this.#identity, this.#generation);
-    this.#gossip.membersAre(members.nodes.map(({ id }) => id));
-    this.#findPeers();
-    const { path } = this.#parts.directory;
-    this.#writing = this.#writing
-      .then(() => writeMembers(path, members))
-      // The map is in the store; this file is for a start without one.
-      .catch((err: unknown) =>
-        this.#o.log.error({ err }, 'could not write mesh.json; retrying at the next change of the cluster map'),
-      );
-  }
-
-  /** A crash may have come between the commit of the first map and the end of founding. */
-  async #settleFounding(map: ClusterMap): Promise<void> {
-    const { directory, self, fatal } = this.#parts;
-    try {
-      const settled = await settleFounding(directory.path, this.#identity, map, self);
-      if (settled === this.#identity) return;
-      this.#identity = settled;
-      this.#transport.identityChanged();
-    } catch (error) {
-      // The key is not the one that the cluster knows this node by: no link would come up.
-      fatal(error);
-    }
-  }
-
-  /** Where each member may be: what the operator says, else what the map, gossip and the last life say. */
-  #findPeers(): void {
-    const { mesh } = this.#o.config;
-    const mapped = this.#map?.nodes.filter(({ state }) => state !== 'removed');
-    const others = (mapped ?? this.#identity.nodes).filter(({ id }) => id !== this.#parts.self);
-    const found = { dial: mesh.dial, seeds: this.#seeds.addresses };
-    this.#transport.peersAre(others.map((node) => placesToDial(node, found, this.#gossip.addressesOf(node.id))));
-  }
-
-  #newSeeds(): Seeds {
-    const { config, log } = this.#o;
-    const { clock } = this.#parts;
-    return new Seeds({
-      entries: config.mesh.seeds,
-      clock,
-      lookUp: seedLookup(dnsServersOf(config), { keys: config.discovery, clock, environment: process.env }),
-      isAlone: () => this.#transport.links().length > 0 && this.#transport.stats().links === 0,
-      changed: () => this.#findPeers(),
-      failed: (seed, err) => log.warn({ seed, err }, `could not resolve the seed ${seed} to a node address`),
-    });
+    this.#mesh.gossip.membersAre(this.#state.remember(map).map(({ id }) => id));
+    this.#mesh.findPeers();
   }
 
   #newKeeper(): AuthorityKeeper {
@@ -383,67 +325,24 @@ export class NodeCluster {
       dataDirectory: directory.path,
       commands: this.#commands,
       clock,
-      identity: () => this.#identity,
-      changed: (identity) => {
-        this.#identity = identity;
-        this.#transport.identityChanged();
-      },
+      identity: () => this.#state.identity,
+      changed: (identity) => this.#state.replaceIdentity(identity),
       failed: (err) => this.#o.log.warn({ err }, 'certificate check failed; it will be retried'),
     });
   }
 
   /** Null until the map is known and is of this node's generation. */
   get currentMap(): ClusterMap | null {
-    return this.#map?.generation === this.#generation ? this.#map : null;
+    return this.#state.currentMap;
   }
 
-  /** After a promotion the map learns it last. */
-  get #generation(): number {
-    return Math.max(this.#map?.generation ?? 0, this.#identity.generation);
-  }
-
-  #newTransport(): WebSocketTransport {
-    const { clock, random, self, directory } = this.#parts;
-    const { clusterId } = directory.header;
-    const { log, config } = this.#o;
-    return new WebSocketTransport({
-      features: ownFeatures,
-      clock,
-      random,
-      log,
-      listen: config.mesh.listen,
-      own: () => ({
-        clusterId,
-        generation: this.#generation,
-        node: self,
-        incarnation: this.#marks.incarnation,
-        marks: this.#marks.marks(),
-        address: this.#about.address,
-        version: this.#about.version,
-      }),
-      identity: () => {
-        const { certificate, key, caCertificate } = this.#identity;
-        return { certificatePem: certificate, keyPem: key, caPem: caCertificate };
-      },
-      known: (node) => this.#map?.nodes.find(({ id }) => id === node) ?? null,
-      // One that is let in by a map of the older generation would be refused by this very node.
-      join: () => (this.#map?.generation === this.#generation ? this.#joining.endpoint : null),
-      timeoutScale: (peer) => this.cluster.liveness.timeoutScale(peer),
-      misbehaved: (peer, reason) => void this.#reporting.refused(peer, linkCut(reason)),
-      refused: (refusal) => {
-        if (!this.#promotions.follows(refusal)) this.#eviction.refused(refusal);
-      },
-    });
-  }
-
-  #newCluster(): Cluster {
-    const { directory, ...parts } = this.#parts;
+  #newCluster(transport: Transport): Cluster {
+    const { directory: _directory, ...parts } = this.#parts;
     const { log, hintedKinds } = this.#o;
-    const { self, clock, shardCount } = parts;
-    const { role, isWitness = false, nodes } = this.#identity;
+    const { role, isWitness = false, nodes } = this.#state.identity;
     return new Cluster({
       parts,
-      transport: this.#transport,
+      transport,
       about: this.#about,
       hintedKinds,
       incarnation: this.#marks.incarnation,
@@ -453,51 +352,15 @@ export class NodeCluster {
       repairAfterMs: () => this.#copySettings.repairAfterMs,
       host: { copyBytesPerSecond: () => this.#copySettings.copyBytesPerSecond },
       isWitness,
-      found:
-        role === 'joined'
-          ? undefined
-          : async (commands) => {
-              const { clusterId } = directory.header;
-              const { address, zone, host } = this.#about;
-              const place = { dataDirectory: directory.path, clusterId, node: self, address, clock };
-              const made = { commands, shardCount, replicas: replicasOfNewCluster, zone, host };
-              this.#identity = (await foundCluster({ ...place, ...made })).identity;
-              this.#transport.identityChanged();
-            },
+      found: role === 'joined' ? undefined : (commands) => this.#state.found(commands, this.#about),
       events: {
         ...loggedEvents(log, this.#reporting),
         mapChanged: (map) => this.#mapChanged(map),
         movedOff: () => this.#o.movedOff(),
-        gone: (isKnown) => this.#gone(isKnown),
+        gone: (isKnown) => this.#state.gone(isKnown),
         connected: () => this.#connected(),
         stopped: () => this.#stop(),
       },
     });
-  }
-
-  /** The last word of a node that leaves: its directory remembers, so that nobody starts it by mistake. */
-  async #gone(isKnown: boolean): Promise<void> {
-    const { log } = this.#o;
-    const { directory, clock, self } = this.#parts;
-    if (!isKnown)
-      return log.warn({}, 'could not notify the cluster that this node has left; start the node once more to finish');
-    await writeLeft(directory.path, { node: self, atMs: clock.nowMs() });
-    log.info({}, 'this node has left the cluster');
-  }
-
-  #newGossip(): Gossip {
-    const { self, clock } = this.#parts;
-    const transport = this.cluster.channel(channel.gossip);
-    const gossip = new Gossip({
-      self,
-      clock,
-      transport,
-      incarnation: this.#marks.incarnation,
-      helloOf: (peer) => this.#transport.helloOf(peer),
-      changed: () => this.#findPeers(),
-      refused: (from, reason) => loggedEvents(this.#o.log, this.#reporting).refused(from, `gossip (${reason})`, null),
-    });
-    transport.listen(gossip);
-    return gossip;
   }
 }

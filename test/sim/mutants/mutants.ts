@@ -304,9 +304,9 @@ export const mutants: readonly Mutant[] = [
     seenAs: /shown after one of|was there and is not any more|went back|has the flags/,
     edits: [
       {
-        file: 'cluster/cluster.ts',
-        find: 'query: (request, settle) => this.#engine!.query(request, settle),',
-        put: 'query: (request, settle) => this.#engine!.query(this.#leaders.of(shardOf(request.kind, request.key, shardCount)) === self ? { ...request, local: true } : request, settle),',
+        file: 'cluster/rpc/cluster-rpc.ts',
+        find: 'query: (request, settle) => engine().query(request, settle),',
+        put: 'query: (request, settle) => engine().query(leaders.of(shardOf(request.kind, request.key, shardCount)) === self ? { ...request, local: true } : request, settle),',
       },
     ],
   },
