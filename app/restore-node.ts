@@ -2,6 +2,7 @@
 import { settingNames, splitSets } from '../actors/base/settings/seeds.ts';
 import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
 import { prepareFounding } from '../cluster/identity/founding.ts';
+import { missingFeatures } from '../cluster/membership/metadata/features.ts';
 import { meshAddress } from '../cluster/mesh/advertised-address.ts';
 import { nextGeneration, ordinalOf } from '../cluster/mesh/generation.ts';
 import { restoreNeedsNewerVersion, settingAtRestore } from '../runtime/backup/restore/codes.ts';
@@ -27,7 +28,7 @@ function formingOf({ sources, node, clock, random }: NodeOrder) {
 async function restore(order: NodeRestore): Promise<RestoredNode> {
   const { reader, clock, random, progress, signal } = order;
   const { id, programVersion, cluster } = reader.summary;
-  const missing = cluster.features.filter((name) => !features.includes(name));
+  const missing = missingFeatures(cluster.features, features);
   if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
   const forming = formingOf(order);
   const config = configOf(forming);

@@ -4,7 +4,7 @@
  * Leaves to others: token and name (`../membership/metadata/cluster-rules.ts`), free space (`join-free-space.ts`).
  */
 import type { OperationError } from '../../runtime/base/errors.ts';
-import { isOfRows } from '../membership/metadata/features.ts';
+import { isOfRows, missingFeatures } from '../membership/metadata/features.ts';
 import type { ClusterMap } from '../membership/metadata/protocol.ts';
 import { clocksApart, versionUnfit } from './codes.ts';
 import type { JoinerFacts, JoinRequest } from './join-protocol.ts';
@@ -28,7 +28,7 @@ function judgeProgram(
   { meshProtocol, features }: JoinerFacts,
   map: ClusterMap,
 ): OperationError | null {
-  const lacking = (map.features ?? []).filter((name) => !features.includes(name));
+  const lacking = missingFeatures(map.features ?? [], features);
   for (const { id, state, started } of map.nodes) {
     if (state === 'removed' || started === null) continue;
     const { protocol = [1, 1], features: theirs = [] } = started;

@@ -25,7 +25,7 @@ import { openIdentity } from '../identity/founding.ts';
 import { type Identity, readLeft } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
-import { type Feature, feature, isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
+import { feature, isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
 import { JoinService } from './join-service.ts';
 import { scrapeTargetsOf } from './scrape-targets.ts';
 import { scrapeTargets } from '../../runtime/node/scrape-port.ts';
@@ -238,8 +238,8 @@ export class NodeCluster {
         if (this.#state.map !== null) requireFeature(this.#state.map, feature.keepDeleted);
       }),
       clusterPort.requireFeature.handledBy((name) => {
-        if (this.#state.map !== null) requireFeature(this.#state.map, name as Feature);
-        else if (!isOn(this.#state.identity, name as Feature)) throw featureOff(name, []);
+        if (this.#state.map !== null) requireFeature(this.#state.map, name);
+        else if (!isOn(this.#state.identity, name)) throw featureOff(name, []);
       }),
     ]);
   }

@@ -1,6 +1,7 @@
 /** The facts that `actors/` may ask about the cluster. `cluster/` answers them, and neither folder imports the other. */
 import type { ClusterFacts } from '../backup/source.ts';
 import { coreMethod } from '../threads/core-method.ts';
+import type { FeatureFlag } from './feature-flags.ts';
 
 /** The part of `ringpost status` that describes the cluster. */
 export interface ClusterSummary {
@@ -76,8 +77,8 @@ export const clusterPort = {
   backupFacts: coreMethod<void, ClusterFacts>('backupFacts'),
   /** Fails with `featureOff` until all nodes can keep deleted mail. */
   requireRetention: coreMethod<void, void>('requireRetention'),
-  /** Fails with `featureOff` until all nodes support the named feature (`cluster/membership/metadata/features.ts`). */
-  requireFeature: coreMethod<string, void>('requireFeature'),
+  /** Fails with `featureOff` until all nodes support the feature. */
+  requireFeature: coreMethod<FeatureFlag, void>('requireFeature'),
   regionSettings: coreMethod<void, RegionSettings>('regionSettings'),
   /** Fails if the nodes of the cluster cannot satisfy the new value. */
   setRegionSettings: coreMethod<Partial<RegionSettings>, Record<'before' | 'after', RegionSettings>>(

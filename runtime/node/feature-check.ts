@@ -2,6 +2,7 @@
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
 import { clusterPort } from './cluster-port.ts';
+import type { FeatureFlag } from './feature-flags.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 
 const recheckMs = 5_000;
@@ -9,12 +10,11 @@ const recheckMs = 5_000;
 export class FeatureCheck {
   readonly #core: CoreApi;
   readonly #clock: Clock;
-  readonly #name: string;
+  readonly #name: FeatureFlag;
   #isOn = false;
   #offUntilMs = -Infinity;
 
-  /** @param name a key of `feature` in `cluster/membership/metadata/features.ts` */
-  constructor(core: CoreApi, clock: Clock, name: string) {
+  constructor(core: CoreApi, clock: Clock, name: FeatureFlag) {
     this.#core = core;
     this.#clock = clock;
     this.#name = name;

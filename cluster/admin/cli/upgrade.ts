@@ -1,7 +1,7 @@
 /** Decides whether this version can replace the one on a node while the other nodes keep running theirs. Pure. */
 import { explained } from '../../../runtime/base/errors.ts';
 import { dataFormatVersion, unframedFormatVersion } from '../../../runtime/store/data-directory.ts';
-import { isOfRows } from '../../membership/metadata/features.ts';
+import { isOfRows, missingFeatures } from '../../membership/metadata/features.ts';
 
 export interface ProgramFacts {
   readonly version: string;
@@ -30,12 +30,12 @@ export interface UpgradeVerdict {
 }
 
 export function judgeUpgrade(own: ProgramFacts, { dataFormat, features, others }: UpgradePlace): UpgradeVerdict {
-  const lacking = features.filter((name) => !own.features.includes(name));
+  const lacking = missingFeatures(features, own.features);
   const refusals = [
     ...(lacking.length === 0 ? [] : [tooOld(own.version, lacking)]),
     ...(others ?? []).flatMap((other) => againstNode(own, other)),
   ];
-  const coming = own.features.filter((name) => !features.includes(name));
+  const coming = missingFeatures(own.features, features);
   const changes = [
     ...formatChanges(dataFormat),
     ...(coming.length === 0
