@@ -129,10 +129,11 @@ async function handOver(t: TestContext): Promise<void> {
   await until('all alerts resolve', async () => (await list()).alerts.length === 0, 90_000, 250);
 
   t.diagnostic(posts.map((post) => `${post.sentBy}: ${post.status} ${post.alert} ${post.node ?? ''}`).join('; '));
-  assert.deepEqual(
-    [...posted('firing', 'QueueOld'), ...posted('resolved', 'QueueOld')].map(({ id }) => id),
-    [firing.id, firing.id],
-  );
+  // A notifier is killed right after each of these. If it had not told the others yet, its successor repeats the same id once.
+  for (const sent of [posted('firing', 'QueueOld'), posted('resolved', 'QueueOld')]) {
+    assert.deepEqual(new Set(sent.map(({ id }) => id)), new Set([firing.id]));
+    assert.ok(sent.length <= 2, JSON.stringify(sent));
+  }
   assert.deepEqual([posted('firing', 'NoQuorum').length, posted('resolved', 'NoQuorum').length], [1, 1]);
   assert.equal((await list()).silences.length, 1);
 }

@@ -1,5 +1,5 @@
 /**
- * Fixes the seed of fast-check, so that a test result depends only on the commit. `npm test` preloads this file.
+ * Fixes the seed of fast-check, so that a test result depends only on the commit. `test/run.ts` preloads this file.
  * `FRESH_SEEDS=1 npm test` uses random seeds instead, to look for new failures.
  */
 import { isMainThread } from 'node:worker_threads';
