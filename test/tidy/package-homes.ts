@@ -44,7 +44,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   preact: 'web/',
   'prom-client': 'runtime/observe/',
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
-  saxes: 'actors/delivery/reports/receive/xml-sections.ts',
+  saxes: 'runtime/xml/reader.ts',
   'smol-toml': 'runtime/config/',
   'smtp-server': 'actors/edge/smtp/',
   tldts: ['actors/delivery/routing/redirect.ts', 'actors/delivery/reports/domains.ts'],

@@ -1,5 +1,6 @@
 /** Translates the failures of S3 requests into operating errors. */
 import { OperationError } from '../../base/errors.ts';
+import { readXml, textOf, type XmlElement } from '../../xml/reader.ts';
 import { targetFull } from '../codes.ts';
 import {
   accessDenied,
@@ -14,7 +15,6 @@ import {
 } from './codes.ts';
 import type { Bucket } from './options.ts';
 import type { HttpResponse } from './transport.ts';
-import { textOf } from './xml.ts';
 
 /** The last two are from Google Cloud Storage. */
 const credentialCodes =
@@ -25,15 +25,15 @@ const fullCodes = /Quota.*Exceeded|StorageFull/;
 const transientCodes =
   /^(?:RequestTimeout|BadDigest|XAmzContentSHA256Mismatch|IncompleteBody|OperationAborted|ConditionalRequestConflict)$/;
 
-export const errorCodeOf = ({ body }: HttpResponse): string => textOf(errorText(body), 'Code');
+export const errorCodeOf = ({ body }: HttpResponse): string => textOf(errorXml(body), 'Code');
 
-const errorText = (body: Buffer): string => body.toString('utf8', 0, 16_384);
+const errorXml = (body: Buffer): XmlElement => readXml(body.toString('utf8', 0, 16_384));
 
 export function responseError(bucket: Bucket, method: string, response: HttpResponse, nowMs: number): OperationError {
   const { endpoint, location, credentials } = bucket;
   const { status, headers } = response;
-  const xml = errorText(response.body);
-  const code = errorCodeOf(response);
+  const xml = errorXml(response.body);
+  const code = textOf(xml, 'Code');
   const message = textOf(xml, 'Message').replace(/\.$/, '');
   const reply = `HTTP ${status} ${code}${message === '' ? '' : `: ${message}`}`
     .replaceAll(/\p{Cc}+/gu, ' ')

@@ -7,6 +7,7 @@ import { hash } from 'node:crypto';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import type { OperationError } from '../../base/errors.ts';
 import { type Random, systemRandom } from '../../base/random.ts';
+import { elementsOf, readXml, textOf } from '../../xml/reader.ts';
 import type { ByteRange, ObjectInfo, ObjectStore } from '../object-store.ts';
 import type { BucketTarget } from '../target.ts';
 import { unexpectedReply } from './codes.ts';
@@ -14,7 +15,6 @@ import { connectionError, errorCodeOf, responseError } from './failures.ts';
 import { type Bucket, bucketOf, type S3Options } from './options.ts';
 import { canonicalQuery, signedHeaders, uriEncode } from './signature.ts';
 import { type HttpResponse, httpTransport, type Transport } from './transport.ts';
-import { elements, textOf } from './xml.ts';
 
 export interface S3Environment {
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
@@ -40,6 +40,8 @@ interface Call {
 const defaultDelaysMs = [250, 500, 1_000, 2_000, 4_000, 8_000, 15_000, 30_000, 30_000, 30_000, 30_000];
 /** An endpoint that has never answered is probably mistyped, and the operator is waiting. */
 const firstContactRetries = 3;
+/** The key of another program's object may contain a control character, which XML 1.0 forbids even as a reference. */
+const controlReference = /&#(?:x0*1?[\da-f]|0*(?:[12]?\d|3[01]));/gi;
 
 const isOk = ({ status }: HttpResponse): boolean => status >= 200 && status < 300;
 /** A bare 404 may come from a proxy or a wrong endpoint, and must not be taken for a missing object. */
@@ -116,10 +118,12 @@ class S3Store implements ObjectStore {
         prefix: root + prefix,
         ...(token === '' ? {} : { 'continuation-token': token }),
       };
-      const xml = (await this.#call({ method: 'GET', query, accepts: isOk })).body.toString();
+      const { body } = await this.#call({ method: 'GET', query, accepts: isOk });
+      const xml = readXml(body.toString().replaceAll(controlReference, '\uFFFD'));
       // Pruning deletes what no listed manifest needs, so a partial listing must never pass for a complete one.
-      if (!xml.includes('</ListBucketResult>')) throw unexpectedReply(endpoint, 'not a bucket listing');
-      for (const entry of elements(xml, 'Contents')) {
+      if (!xml.isComplete || xml.children[0]?.name !== 'ListBucketResult')
+        throw unexpectedReply(endpoint, 'not a bucket listing');
+      for (const entry of elementsOf(xml, 'Contents')) {
         const key = textOf(entry, 'Key');
         // Web consoles create empty objects that stand for folders.
         if (key.endsWith('/')) continue;

@@ -167,8 +167,16 @@ void test('permanent failures name their cause, are not retried, and never show 
 void test('a listing that is not complete is an error', async (t) => {
   const { server, store } = await setUp(t);
   const partial = '<ListBucketResult><IsTruncated>true</IsTruncated>';
-  for (const body of ['<html>Console</html>', partial, `${partial}</ListBucketResult>`]) {
+  const malformed = '<ListBucketResult><Contents><Key>a&b</Key></Contents></ListBucketResult>';
+  for (const body of ['<html>Console</html>', malformed, partial, `${partial}</ListBucketResult>`]) {
     server.faults.push(() => ({ status: 200, body }));
     await rejects(namesIn(store), { code: 's3UnexpectedReply' });
   }
+});
+
+void test('a control character in a key does not fail the listing', async (t) => {
+  const { server, store } = await setUp(t);
+  const body = '<ListBucketResult><Contents><Key>a&#x1;&#31;</Key></Contents></ListBucketResult>';
+  server.faults.push(() => ({ status: 200, body }));
+  deepEqual((await namesIn(store)).length, 1);
 });

@@ -1,4 +1,5 @@
 /** Parses a DMARC aggregate report in the schema of RFC 9990 or RFC 7489. Unknown elements are ignored. */
+import type { XmlElement } from '../../../../runtime/xml/reader.ts';
 import {
   type AuthResult,
   badReport,
@@ -13,7 +14,7 @@ import {
   totalOf,
   wholeNumberOf,
 } from './parsed-report.ts';
-import { readSections, type XmlElement } from './xml-sections.ts';
+import { readSections } from './xml-sections.ts';
 
 type Parent = XmlElement | undefined;
 

@@ -1,4 +1,5 @@
 /** Turns DMARC findings into rows, and rows into the XML of an aggregate report (RFC 9990). */
+import { xmlDocument, type XmlTree } from '../../../../runtime/xml/writer.ts';
 import type { DmarcFinding, DmarcPolicy, PublishedDmarcPolicy } from '../../../inbound/inspect/findings.ts';
 import type { CountedRow, DueReport } from '../../report-outbox/protocol.ts';
 import { contactOf, reportIdOf, secondsOf } from './identity.ts';
@@ -53,11 +54,11 @@ export function dmarcXml(report: DueReport, rows: readonly CountedRow[]): string
   const testing = isTesting ? 'y' : 'n';
   const policy = { domain: report.domain, discovery_method: 'treewalk', p, sp, np, fo, adkim, aspf, testing };
   const record = rows.map(({ row, count }) => recordOf(JSON.parse(row) as Row, count));
-  const content = elements({ version: '1.0', report_metadata: metadata, policy_published: policy, record });
-  return `<?xml version="1.0" encoding="UTF-8"?>\n<feedback xmlns="urn:ietf:params:xml:ns:dmarc-2.0">\n${content}</feedback>\n`;
+  const content = { version: '1.0', report_metadata: metadata, policy_published: policy, record };
+  return xmlDocument({ feedback: { '@xmlns': 'urn:ietf:params:xml:ns:dmarc-2.0', ...content } });
 }
 
-function recordOf(row: Row, count: number): Elements {
+function recordOf(row: Row, count: number): XmlTree {
   const { disposition, evaluated, override, spf } = row;
   const result = { disposition, dkim: evaluated.dkim, spf: evaluated.spf, reason: override };
   return {
@@ -66,22 +67,3 @@ function recordOf(row: Row, count: number): Elements {
     auth_results: { dkim: row.dkim, spf: { domain: spf.domain, scope: 'mfrom', result: spf.result } },
   };
 }
-
-/** A list repeats its element, and null omits it. */
-interface Elements {
-  readonly [name: string]: string | number | null | Elements | readonly Elements[];
-}
-
-function elements(tree: Elements): string {
-  return Object.entries(tree)
-    .flatMap(([name, value]) =>
-      [value ?? []]
-        .flat()
-        .map((each) => `<${name}>${typeof each === 'object' ? `\n${elements(each)}` : escaped(`${each}`)}</${name}>\n`),
-    )
-    .join('');
-}
-
-/** XML 1.0 §2.2 has no way to write most control characters. */
-const escaped = (text: string): string =>
-  text.replace(/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/gu, '?').replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);

@@ -3,29 +3,30 @@
  *
  * Format: https://www.bucksch.org/1/projects/thunderbird/autoconfiguration/config-file-format.html
  */
+import { xmlDocument, type XmlTree } from '../../../../runtime/xml/writer.ts';
 import type { ClientService } from '../../../base/config/client-services.ts';
-import { element, xml } from './xml.ts';
 
 export function autoconfigXml(domain: string, services: readonly ClientService[]): string {
   const incoming = services.filter(({ protocol }) => protocol !== 'submission');
   const outgoing = services.filter(({ protocol }) => protocol === 'submission');
-  const provider = element('emailProvider', { id: domain }, [
-    element('domain', {}, domain),
-    element('displayName', {}, domain),
-    element('displayShortName', {}, domain),
-    ...incoming.map((service) => server('incomingServer', service.protocol, service)),
-    ...outgoing.map((service) => server('outgoingServer', 'smtp', service)),
-  ]);
-  return xml(element('clientConfig', { version: '1.1' }, [provider]));
+  const emailProvider = {
+    '@id': domain,
+    domain,
+    displayName: domain,
+    displayShortName: domain,
+    incomingServer: incoming.map((service) => server(service.protocol, service)),
+    outgoingServer: outgoing.map((service) => server('smtp', service)),
+  };
+  return xmlDocument({ clientConfig: { '@version': '1.1', emailProvider } });
 }
 
-const server = (name: string, type: string, { host, port, tls }: ClientService): string =>
-  element(name, { type }, [
-    element('hostname', {}, host),
-    element('port', {}, String(port)),
-    element('socketType', {}, tls === 'implicit' ? 'SSL' : 'STARTTLS'),
-    // The program puts in what it was given: so nobody's address has to be known here.
-    element('username', {}, '%EMAILADDRESS%'),
-    // Over TLS: RFC 4616.
-    element('authentication', {}, 'password-cleartext'),
-  ]);
+const server = (type: string, { host, port, tls }: ClientService): XmlTree => ({
+  '@type': type,
+  hostname: host,
+  port,
+  socketType: tls === 'implicit' ? 'SSL' : 'STARTTLS',
+  // The client replaces this with the address of its user.
+  username: '%EMAILADDRESS%',
+  // Over TLS: RFC 4616.
+  authentication: 'password-cleartext',
+});

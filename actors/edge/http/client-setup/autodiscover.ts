@@ -3,39 +3,38 @@
  *
  * Format: [MS-OXDSCLI] §2.2.3 (request), §2.2.4 (response).
  */
+import { xmlDocument, type XmlTree } from '../../../../runtime/xml/writer.ts';
 import type { ClientService } from '../../../base/config/client-services.ts';
-import { element, textOf, xml } from './xml.ts';
 
 const namespace = 'http://schemas.microsoft.com/exchange/autodiscover/responseschema/2006';
 const outlook = 'http://schemas.microsoft.com/exchange/autodiscover/outlook/responseschema/2006a';
 const types: Readonly<Record<ClientService['protocol'], string>> = { imap: 'IMAP', pop3: 'POP3', submission: 'SMTP' };
 
 /** Null when there is none in the request. */
-export const addressAsked = (request: string): string | null => textOf(request, 'EMailAddress');
+export async function addressAsked(request: string): Promise<string | null> {
+  const { readXml, textOf } = await import('../../../../runtime/xml/reader.ts');
+  const address = textOf(readXml(request), 'EMailAddress').trim();
+  return /^\S{1,400}$/.test(address) ? address : null;
+}
 
 export function autodiscoverXml(address: string, services: readonly ClientService[]): string {
-  const account = element('Account', {}, [
-    element('AccountType', {}, 'email'),
-    element('Action', {}, 'settings'),
-    // One of a type: the program takes the first, and may stumble over a second.
-    ...onePerType(services).map((service) => protocol(address, service)),
-  ]);
-  const response = element('Response', { xmlns: outlook }, [account]);
-  return xml(element('Autodiscover', { xmlns: namespace }, [response]));
+  // The client uses the first server of a type, and may fail on a second.
+  const Protocol = onePerType(services).map((service) => protocol(address, service));
+  const Account = { AccountType: 'email', Action: 'settings', Protocol };
+  return xmlDocument({ Autodiscover: { '@xmlns': namespace, Response: { '@xmlns': outlook, Account } } });
 }
 
 const onePerType = (services: readonly ClientService[]): readonly ClientService[] =>
   services.filter(({ protocol }, at) => services.findIndex((one) => one.protocol === protocol) === at);
 
-const protocol = (address: string, { protocol: type, host, port, tls }: ClientService): string =>
-  element('Protocol', {}, [
-    element('Type', {}, types[type]),
-    element('Server', {}, host),
-    element('Port', {}, String(port)),
-    element('DomainRequired', {}, 'off'),
-    element('LoginName', {}, address),
-    element('SPA', {}, 'off'),
-    element('SSL', {}, tls === 'implicit' ? 'on' : 'off'),
-    element('Encryption', {}, tls === 'implicit' ? 'SSL' : 'TLS'),
-    element('AuthRequired', {}, 'on'),
-  ]);
+const protocol = (address: string, { protocol: type, host, port, tls }: ClientService): XmlTree => ({
+  Type: types[type],
+  Server: host,
+  Port: port,
+  DomainRequired: 'off',
+  LoginName: address,
+  SPA: 'off',
+  SSL: tls === 'implicit' ? 'on' : 'off',
+  Encryption: tls === 'implicit' ? 'SSL' : 'TLS',
+  AuthRequired: 'on',
+});

@@ -43,7 +43,7 @@ export function setupApp({ core, services, bug }: SetupContext): Hono<ApiEnv> {
   app.get('/.well-known/autoconfig/mail/config-v1.1.xml', autoconfig);
   const autodiscover = async (c: Context): Promise<Response> => {
     const request = new TextDecoder().decode(await readBody(c.req.raw, requestBytesMax));
-    const address = addressAsked(request) ?? '';
+    const address = (await addressAsked(request)) ?? '';
     return (await hostsDomain(domainOf(address))) ? answer(c, autodiscoverXml(address, services)) : c.notFound();
   };
   // Programs disagree on the spelling.

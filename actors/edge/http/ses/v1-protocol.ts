@@ -1,4 +1,5 @@
 /** Version 1 of the SES API, the AWS Query protocol: form parameters with an `Action`, and XML responses. */
+import { xmlLine } from '../../../../runtime/xml/writer.ts';
 import { invalidRequest, printable, unsupportedOperation } from './errors.ts';
 import type { Protocol } from './protocol.ts';
 import { actions } from './v1-actions.ts';
@@ -65,12 +66,4 @@ function withLists(value: Tree | string): unknown {
   return typeof value['member'] === 'object' ? Object.values(value['member']).map(withLists) : mapValues(value);
 }
 
-const document = (root: string, content: Tree): string => `<${root} xmlns="${namespace}">${xmlOf(content)}</${root}>\n`;
-
-function xmlOf(content: Tree | string): string {
-  if (typeof content === 'string')
-    return content.replace(/[\p{Cc}\uFFFE\uFFFF]/gu, ' ').replace(/[<>&]/g, (char) => `&#${char.charCodeAt(0)};`);
-  return Object.entries(content)
-    .map(([name, value]) => `<${name}>${xmlOf(value)}</${name}>`)
-    .join('');
-}
+const document = (root: string, content: Tree): string => xmlLine({ [root]: { '@xmlns': namespace, ...content } });

@@ -1,0 +1,39 @@
+/** Writes XML from plain objects. The output is well-formed for any text. Names are not checked, so they must come from code. */
+
+/** A name that starts with `@` is an attribute. A list repeats its element, and null omits it. */
+export interface XmlTree {
+  readonly [name: string]: string | number | null | XmlTree | readonly XmlTree[];
+}
+
+interface Style {
+  readonly lineEnd: string;
+  /** Replaces control characters, most of which XML 1.0 §2.2 cannot express. */
+  readonly replacement: string;
+}
+
+/** Writes the XML declaration, and each element on its own line. Control characters become `?`. */
+export const xmlDocument = (tree: XmlTree): string =>
+  `<?xml version="1.0" encoding="UTF-8"?>\n${elements(tree, { lineEnd: '\n', replacement: '?' })}`;
+
+/** Writes one line without a declaration. Control characters become spaces. */
+export const xmlLine = (tree: XmlTree): string => `${elements(tree, { lineEnd: '', replacement: ' ' })}\n`;
+
+function elements(tree: XmlTree, style: Style): string {
+  return Object.entries(tree)
+    .filter(([name]) => !name.startsWith('@'))
+    .flatMap(([name, value]) => [value ?? []].flat().map((each) => element(name, each, style) + style.lineEnd))
+    .join('');
+}
+
+function element(name: string, content: string | number | XmlTree, style: Style): string {
+  if (typeof content !== 'object') return `<${name}>${escaped(content, /[&<>]/g, style)}</${name}>`;
+  const attributes = Object.entries(content).map(([key, value]) =>
+    key.startsWith('@') && typeof value !== 'object' ? ` ${key.slice(1)}="${escaped(value, /[&<>"]/g, style)}"` : '',
+  );
+  return `<${name}${attributes.join('')}>${style.lineEnd}${elements(content, style)}</${name}>`;
+}
+
+const escaped = (value: string | number, markup: RegExp, { replacement }: Style): string =>
+  String(value)
+    .replace(/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/gu, replacement)
+    .replace(markup, (character) => `&#${character.charCodeAt(0)};`);
