@@ -14,6 +14,7 @@ import { memberConfig } from '../cluster/membership/config.ts';
 import { meshConfig } from '../cluster/mesh/config.ts';
 import { type ConfigSchema, schemaOfParts } from '../runtime/config/load.ts';
 import type { ConfigOf } from '../runtime/config/schema.ts';
+import { httpClientConfig } from '../runtime/http/config.ts';
 import { dnsConfig, logConfig, nodeConfig, storeConfig, tlsConfig } from '../runtime/node/config.ts';
 import { shippingConfig } from '../runtime/observe/shipping/config.ts';
 import { telemetryConfig } from '../runtime/observe/tracing/config.ts';
@@ -30,6 +31,7 @@ const parts = [
   dnsConfig,
   courierConfig,
   httpConfig,
+  httpClientConfig,
   balancerConfig,
   meshConfig,
   discoveryConfig,

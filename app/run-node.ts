@@ -10,6 +10,7 @@ import { readMembership } from '../cluster/identity/identity-files.ts';
 import { systemClock } from '../runtime/base/clock.ts';
 import { systemRandom } from '../runtime/base/random.ts';
 import type { LoadedConfig } from '../runtime/config/load.ts';
+import { useProxy } from '../runtime/http/proxy.ts';
 import { openNodeLog, runUntilStopped } from '../runtime/lifecycle/node-process.ts';
 import { Edges } from '../runtime/node/edges.ts';
 import { tracingOptions } from '../runtime/observe/tracing/options.ts';
@@ -46,6 +47,7 @@ export async function runNode(
     await (await import('../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
   }
   shareFilesKey(config.data);
+  useProxy(config);
   if (needsLogThread(config)) enableLogFeeds();
   const log = openNodeLog(loaded);
   const certificate = (): CertificateSet => composed.node.certificate;

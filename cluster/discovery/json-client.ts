@@ -1,9 +1,8 @@
 /** JSON over HTTP to one server of Consul or etcd. Redirects are not followed, so credentials go only to the configured server. */
-import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { OperationError } from '../../runtime/base/errors.ts';
 import { safeText } from '../../runtime/cli/units.ts';
 import { formatRegistryUrl } from '../../runtime/config/registry-url.ts';
+import { HttpClient, HttpError } from '../../runtime/http/client.ts';
 import { registryBadResponse, registryDenied, registryUnreachable } from './codes.ts';
 import { fieldsOf, parseJson } from './entries.ts';
 import { type RegistryOptions, responseBytesMax } from './registry.ts';
@@ -18,16 +17,18 @@ const quotedCharactersMax = 200;
 export class JsonClient {
   readonly url: string;
   readonly #o: RegistryOptions;
-  readonly #agent: HttpAgent;
+  readonly #client: HttpClient;
   #headers: Readonly<Record<string, string>> = {};
   #isClosed = false;
 
   constructor(options: RegistryOptions) {
     this.#o = options;
     this.url = formatRegistryUrl(options.url);
-    this.#agent = options.url.isTls
-      ? new HttpsAgent({ keepAlive: true, ...options.tls, rejectUnauthorized: true })
-      : new HttpAgent({ keepAlive: true });
+    this.#client = new HttpClient({
+      keepAlive: true,
+      isDirect: true,
+      tls: { ...options.tls, rejectUnauthorized: true },
+    });
   }
 
   /** Replaces the headers that authenticate each request. */
@@ -39,19 +40,16 @@ export class JsonClient {
     if (this.#isClosed) throw registryUnreachable(this.url, 'the connection was closed');
     const { host, port, isTls } = this.#o.url;
     const headers = { 'content-type': 'application/json', ...this.#headers };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      (isTls ? httpsRequest : httpRequest)({ host, port, method, path, headers, agent: this.#agent }, resolve)
-        .on('error', reject)
-        .end(body === undefined ? undefined : JSON.stringify(body));
-    });
-    const chunks: Buffer[] = [];
-    let sizeBytes = 0;
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      sizeBytes += chunk.length;
-      if (sizeBytes > responseBytesMax) throw registryBadResponse(this.url, 'it is larger than 2 MB');
-      chunks.push(chunk);
+    const url = `${isTls ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    const json = body === undefined ? undefined : JSON.stringify(body);
+    try {
+      const response = await this.#client.send({ method, url, path, headers, body: json, responseBytesMax });
+      return { status: response.status, text: response.body.toString() };
+    } catch (error) {
+      if (!(error instanceof HttpError)) throw error;
+      if (error.kind === 'tooLarge') throw registryBadResponse(this.url, 'it is larger than 2 MB');
+      throw error.cause instanceof Error ? error.cause : error;
     }
-    return { status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() };
   }
 
   /** Returns the JSON of a successful response, or undefined if it has none. @throws {OperationError} for any other status */
@@ -75,6 +73,6 @@ export class JsonClient {
 
   close(): void {
     this.#isClosed = true;
-    this.#agent.destroy();
+    this.#client.close();
   }
 }

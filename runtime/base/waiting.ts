@@ -8,7 +8,7 @@ export function backoffMs(firstMs: number, doublings: number, msMax: number = Nu
 }
 
 /** Resolves after `delayMs`. Rejects with the reason of `signal` as soon as that is aborted. */
-export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+export function sleep(clock: Pick<Clock, 'after'>, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const abort = (): void => {

@@ -31,7 +31,9 @@ function parse(path: string, text: string): TomlTable {
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const hint = hintFor(text.split('\n')[error.line - 1] ?? '');
-    throw badConfigFile(path, `line ${error.line}: ${error.message.trimEnd()}${hint === null ? '' : `\n${hint}`}`);
+    // The message quotes the nearby lines, where a URL may have a password.
+    const message = error.message.trimEnd().replaceAll(/(?<=:\/\/).*(?=@)/g, (login) => '*'.repeat(login.length));
+    throw badConfigFile(path, `line ${error.line}: ${message}${hint === null ? '' : `\n${hint}`}`);
   }
 }
 

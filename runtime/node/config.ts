@@ -60,8 +60,10 @@ export const dnsConfig = configPart({
         tidy: (value) => trimmed(Array.isArray(value) ? value.join(', ') : value),
         pattern: /^(?:(?:\d+\.\d+\.\d+\.\d+(?::\d+)?|\[[\da-f:.]+\](?::\d+)?|[\da-f:]+)(?:[\s,]+|$))*$/i,
         does:
-          'DNS resolvers for routing outbound mail and for mesh.seeds. A nearby caching resolver works best: a ' +
-          'message to a domain that was not seen recently needs two or three lookups.',
+          'DNS resolvers for outbound mail with MTA-STS and DANE, the checks of inbound mail, reports, event webhooks, ' +
+          'the DNS names in mesh.seeds, and the checks of DNS records. The system resolver looks up the other services that an operator ' +
+          'names, such as S3, the ACME server, the identity provider, content filters, registries, the proxy, and the receivers of ' +
+          'alerts, logs and traces. It is also asked first for a webhook that may use private addresses. A nearby caching resolver works best.',
       }),
       trusted: flag({
         default: 'false',

@@ -58,3 +58,11 @@ void test('rule: an allowance for one effect allows no other, and one that nobod
   const found = plant(neededAllowances, { 'runtime/base/clock.ts': 'Math.random();' });
   deepEqual(found[0], "runtime/base/clock.ts:1 is allowed 'time' but does not use it");
 });
+
+void test('rule: a file that may use the network may serve HTTP, but not send it', () => {
+  const source = "import { createServer } from 'node:https';\nimport { request } from 'node:http';\nfetch(url);";
+  deepEqual(names(plant(bannedCalls, { 'cluster/mesh/mesh-listener.ts': source })), [
+    '2 uses node:http',
+    '3 uses fetch',
+  ]);
+});

@@ -1,5 +1,5 @@
 /** Finds production code that uses time, randomness or I/O directly. drill/, bench/ and test/ are exempt. */
-import { allowances, randomOfCrypto, type Effect, effects, pureNames } from './effects.ts';
+import { allowances, randomOfCrypto, type Effect, effects, pureNames, serverNames } from './effects.ts';
 import { isIn, lineAt, productFiles, type Repository, type SourceFile } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { dottedName, globalsRead, importsOf, type Node, nodesOf } from './syntax.ts';
@@ -60,7 +60,8 @@ function importedUses(file: SourceFile): Use[] {
   return importsOf(file).flatMap(({ specifier, line, names, isTypeOnly }): Use[] => {
     if (isTypeOnly) return [];
     const module = specifier.replace(/^node:/, '');
-    const effect = doorOfModule.get(module);
+    const onlyListens = doorOfModule.get(module) === 'http' && names.every((name) => serverNames.includes(name));
+    const effect = onlyListens ? 'network' : doorOfModule.get(module);
     const isPure = names.length > 0 && names.every((name) => pureNames[module]?.includes(name));
     if (effect !== undefined) return isPure ? [] : [{ effect, line, name: specifier }];
     if (module !== 'crypto') return [];

@@ -3,7 +3,7 @@
  * `banned-calls.ts` finds violations.
  */
 
-export type Effect = 'time' | 'randomness' | 'files' | 'network' | 'processes' | 'threads';
+export type Effect = 'time' | 'randomness' | 'files' | 'network' | 'http' | 'processes' | 'threads';
 
 export interface EffectFacts {
   /** What to use instead. */
@@ -36,8 +36,13 @@ export const effects: Readonly<Record<Effect, EffectFacts>> = {
   },
   network: {
     instead: 'a listener, the courier or the mesh',
-    modules: ['net', 'tls', 'http', 'https', 'http2', 'dgram', 'dns', 'dns/promises'],
-    calls: ['fetch', 'WebSocket'],
+    modules: ['net', 'tls', 'dgram', 'dns', 'dns/promises'],
+    calls: ['WebSocket'],
+  },
+  http: {
+    instead: 'the `HttpClient` (runtime/http/client.ts)',
+    modules: ['http', 'https', 'http2'],
+    calls: ['fetch', 'EventSource'],
   },
   processes: { instead: 'nothing: a node is one process', modules: ['child_process', 'cluster'], calls: [] },
   threads: { instead: 'runtime/threads', modules: ['worker_threads'], calls: [] },
@@ -48,6 +53,9 @@ export const pureNames: Readonly<Record<string, readonly string[]>> = {
   net: ['isIP', 'isIPv4', 'isIPv6', 'BlockList', 'SocketAddress'],
   http: ['STATUS_CODES', 'METHODS'],
 };
+
+/** Exports of the HTTP modules that only listen, which is the effect `network`. */
+export const serverNames: readonly string[] = ['createServer', 'Server'];
 
 export const randomOfCrypto = ['randomBytes', 'randomUUID', 'randomInt', 'randomFill', 'randomFillSync', '*'];
 
@@ -120,11 +128,6 @@ export const allowances: readonly Allowance[] = [
     effects: ['network'],
     because: 'it connects to clamd and milters',
   },
-  {
-    place: 'actors/inbound/inspect/rspamd/rspamd-client.ts',
-    effects: ['network'],
-    because: 'it sends requests to rspamd',
-  },
   { place: 'actors/admin/doctor/machine-probes.ts', effects: ['files'], because: 'it measures the machine' },
   { place: 'actors/admin/doctor/network-probes.ts', effects: ['network'], because: 'it tests ports and certificates' },
   { place: 'runtime/config/edit-file.ts', effects: ['files'], because: 'it saves keys in the configuration file' },
@@ -181,7 +184,6 @@ export const allowances: readonly Allowance[] = [
     effects: ['files'],
     because: 'it reads secrets and certificates',
   },
-  { place: 'runtime/observe/shipping/http-connection.ts', effects: ['network'], because: 'it posts logs to receivers' },
   { place: 'runtime/observe/shipping/syslog-connection.ts', effects: ['network'], because: 'it sends logs to syslog' },
   {
     place: 'actors/admin/sendmail/user-proof.ts',
@@ -212,12 +214,6 @@ export const allowances: readonly Allowance[] = [
     because: 'it keeps the alerts and their settings',
   },
   {
-    place: 'actors/operations/alerts/http-request.ts',
-    effects: ['network'],
-    because: 'it calls webhooks and Alertmanager',
-  },
-  { place: 'actors/tracking/webhooks/http-post.ts', effects: ['network'], because: 'it posts events to webhooks' },
-  {
     place: 'actors/operations/alerts/canary-probe.ts',
     effects: ['network'],
     because: "it connects to this node's SMTP listener",
@@ -225,11 +221,6 @@ export const allowances: readonly Allowance[] = [
   { place: 'actors/edge/http/web/assets.ts', effects: ['files'], because: 'it reads the files of the web pages' },
   { place: 'actors/base/dns/resolver.ts', effects: ['network'], because: 'it queries DNS' },
   { place: 'actors/base/dns/wire-query.ts', effects: ['network'], because: 'it queries DNS with the AD bit' },
-  {
-    place: 'actors/delivery/courier/policy/sts-fetch.ts',
-    effects: ['network'],
-    because: 'it fetches MTA-STS policies',
-  },
   {
     place: 'actors/edge/listener/',
     effects: ['network'],
@@ -257,7 +248,7 @@ export const allowances: readonly Allowance[] = [
   },
   {
     place: 'cluster/identity/join-call.ts',
-    effects: ['network'],
+    effects: ['network', 'http'],
     because: 'it sends the join request',
   },
   {
@@ -271,7 +262,6 @@ export const allowances: readonly Allowance[] = [
     because: 'it listens for other nodes, and for those that join',
   },
   { place: 'cluster/discovery/credentials.ts', effects: ['files'], because: 'it reads secrets and certificates' },
-  { place: 'cluster/discovery/json-client.ts', effects: ['network'], because: 'it connects to Consul and etcd' },
   { place: 'cluster/discovery/zookeeper/session.ts', effects: ['network'], because: 'it connects to ZooKeeper' },
   { place: 'cluster/admin/cli/first-start.ts', effects: ['files'], because: 'it reads the file with the join token' },
   { place: 'cluster/mesh/probe.ts', effects: ['network'], because: 'it checks whether a port is open' },
@@ -283,10 +273,12 @@ export const allowances: readonly Allowance[] = [
   },
   { place: 'actors/admin/sendmail/connection.ts', effects: ['network'], because: 'it connects to the sendmail socket' },
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
-  { place: 'runtime/cli/admin-transport.ts', effects: ['network'], because: "it connects to a node's admin API" },
+  { place: 'runtime/cli/admin-transport.ts', effects: ['http'], because: "it connects to a node's admin API" },
+  { place: 'runtime/http/agent.ts', effects: ['network', 'http'], because: 'it connects for the HTTP client' },
+  { place: 'runtime/http/proxy.ts', effects: ['threads'], because: 'it shares the proxy with all threads' },
+  { place: 'runtime/observe/tracing/otlp-exporter.ts', effects: ['files'], because: 'it reads certificates' },
   { place: 'runtime/threads/', effects: ['threads'], because: 'it creates the threads and the ports between them' },
   { place: 'runtime/objects/directory-store.ts', effects: ['files'], because: 'it stores backups in a directory' },
-  { place: 'runtime/objects/s3/transport.ts', effects: ['network'], because: 'it connects to the S3 server' },
   {
     place: 'actors/operations/backup/job-process.ts',
     effects: ['processes'],
@@ -294,8 +286,8 @@ export const allowances: readonly Allowance[] = [
   },
   {
     place: 'actors/operations/certificates/acme/transport.ts',
-    effects: ['files', 'network'],
-    because: 'it connects to the certificate authority, and reads acme.caFile',
+    effects: ['files'],
+    because: 'it reads acme.caFile',
   },
   { place: 'bin/scheduled-job.mjs', effects: ['time'], because: 'it ends a command whose node has died' },
   { place: 'bin/ringpost.mjs', effects: ['processes'], because: 'it starts the bundled Node' },

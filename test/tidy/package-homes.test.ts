@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { packageHomes } from './package-homes.ts';
+import { packageHomes, xmlHome } from './package-homes.ts';
 import { plant } from './plant.ts';
 
 void test('rule: a package away from home, one without a home and a test package in a source are found', () => {
@@ -24,4 +24,12 @@ void test('rule: a package at home is fine, and tests may use all that have one'
     'test/a.test.ts': "import { open } from 'lmdb';\nimport fc from 'fast-check';",
   });
   deepEqual(found, []);
+});
+
+void test('rule: XML that is written or matched outside runtime/xml is found', () => {
+  const source = 'const head = "<?xml";\nconst code = /<Code>(.*)<\\/Code>/;';
+  deepEqual(plant(xmlHome, { 'actors/mail/a.ts': source, 'runtime/xml/a.ts': source }), [
+    'actors/mail/a.ts:1 contains <?xml',
+    'actors/mail/a.ts:2 contains <\\/Code>',
+  ]);
 });

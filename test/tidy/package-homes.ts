@@ -1,5 +1,5 @@
 /** Each npm package has one home: a file that wraps it, or a folder whose purpose it is. */
-import { codeFiles, isIn } from './repository.ts';
+import { codeFiles, isIn, lineAt, productFiles } from './repository.ts';
 import type { Finding, Rule } from './rule.ts';
 import { importsOf } from './syntax.ts';
 
@@ -44,6 +44,7 @@ const homes: Readonly<Record<string, string | readonly string[]>> = {
   preact: 'web/',
   'prom-client': 'runtime/observe/',
   'reflect-metadata': ['runtime/lifecycle/self-signed.ts', 'cluster/identity/certificate-making.ts'],
+  // The only XML parser. No HTTP client belongs in this table either: runtime/http/ uses node:http.
   saxes: 'runtime/xml/reader.ts',
   'smol-toml': 'runtime/config/',
   'smtp-server': 'actors/edge/smtp/',
@@ -94,6 +95,24 @@ export const packageHomes: Rule = {
       }),
     );
   },
+};
+
+/** emlx.ts finds two numbers in a property list, whose DTD the reader refuses. html-text.ts reads HTML. */
+const xmlHomes = ['runtime/xml/', 'actors/admin/mailbox/mail-files/emlx.ts', 'actors/mail/mime/html-text.ts'];
+
+export const xmlHome: Rule = {
+  claim: 'XML is not written or matched by hand',
+  fix: 'use runtime/xml/reader.ts or runtime/xml/writer.ts',
+  find: (repository) =>
+    productFiles(repository)
+      .filter(({ path }) => !xmlHomes.some((place) => isIn(path, place)))
+      .flatMap(({ path, text }) =>
+        [...text.matchAll(/<\\?\?xml|xmlns=|<\/\$\{|<\\\/\w+>/g)].map(({ 0: found, index }) => ({
+          path,
+          line: lineAt(text, index),
+          what: `contains ${found}`,
+        })),
+      ),
 };
 
 /** `@scope/name/inner/path` -> `@scope/name`. */

@@ -13,7 +13,7 @@ import { importDirections } from './import-directions.ts';
 import { machinePaths, registryHosts, sleepingTests, stopMarks, testsSwitchedOff } from './left-behind.ts';
 import { inlineWaits } from './inline-waits.ts';
 import { fileLength, functionLength } from './lengths.ts';
-import { packageHomes } from './package-homes.ts';
+import { packageHomes, xmlHome } from './package-homes.ts';
 import { readRepository } from './repository.ts';
 import { type Rule, report } from './rule.ts';
 
@@ -23,6 +23,7 @@ const rules: readonly Rule[] = [
   actorAreas,
   actorWalls,
   packageHomes,
+  xmlHome,
   bannedCalls,
   neededAllowances,
   inlineWaits,

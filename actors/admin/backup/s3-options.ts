@@ -1,8 +1,13 @@
 /** Collects the options of an S3 target from flags, cluster settings, a credentials file and the environment. */
+import { OperationError } from '../../../runtime/base/errors.ts';
+import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { badFile } from '../../../runtime/cli/codes.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import { readLines, sourceName } from '../../../runtime/cli/lines.ts';
+import type { ConfigSources } from '../../../runtime/config/load.ts';
+import type { HttpClientConfig } from '../../../runtime/http/config.ts';
+import { proxyVariables, useProxy } from '../../../runtime/http/proxy.ts';
 import type { S3Options } from '../../../runtime/objects/s3/options.ts';
 import { parseEndpoint } from '../../../runtime/objects/target.ts';
 import type { BackupSettings } from './backup-admin.ts';
@@ -64,4 +69,27 @@ async function readCredentials(path: string, io: CliIo): Promise<Credentials> {
     `it has no credentials for the profile "${wanted}"`,
     'add the lines "aws_access_key_id = …" and "aws_secret_access_key = …", or choose a profile with AWS_PROFILE.',
   );
+}
+
+/** Applies `httpClient.proxy` from the environment or the node's configuration. A fault in other keys does not stop a backup. */
+export function useNodeProxy(cli: Cli, input: Input): void {
+  const env = cli.io.environment;
+  const use = (sources: ConfigSources): void =>
+    useProxy(cli.configSchema.load(sources).config as unknown as HttpClientConfig);
+  use({ env: Object.fromEntries(Object.keys(proxyVariables()).map((name) => [name, env[name]])) });
+  if (cli.remoteUrl !== null) return;
+  try {
+    use({
+      env,
+      file: input.option('config') ?? undefined,
+      withNodeFile: true,
+      sets: [...input.options('set'), `data=${cli.dataDirectory}`],
+    });
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    if (!cli.isJson)
+      cli.note(
+        `warning: httpClient.proxy could not be read from the configuration [${error.code}]. Run "ringpost config check".`,
+      );
+  }
 }

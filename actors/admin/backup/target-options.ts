@@ -71,7 +71,7 @@ async function readSettings(cli: Cli, flag: 'from' | 'to', hasTarget: boolean): 
 }
 
 async function open(cli: Cli, input: Input, text: string, settings: BackupSettings): Promise<OpenedTarget> {
-  const [{ openRepository }, { openObjectStore }, { parseTarget }, { s3OptionsOf }, { readKeyFile }] =
+  const [{ openRepository }, { openObjectStore }, { parseTarget }, { s3OptionsOf, useNodeProxy }, { readKeyFile }] =
     await Promise.all([
       import('../../../runtime/backup/repository/repository.ts'),
       import('../../../runtime/objects/open.ts'),
@@ -84,6 +84,7 @@ async function open(cli: Cli, input: Input, text: string, settings: BackupSettin
   // An empty flag is usually an unset shell variable. It fails as a file name, and does not turn encryption off.
   const keyFile = input.option('key-file') ?? (settings['backup.keyFile'] || 'none');
   const key = keyFile === 'none' ? null : await readKeyFile(keyFile, cli.io);
+  if (kind === 's3') useNodeProxy(cli, input);
   const store = openObjectStore(text, kind === 's3' ? await s3OptionsOf(input, cli.io, settings, isConfigured) : {});
   const repository = await openRepository(store, { key, clock: cli.clock, random: cli.random });
   return { repository, location, isConfigured, settings };

@@ -4,7 +4,7 @@
  * A JWT is verified with the provider's keys. Any other token is sent to its introspection endpoint (RFC 7662). Both must name
  * `oidc.audience`, so that a token which was issued for another application does not open the mailbox.
  */
-import { createRemoteJWKSet, errors, jwtVerify, type JWTVerifyGetKey } from 'jose';
+import { createRemoteJWKSet, customFetch, errors, jwtVerify, type JWTVerifyGetKey } from 'jose';
 import * as client from 'openid-client';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
@@ -14,7 +14,7 @@ import { accessControlFeature } from '../operators/protocol.ts';
 import { mergeClaims } from './code-flow.ts';
 import { oidcUnavailable } from './codes.ts';
 import { accountOfIdentity, claimOf, type Identity } from './identity.ts';
-import { providerOf, readOidcSettings } from './provider.ts';
+import { fetchFromProvider, providerOf, readOidcSettings } from './provider.ts';
 
 type Claims = Identity['claims'];
 
@@ -63,7 +63,7 @@ async function verifyJwt(
 ): Promise<Claims | null> {
   const { issuer, jwks_uri: keysUrl } = provider.serverMetadata();
   if (keysUrl === undefined || (issuer.startsWith('https:') && !keysUrl.startsWith('https:'))) return null;
-  const keys = keySets.get(provider) ?? createRemoteJWKSet(new URL(keysUrl));
+  const keys = keySets.get(provider) ?? createRemoteJWKSet(new URL(keysUrl), { [customFetch]: fetchFromProvider });
   keySets.set(provider, keys);
   try {
     const checks = { issuer, audience, requiredClaims: ['exp', 'sub'], clockTolerance: clockToleranceSeconds };

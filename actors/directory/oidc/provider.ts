@@ -1,6 +1,8 @@
 /** Reads the settings of the identity provider, and caches its discovery document for each thread. */
 import * as client from 'openid-client';
 import type { Clock } from '../../../runtime/base/clock.ts';
+import { invariant } from '../../../runtime/base/invariant.ts';
+import { HttpClient } from '../../../runtime/http/client.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { SettingReader } from '../../base/live-settings.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
@@ -19,6 +21,37 @@ interface Discovery {
 }
 
 const discoveries = new WeakMap<CoreApi, Discovery>();
+const httpClient = new HttpClient();
+const responseBytesMax = 4 * 1024 * 1024;
+
+/** Replaces `fetch` in the libraries, which set the deadline through `signal`. */
+export async function fetchFromProvider(
+  url: string,
+  {
+    method,
+    headers,
+    body,
+    signal,
+  }: Pick<client.CustomFetchOptions, 'method' | 'signal'> & {
+    headers: Headers | Record<string, string>;
+    body?: unknown;
+  },
+): Promise<Response> {
+  invariant(body == null || body instanceof URLSearchParams, 'a request to the provider has no body or a form');
+  const fields = { ...Object.fromEntries(new Headers(headers)), 'accept-encoding': 'identity' };
+  const answer = await httpClient.send({
+    method,
+    url,
+    headers: fields,
+    body: body?.toString(),
+    signal,
+    responseBytesMax,
+  });
+  return new Response(answer.body.length === 0 ? null : new Uint8Array(answer.body), {
+    status: answer.status,
+    headers: Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]),
+  });
+}
 
 /** Includes the client secret, which `LiveSettings` lacks. */
 export async function readOidcSettings(core: CoreApi): Promise<SettingReader> {
@@ -53,7 +86,11 @@ async function discover(setting: SettingReader): Promise<client.Configuration> {
   // Verifying signed access tokens needs no registered client, but the library needs an id.
   const clientId = setting('oidc.clientId') || setting('oidc.audience');
   const authentication = clientAuthentication(setting('oidc.clientSecret'));
-  return await client.discovery(issuer, clientId, undefined, authentication, { execute, timeout: requestSecondsMax });
+  return await client.discovery(issuer, clientId, undefined, authentication, {
+    execute,
+    timeout: requestSecondsMax,
+    [client.customFetch]: fetchFromProvider,
+  });
 }
 
 /** RFC 8414 §2: Basic is the default. */

@@ -4,6 +4,7 @@ import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { type ErrorData, explained, problemOf, refused } from '../../../runtime/base/errors.ts';
+import { proxyVariables } from '../../../runtime/http/proxy.ts';
 import type { Job, JobOutcome } from './protocol.ts';
 import type { RunningJob } from './runner.ts';
 
@@ -18,8 +19,9 @@ export function startJobProcess(job: Job, dataDirectory: string, clock: Clock, s
   let cancelKill: (() => void) | undefined;
   let hasEnded = false;
   const run = new Promise<JobOutcome>((resolve, reject) => {
+    const env = { ...process.env, ...proxyVariables() };
     // The launcher stops when its standard input closes, so a killed node leaves no job behind.
-    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json']);
+    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json'], { env });
     child.on('error', reject);
     if (child.pid === undefined) return;
     lowerPriority(child.pid);

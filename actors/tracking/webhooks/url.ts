@@ -1,13 +1,11 @@
 /** The checks of a webhook URL that need no network. `http-post.ts` checks the resolved address at every connection. */
 import { isIP } from 'node:net';
-import { isPublicAddress } from '../../base/dns/public-address.ts';
+import { hostOf } from '../../../runtime/http/proxy.ts';
+import { isPublicAddress } from '../../../runtime/http/public-address.ts';
 import { badWebhookUrl, privateWebhookUrl } from './codes.ts';
 import type { Destination } from './protocol.ts';
 
 const urlCharactersMax = 2_000;
-
-/** Returns the host without the brackets of an IPv6 address. `URL` has already rewritten spellings such as `0x7f.1`. */
-export const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
 
 /** Returns the destination with its URL normalised. @throws {OperationError} `badWebhookUrl`, `privateWebhookUrl` */
 export function checkedDestination(destination: Destination): Destination {

@@ -1,5 +1,6 @@
 /** Translates the failures of S3 requests into operating errors. */
 import { OperationError } from '../../base/errors.ts';
+import type { HttpResponse } from '../../http/client.ts';
 import { readXml, textOf, type XmlElement } from '../../xml/reader.ts';
 import { targetFull } from '../codes.ts';
 import {
@@ -14,7 +15,6 @@ import {
   wrongRegion,
 } from './codes.ts';
 import type { Bucket } from './options.ts';
-import type { HttpResponse } from './transport.ts';
 
 /** The last two are from Google Cloud Storage. */
 const credentialCodes =

@@ -7,6 +7,8 @@ import { hash } from 'node:crypto';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import type { OperationError } from '../../base/errors.ts';
 import { type Random, systemRandom } from '../../base/random.ts';
+import { sleep } from '../../base/waiting.ts';
+import type { HttpResponse } from '../../http/client.ts';
 import { elementsOf, readXml, textOf } from '../../xml/reader.ts';
 import type { ByteRange, ObjectInfo, ObjectStore } from '../object-store.ts';
 import type { BucketTarget } from '../target.ts';
@@ -14,7 +16,7 @@ import { unexpectedReply } from './codes.ts';
 import { connectionError, errorCodeOf, responseError } from './failures.ts';
 import { type Bucket, bucketOf, type S3Options } from './options.ts';
 import { canonicalQuery, signedHeaders, uriEncode } from './signature.ts';
-import { type HttpResponse, httpTransport, type Transport } from './transport.ts';
+import { httpTransport, type Transport } from './transport.ts';
 
 export interface S3Environment {
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
@@ -154,7 +156,7 @@ class S3Store implements ObjectStore {
       const delayMs = this.#hasAnswered || retries < firstContactRetries ? retryDelaysMs[retries] : undefined;
       if (!result.transient || delayMs === undefined) throw result;
       const [jitter = 0] = random.bytes(1);
-      await new Promise<void>((resolve) => clock.after(delayMs * (1 - jitter / 512), resolve));
+      await sleep(clock, delayMs * (1 - jitter / 512));
     }
   }
 

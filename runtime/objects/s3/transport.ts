@@ -1,6 +1,5 @@
 /** One HTTP exchange with an S3 server. Redirects are not followed, so credentials go only to the configured endpoint. */
-import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { HttpClient, HttpError, type HttpResponse } from '../../http/client.ts';
 
 export interface HttpRequest {
   readonly method: string;
@@ -19,45 +18,14 @@ export interface HttpRequest {
   readonly truncates?: boolean;
 }
 
-export interface HttpResponse {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly body: Buffer;
-}
-
 /** Rejects if no complete response arrives. */
 export type Transport = (request: HttpRequest) => Promise<HttpResponse>;
 
-export const httpTransport: Transport = (exchange) =>
-  new Promise((resolve, reject) => {
-    const { method, origin, path, headers, body, idleTimeoutMs, signal, responseBytesMax = Infinity } = exchange;
-    const send = origin.startsWith('https:') ? httpsRequest : httpRequest;
-    const request = send(origin, { method, path, headers, timeout: idleTimeoutMs }, (response) => {
-      const status = response.statusCode ?? 0;
-      const chunks: Buffer[] = [];
-      let sizeBytes = 0;
-      const finish = (): void => resolve({ status, headers: response.headers, body: Buffer.concat(chunks) });
-      response.on('data', (chunk: Buffer) => {
-        chunks.push(chunk);
-        sizeBytes += chunk.length;
-        if (sizeBytes <= responseBytesMax) return;
-        if (exchange.truncates === true && status < 300) finish();
-        else reject(new Error(`the response is longer than ${responseBytesMax} bytes`));
-        request.destroy();
-      });
-      response.on('error', reject);
-      response.on('end', () => {
-        finish();
-        // A server that refuses an upload may answer early and stop reading.
-        if (!request.writableFinished) request.destroy();
-      });
-    });
-    const fail = (error: Error): void => {
-      reject(error);
-      request.destroy();
-    };
-    request.on('timeout', () => fail(new Error(`no response for ${idleTimeoutMs / 1_000} seconds`)));
-    signal?.addEventListener('abort', () => fail(signal.reason as Error));
-    request.on('error', reject);
-    request.end(body);
+const client = new HttpClient();
+
+export const httpTransport: Transport = ({ origin, truncates = false, responseBytesMax = Infinity, ...request }) =>
+  client.send({ ...request, url: origin, responseBytesMax }).catch((error: unknown) => {
+    const start = truncates && error instanceof HttpError && error.kind === 'tooLarge' ? error.partial() : null;
+    if (start === null || start.status >= 300) throw error;
+    return start;
   });

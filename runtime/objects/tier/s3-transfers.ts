@@ -2,11 +2,13 @@
 import type { Clock } from '../../base/clock.ts';
 import { invariant } from '../../base/invariant.ts';
 import { slowLinkMs } from '../../base/slow-link.ts';
+import { abortAtDeadline } from '../../base/waiting.ts';
+import type { HttpResponse } from '../../http/client.ts';
 import type { ObjectStore } from '../object-store.ts';
 import { errorCodeOf } from '../s3/failures.ts';
 import type { S3Options } from '../s3/options.ts';
 import { s3Store } from '../s3/s3-store.ts';
-import { type HttpRequest, type HttpResponse, httpTransport, type Transport } from '../s3/transport.ts';
+import { type HttpRequest, httpTransport, type Transport } from '../s3/transport.ts';
 import { parseTarget } from '../target.ts';
 import { storeSlow, storeThrottling } from './codes.ts';
 import { directTransfers, type OutlineOf, type RequestSize, type Transfers } from './transfers.ts';
@@ -29,14 +31,15 @@ export function s3Transfers(options: S3Options, clock: Clock, outlineOf?: Outlin
     invariant(target.kind === 's3', 'objects.url names a bucket');
     const timeoutMs = requestMsMax + slowLinkMs(transferBytes);
     const transport: Transport = async (request) => {
-      const deadline = new AbortController();
-      const cancel = clock.after(timeoutMs, () =>
-        deadline.abort(storeSlow(url, `a request did not finish within ${Math.round(timeoutMs / 1_000)} seconds`)),
-      );
       // An object that is too long is corrupt, which the check of its bytes reports. It is no fault of the store.
       const truncates = readsObject(request);
-      const limits = { signal: deadline.signal, responseBytesMax: objectBytes + errorResponseBytes, truncates };
-      const response = await httpTransport({ ...request, ...limits }).finally(cancel);
+      const limits = { responseBytesMax: objectBytes + errorResponseBytes, truncates };
+      const response = await abortAtDeadline(
+        clock,
+        timeoutMs,
+        (signal) => httpTransport({ ...request, ...limits, signal }),
+        () => storeSlow(url, `a request did not finish within ${Math.round(timeoutMs / 1_000)} seconds`),
+      );
       if (isThrottled(response)) throw storeThrottling(url);
       return response;
     };

@@ -1,10 +1,9 @@
 /** Posts batches over one kept-alive HTTP connection. Redirects are not followed, so credentials go only to the configured URL. */
-import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { Clock } from '../../base/clock.ts';
 import type { OperationError } from '../../base/errors.ts';
 import { retryAfterMs } from '../../base/retry-after.ts';
 import { safeText } from '../../cli/units.ts';
+import { HttpClient, HttpError } from '../../http/client.ts';
 import { logReceiverBadResponse, logReceiverBusy, logReceiverDenied, logRecordsRejected } from './codes.ts';
 import type { Connection, Outcome } from './destination.ts';
 
@@ -33,10 +32,7 @@ const quotedCharactersMax = 300;
 
 export function httpConnection(target: HttpTarget): Connection {
   const { url, ca, clock, secrets, version } = target;
-  const isTls = url.protocol === 'https:';
-  const agent = isTls
-    ? new HttpsAgent({ keepAlive: true, ca, rejectUnauthorized: true })
-    : new HttpAgent({ keepAlive: true });
+  const client = new HttpClient({ keepAlive: true, tls: { ca, rejectUnauthorized: true } });
   const headers = { 'user-agent': `Ringpost/${version}`, ...target.headers };
   const quote = (text: unknown): string => {
     if (typeof text !== 'string') return '';
@@ -45,30 +41,17 @@ export function httpConnection(target: HttpTarget): Connection {
   };
   return {
     async send(batch) {
-      const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const request = (isTls ? httpsRequest : httpRequest)(url, { method: 'POST', agent, headers }, resolve);
-        request.on('error', reject).end(target.body(batch));
+      const sent = client.send({ method: 'POST', url, headers, body: target.body(batch), responseBytesMax });
+      const response = await sent.catch((error: unknown) => {
+        const isTooLarge = error instanceof HttpError && error.kind === 'tooLarge';
+        throw isTooLarge ? logReceiverBadResponse('it is larger than 2 MB') : error;
       });
-      const {
-        statusCode: status = 0,
-        headers: { 'content-type': contentType = '', 'retry-after': wait },
-      } = response;
-      const outcome = target.outcome({ status, contentType, body: await readBody(response), quote }, batch);
+      const { 'content-type': contentType = '', 'retry-after': wait } = response.headers;
+      const outcome = target.outcome({ status: response.status, contentType, body: response.body, quote }, batch);
       return { ...outcome, retryAfterMs: retryAfterMs(wait, clock.nowMs()) ?? 0 };
     },
-    close: () => agent.destroy(),
+    close: () => client.close(),
   };
-}
-
-async function readBody(response: IncomingMessage): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > responseBytesMax) throw logReceiverBadResponse('it is larger than 2 MB');
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
 }
 
 /** Returns the fields of a JSON object, and no fields for any other body. */

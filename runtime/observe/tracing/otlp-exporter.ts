@@ -3,10 +3,14 @@
  *
  * The SDK itself reads the OTEL_* variables for the timeout, compression, certificates and resource attributes.
  */
+import { readFile } from 'node:fs/promises';
+import type { Agent } from 'node:http';
 import { ROOT_CONTEXT, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api';
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-proto';
 import { defaultResource, detectResources, envDetector, resourceFromAttributes } from '@opentelemetry/resources';
 import { type ReadableSpan, TracerProvider } from '@opentelemetry/sdk-trace';
+import { createAgent } from '../../http/agent.ts';
+import { proxyFor } from '../../http/proxy.ts';
 import type { OtlpTarget } from './otlp-target.ts';
 import type { SpanRecord } from './span.ts';
 
@@ -27,11 +31,24 @@ const kinds = {
 /** Returns a function that sends one request, and gives null or the reason why it failed. */
 export function otlpExporter(config: ExporterConfig): (records: readonly SpanRecord[]) => Promise<string | null> {
   const convert = spanConverter(config);
-  const exporter = new OTLPTraceExporter({ url: config.target.url, headers: { ...config.target.headers } });
+  const url = new URL(config.target.url);
+  const proxy = proxyFor(url);
+  const route = proxy === null ? {} : { httpAgentOptions: () => proxyAgent(url, proxy) };
+  const exporter = new OTLPTraceExporter({ url: config.target.url, headers: { ...config.target.headers }, ...route });
   return (records) =>
     new Promise((resolve) => {
       exporter.export(records.map(convert), ({ error }) => resolve(error === undefined ? null : reasonOf(error)));
     });
+}
+
+/** The SDK applies its certificate variables only to its own agent. Like the SDK, this ignores a file that cannot be read. */
+async function proxyAgent(url: URL, proxy: URL): Promise<Agent> {
+  const read = async (name: string): Promise<Buffer | undefined> => {
+    const path = process.env[`OTEL_EXPORTER_OTLP_TRACES_${name}`] || process.env[`OTEL_EXPORTER_OTLP_${name}`];
+    return path ? await readFile(path).catch(() => undefined) : undefined;
+  };
+  const [ca, cert, key] = await Promise.all(['CERTIFICATE', 'CLIENT_CERTIFICATE', 'CLIENT_KEY'].map(read));
+  return createAgent(url, proxy, { keepAlive: true, tls: { ca, cert, key } });
 }
 
 function spanConverter({ node, hostname, version }: ExporterConfig): (record: SpanRecord) => ReadableSpan {

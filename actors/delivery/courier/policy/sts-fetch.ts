@@ -3,15 +3,13 @@
  *
  * The request goes to the IP address that was checked, so a second DNS answer cannot redirect it. Redirects are not followed.
  */
-import type { IncomingMessage } from 'node:http';
-import { request } from 'node:https';
 import { isIP } from 'node:net';
-import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../../runtime/base/clock.ts';
+import { HttpError, type HttpResponse, sendOnce } from '../../../../runtime/http/client.ts';
 import type { Resolver } from '../../../base/dns/resolver.ts';
 import type { TlsFailure } from '../../../mail/tls-result.ts';
 import type { StsPolicy } from '../../sts-cache/protocol.ts';
-import { isPublicAddress } from '../../../base/dns/public-address.ts';
+import { isPublicAddress } from '../../../../runtime/http/public-address.ts';
 import { parsePolicy } from './sts-syntax.ts';
 
 export interface FetchContext {
@@ -54,44 +52,33 @@ export async function fetchPolicy(domain: string, context: FetchContext): Promis
   return failures[0]!;
 }
 
-function download(host: string, ip: string, { clock, port = 443 }: FetchContext): Promise<string | TlsFailure> {
-  const { promise, resolve } = Promise.withResolvers<string | TlsFailure>();
-  const outgoing = request({
-    host: ip,
-    port,
-    servername: host,
-    path: '/.well-known/mta-sts.txt',
-    headers: { host, 'user-agent': 'Ringpost' },
-    agent: false,
-    rejectUnauthorized: true,
-  });
-  const fail = (error: NodeJS.ErrnoException): void => {
-    const isUntrusted = (outgoing.socket as TLSSocket | null)?.authorizationError != null;
-    const reason = `${host} [${ip}]: ${error.code ?? error.message}`;
-    resolve(isUntrusted ? { type: 'sts-webpki-invalid', reason } : fetchError(reason));
-  };
-  const cancel = clock.after(requestMsMax, () => fail(new Error(`no policy within ${requestMsMax / 1_000} seconds`)));
-  outgoing.on('error', fail);
-  outgoing.on('response', (incoming) => void readBody(incoming).then(resolve, fail));
-  outgoing.end();
-  return promise.finally(() => {
-    cancel();
-    outgoing.destroy();
-  });
+async function download(host: string, ip: string, { clock, port = 443 }: FetchContext): Promise<string | TlsFailure> {
+  const failure = (reason: string): TlsFailure => fetchError(`${host} [${ip}]: ${reason}`);
+  try {
+    const response = await sendOnce(
+      {
+        method: 'GET',
+        url: `https://${host}:${port}/.well-known/mta-sts.txt`,
+        headers: { host, 'user-agent': 'Ringpost' },
+        responseBytesMax: policyBytesMax,
+        deadline: { clock, ms: requestMsMax },
+      },
+      { resolve: async () => [ip], mayConnect: (address) => address === ip, tls: { rejectUnauthorized: true } },
+    );
+    const problem = headerProblem(response);
+    return problem === null ? response.body.toString() : failure(problem);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!(error instanceof HttpError)) return failure(code ?? message);
+    if (error.kind === 'untrusted') return { ...failure(code ?? message), type: 'sts-webpki-invalid' };
+    if (error.kind === 'timeout') return failure(`no policy within ${requestMsMax / 1_000} seconds`);
+    if (error.kind !== 'tooLarge') return failure(code ?? message);
+    return failure(headerProblem(error.partial()!) ?? `the policy is larger than ${policyBytesMax} bytes`);
+  }
 }
 
-async function readBody(incoming: IncomingMessage): Promise<string> {
-  if (incoming.statusCode !== 200) throw new Error(`HTTP status ${incoming.statusCode}`);
+function headerProblem({ status, headers }: HttpResponse): string | null {
+  if (status !== 200) return `HTTP status ${status}`;
   // RFC 8461 §3.2: users of a web server may be able to upload other types.
-  if (!/^text\/plain\s*(?:;|$)/i.test(incoming.headers['content-type'] ?? '')) {
-    throw new Error('the content type is not text/plain');
-  }
-  const chunks: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > policyBytesMax) throw new Error(`the policy is larger than ${policyBytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString();
+  return /^text\/plain\s*(?:;|$)/i.test(headers['content-type'] ?? '') ? null : 'the content type is not text/plain';
 }

@@ -1,7 +1,6 @@
 /** HTTP requests to rspamd, each on a connection of its own. Answers are bounded, and redirects are not followed. */
-import { request as httpRequest } from 'node:http';
-import { request as httpsRequest } from 'node:https';
 import type { Actors } from '../../../../runtime/actor/actor.ts';
+import { sendOnce } from '../../../../runtime/http/client.ts';
 import { clusterSettings } from '../../../base/settings/protocol.ts';
 import { asScannerError, printable, ScannerError } from '../scanners/scanner-error.ts';
 
@@ -24,39 +23,20 @@ export interface RspamdResponse {
 const answerBytesMax = 1024 * 1024;
 
 /** @throws {ScannerError} */
-export function askRspamd({ base, path, headers, body, signal }: RspamdRequest): Promise<RspamdResponse> {
-  if (signal.aborted) return Promise.reject(asScannerError(signal.reason));
-  const { promise, resolve, reject } = Promise.withResolvers<RspamdResponse>();
+export async function askRspamd({ base, path, headers, body, signal }: RspamdRequest): Promise<RspamdResponse> {
   const socketPath = /^unix:(.*)/.exec(base)?.[1];
   const url = `${socketPath === undefined ? base : 'http://localhost'}${path}`;
-  const request = (url.startsWith('https:') ? httpsRequest : httpRequest)(url, {
-    method: body === undefined ? 'GET' : 'POST',
-    agent: false,
-    ...(socketPath === undefined ? {} : { socketPath }),
-  });
-  const fail = (cause: unknown): void => reject(asScannerError(cause));
-  const abort = (): void => fail(signal.reason);
-  signal.addEventListener('abort', abort);
-  request.on('error', fail);
-  request.on('response', (response) => {
-    const chunks: Buffer[] = [];
-    let size = 0;
-    response.on('error', fail);
-    response.on('data', (chunk: Buffer) => {
-      size += chunk.length;
-      if (size > answerBytesMax) fail(new ScannerError(`the answer is longer than ${answerBytesMax} bytes`));
-      else chunks.push(chunk);
-    });
-    response.on('end', () => resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString() }));
-  });
-  for (const [name, value] of Object.entries(headers)) {
-    if (value.length > 0) request.setHeader(name, [value].flat().map(headerValue));
+  const fields = Object.entries(headers)
+    .filter(([, value]) => value.length > 0)
+    .map(([name, value]) => [name, [value].flat().map(headerValue)] as const);
+  const method = body === undefined ? 'GET' : 'POST';
+  const request = { method, url, socketPath, headers: Object.fromEntries(fields), body, signal };
+  try {
+    const response = await sendOnce({ ...request, responseBytesMax: answerBytesMax }, { isDirect: true });
+    return { status: response.status, text: response.body.toString() };
+  } catch (error) {
+    throw asScannerError(error);
   }
-  request.end(body);
-  return promise.finally(() => {
-    signal.removeEventListener('abort', abort);
-    request.destroy();
-  });
 }
 
 /** The values come from SMTP clients. Node writes one byte per character, so UTF-8 is passed as Latin-1. */

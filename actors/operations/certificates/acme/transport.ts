@@ -1,9 +1,7 @@
 /** HTTPS requests to the CA, bounded in time and size. Redirects are not followed. */
 import { readFile } from 'node:fs/promises';
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { Agent, request } from 'node:https';
 import type { Clock } from '../../../../runtime/base/clock.ts';
-import { OperationError } from '../../../../runtime/base/errors.ts';
+import { HttpClient, HttpError, type HttpResponse } from '../../../../runtime/http/client.ts';
 import { acmeBadResponse, acmeCaFileUnusable, acmeUnreachable, acmeUntrusted } from '../codes.ts';
 
 export interface AcmeRequest {
@@ -14,7 +12,7 @@ export interface AcmeRequest {
 
 export interface AcmeResponse {
   readonly status: number;
-  readonly headers: IncomingHttpHeaders;
+  readonly headers: HttpResponse['headers'];
   readonly body: string;
 }
 
@@ -34,14 +32,14 @@ const responseBytesMax = 128 * 1024;
 
 /** The caller closes the connections with `close`. */
 export function openTransport(options: TransportOptions): { readonly send: Send; close(): void } {
-  let agent: Agent | undefined;
+  let client: HttpClient | undefined;
   return {
     async send(asked) {
       const { caFile } = options;
-      agent ??= new Agent({ keepAlive: true, ...(caFile === null ? {} : { ca: await readRoots(caFile) }) });
-      return await exchange(asked, agent, options);
+      client ??= new HttpClient({ keepAlive: true, tls: caFile === null ? {} : { ca: await readRoots(caFile) } });
+      return await exchange(asked, client, options);
     },
-    close: () => agent?.destroy(),
+    close: () => client?.close(),
   };
 }
 
@@ -55,40 +53,31 @@ async function readRoots(path: string): Promise<string> {
   return text;
 }
 
-async function exchange(asked: AcmeRequest, agent: Agent, options: TransportOptions): Promise<AcmeResponse> {
-  const { method, url, body } = asked;
+async function exchange(asked: AcmeRequest, client: HttpClient, options: TransportOptions): Promise<AcmeResponse> {
+  const { url, body } = asked;
   const { userAgent, clock, signal } = options;
-  const { host } = new URL(url);
+  const { host, protocol } = new URL(url);
+  // RFC 8555 §6.1.
+  if (protocol !== 'https:') throw acmeBadResponse(url, 'the URL does not use HTTPS');
   const headers = {
     'user-agent': userAgent,
     ...(body === undefined ? {} : { 'content-type': 'application/jose+json' }),
   };
-  const outgoing = request(url, { method, agent, headers, signal });
-  const { promise, resolve, reject } = Promise.withResolvers<AcmeResponse>();
-  const cancel = clock.after(timeoutMs, () => reject(acmeUnreachable(host, `no response in ${timeoutMs / 1_000} s`)));
-  outgoing.on('error', reject);
-  outgoing.on('response', (incoming) => void readResponse(url, incoming).then(resolve, reject));
-  outgoing.end(body);
   try {
-    return await promise;
+    const response = await client.send({
+      ...asked,
+      headers,
+      signal,
+      responseBytesMax,
+      deadline: { clock, ms: timeoutMs },
+    });
+    return { ...response, body: response.body.toString() };
   } catch (error) {
-    outgoing.destroy();
     signal.throwIfAborted();
-    if (error instanceof OperationError) throw error;
+    if (!(error instanceof HttpError)) throw error;
+    if (error.kind === 'timeout') throw acmeUnreachable(host, `no response in ${timeoutMs / 1_000} s`);
+    if (error.kind === 'tooLarge') throw acmeBadResponse(url, `it is larger than ${responseBytesMax} bytes`);
     const code = codeOf(error);
     throw /CERT|UNABLE_TO_VERIFY/.test(code) ? acmeUntrusted(host, code) : acmeUnreachable(host, code, error);
-  } finally {
-    cancel();
   }
-}
-
-async function readResponse(url: string, incoming: IncomingMessage): Promise<AcmeResponse> {
-  const chunks: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const chunk of incoming as AsyncIterable<Buffer>) {
-    sizeBytes += chunk.length;
-    if (sizeBytes > responseBytesMax) throw acmeBadResponse(url, `it is larger than ${responseBytesMax} bytes`);
-    chunks.push(chunk);
-  }
-  return { status: incoming.statusCode ?? 0, headers: incoming.headers, body: Buffer.concat(chunks).toString() };
 }

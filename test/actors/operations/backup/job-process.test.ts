@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { startJobProcess } from '../../../../actors/operations/backup/job-process.ts';
 import { until } from '../../../../drill/harness/wait.ts';
+import { Secret } from '../../../../runtime/config/secret.ts';
+import { useProxy } from '../../../../runtime/http/proxy.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { tempDir } from '../../../support/process-place.ts';
 
@@ -37,4 +39,11 @@ void test('a job that ignores SIGTERM is killed', async (t) => {
   job.stop();
   clock.advance(2_000);
   deepEqual([await job.outcome, clock.alarms], [{ kind: 'stopped' }, 0]);
+});
+
+void test('a job gets the proxy of its node', async (t) => {
+  useProxy({ httpClient: { proxy: new Secret('http://proxy.test/'), noProxy: [] } });
+  t.after(() => useProxy({ httpClient: { proxy: null, noProxy: [] } }));
+  const { job } = start(t, 'console.log(JSON.stringify({ id: process.env.RINGPOST_HTTP_CLIENT_PROXY }))');
+  deepEqual(await job.outcome, { kind: 'done', backupId: 'http://proxy.test/' });
 });

@@ -5,7 +5,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { isPublicAddress } from '../../../../../actors/base/dns/public-address.ts';
+import { isPublicAddress } from '../../../../../runtime/http/public-address.ts';
 import { type FetchContext, fetchPolicy } from '../../../../../actors/delivery/courier/policy/sts-fetch.ts';
 import { allowsHost, parsePolicy } from '../../../../../actors/delivery/courier/policy/sts-syntax.ts';
 import { issue } from '../../../../support/certificate-authority.ts';
