@@ -9,7 +9,7 @@ import {
   type IssuedCertificate,
 } from '../actors/operations/certificates/protocol.ts';
 import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
-import { currentSettings, type TopicSources } from '../actors/topics.ts';
+import { currentSettings, type TopicSources } from './topics.ts';
 
 const principal = { kind: 'node', id: 'listeners' } as const;
 const retryMs = 2_000;

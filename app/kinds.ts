@@ -1,9 +1,14 @@
 /** All actor kinds of a node, and the features that this version announces to its cluster. */
-import { kinds as mailKinds } from '../actors/kinds.ts';
-import { clusterActor } from '../cluster/membership/metadata/cluster-actor.ts';
 import { featuresOfProgram } from '../cluster/membership/metadata/features.ts';
 import type { ActorKind } from '../runtime/actor/actor.ts';
+import { collect, featureList, merged } from './features.ts';
 
-export const kinds: ReadonlyMap<string, ActorKind> = new Map([...mailKinds, [clusterActor.kind, clusterActor]]);
+const declared = await collect(({ kinds }) => kinds?.());
+
+export const kinds: ReadonlyMap<string, ActorKind> = new Map(
+  Object.entries(merged(declared.map((kind) => ({ [kind.kind]: kind })))),
+);
+
+export const hintedKinds: readonly string[] = featureList.flatMap((feature) => feature.hintedKinds ?? []);
 
 export const features: readonly string[] = featuresOfProgram(kinds.values());

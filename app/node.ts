@@ -6,10 +6,9 @@ import { httpWarnings } from '../actors/base/config/http.ts';
 import { readTraffic, readUnconfirmed } from '../actors/edge/traffic.ts';
 import { withLessons } from '../actors/user-data/mailbox/lessons-target.ts';
 import { withRetention } from '../actors/user-data/mailbox/retention-target.ts';
-import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
+import { type SettingsAnswers, settingDefaults } from '../actors/base/settings/protocol.ts';
 import { replicationValuesOf } from '../actors/base/settings/replication.ts';
 import { newClusterSettings } from '../actors/base/settings/seeds.ts';
-import { hintedKinds, mailTopics, settingsTopic } from '../actors/topics.ts';
 import { listenersApi } from '../cluster/admin/balancer/cluster-listeners.ts';
 import { feature, isOn } from '../cluster/membership/metadata/features.ts';
 import { isDefaultMeshListen } from '../cluster/mesh/advertised-address.ts';
@@ -26,12 +25,16 @@ import { Node, type NodeOptions } from '../runtime/node/node.ts';
 import { NodeScrub } from '../runtime/node/node-scrub.ts';
 import type { CoreTarget } from '../runtime/threads/core-target.ts';
 import type { Config } from './config.ts';
-import { features, kinds } from './kinds.ts';
+import { features, kinds, hintedKinds } from './kinds.ts';
 import { kpisOf } from './kpis.ts';
 import type { NodeLogs } from './logs.ts';
 import { metrics } from './metrics.ts';
-import { mailReadings } from './readings.ts';
-import { composeServices } from './services.ts';
+import { allServices } from '../runtime/node/service.ts';
+import { systemRandom } from '../runtime/base/random.ts';
+import { settingCatalogue } from './catalogues.ts';
+import type { ServiceContext } from './feature.ts';
+import { collect, merged } from './features.ts';
+import { currentSettings } from './topics.ts';
 
 export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' | 'edges' | 'setUp'>> {
   readonly loaded: LoadedConfig<Config>;
@@ -43,7 +46,7 @@ export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' 
 /** A witness must fit in 256 MB. Its garbage collection pauses delay no message, because two other nodes form the quorum. */
 const witnessHeap = { workingBytesMax: 48 * 1024 * 1024 };
 
-export function composeNode(given: NodeParts): ManagedNode & { readonly node: Node } {
+export async function composeNode(given: NodeParts): Promise<ManagedNode & { readonly node: Node }> {
   const { loaded, version, isWitness, log, logs, edges, setUp } = given;
   const { config } = loaded;
   assertLimits();
@@ -51,11 +54,12 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
   const clients = new ClientDrain(edges, systemClock, drainTimesOf(config));
   // `openLog` sets it before the node calls any other option.
   let opened: NodeCluster | undefined;
-  let scrub: NodeScrub | undefined;
   let wholeTarget: CoreTarget | undefined;
   let unfollowSettings = (): void => undefined;
   let latestSettings: SettingsAnswers['all'] | null = null;
-  const services = composeServices({
+  const context: ServiceContext = {
+    clock: systemClock,
+    random: systemRandom,
     config,
     version,
     isWitness,
@@ -63,39 +67,34 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
     map: () => opened!.cluster.membership.map,
     currentMap: () => opened!.currentMap,
     node: () => node,
-  });
+  };
+  const serviceList = await collect(({ service }) => service?.(context));
+  const services = allServices(serviceList, log);
+  const topics = Object.entries(merged(await collect((each) => each.topics?.())));
   const node: Node = new Node({
     ...plainOptionsOf(given),
     async setUp(core) {
       await setUp(core);
-      services.start(core);
-      services.webhooks.start(wholeTarget!);
-      scrub!.start();
+      services.start(core, wholeTarget!);
     },
     async openLog(parts) {
-      scrub = new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! });
+      serviceList.push(new NodeScrub({ parts, config: config.scrub, log, target: () => wholeTarget! }));
       opened = await NodeCluster.open(clusterOptionsOf(given, node, shutdown, clients), parts);
       return opened.cluster;
     },
     beforeEdges: () => leadersFound(opened!.cluster, systemClock),
     watchCutOff: (tell) => watchCutOff(opened!.cluster, systemClock, tell),
-    problems: () => [
-      ...services.problems(),
-      ...scrub!.problems(),
-      ...durabilityProblems(opened!.cluster.host.regionGate.closedShards),
-    ],
+    problems: () => [...services.problems(), ...durabilityProblems(opened!.cluster.host.regionGate.closedShards)],
     warnings: () => [...httpWarnings(config), ...services.warnings()],
-    topics(core) {
-      services.attach(core);
-      const { engine } = core;
+    topics({ engine }) {
       const { router, hints } = opened!.cluster;
-      const topics = mailTopics({ engine, router, hints, clock: systemClock });
-      unfollowSettings = topics.get(settingsTopic)!((settings) => {
+      const sources = { engine, router, hints, clock: systemClock };
+      unfollowSettings = currentSettings(sources)((settings) => {
         latestSettings = settings as SettingsAnswers['all'];
         opened!.copySettings = replicationValuesOf(latestSettings);
         services.settingsChanged(latestSettings);
       });
-      return topics;
+      return new Map(topics.map(([name, make]) => [name, make(sources)]));
     },
     acmeCertificates({ engine }) {
       const { router, hints } = opened!.cluster;
@@ -112,16 +111,15 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       new Map([
         ...opened!.inspections,
         ...services.inspections,
-        ...scrub!.inspections,
+        settingDefaults.handledBy(() => settingCatalogue.defaults),
         ...logs.start(core),
         ...edgeInspections(given, clients),
       ]),
-    readings: mailReadings(log, async () => ({
-      ...(await services.readings()),
-      ...(await logs.readings()),
-      ...opened!.readings(),
-      ...scrub!.readings(),
-    })),
+    readings(core, counts) {
+      services.attach(core, counts);
+      const read = async () => ({ ...(await services.readings()), ...(await logs.readings()), ...opened!.readings() });
+      return { read, close: services.detach };
+    },
   });
   return {
     node,
@@ -131,12 +129,11 @@ export function composeNode(given: NodeParts): ManagedNode & { readonly node: No
       opened?.stepAside({ problem: 'The node is stopping.', fix: 'start it again.' });
       // A node that has left or must restart cannot serve the clients of a load balancer meanwhile.
       const clientsLeft = shutdown.isRequested ? undefined : clients.beforeStop(servingNodeCount(opened));
-      await Promise.all([clientsLeft, edges.finishWork(), services.stop(), scrub?.stop()]);
+      await Promise.all([clientsLeft, edges.finishWork(), services.stop()]);
     },
     afterStop() {
       unfollowSettings();
       void services.stop();
-      void scrub?.stop();
       services.close();
     },
   };

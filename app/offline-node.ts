@@ -5,7 +5,6 @@
 import type { SetupParts } from '../actors/admin/setup/setup.ts';
 import { readTraffic } from '../actors/edge/traffic.ts';
 import { newClusterSettings } from '../actors/base/settings/seeds.ts';
-import { hintedKinds } from '../actors/topics.ts';
 import { readMembership } from '../cluster/identity/identity-files.ts';
 import { meshAddress } from '../cluster/mesh/advertised-address.ts';
 import { leadersFound } from '../cluster/node/leaders-found.ts';
@@ -18,12 +17,15 @@ import { openLogger } from '../runtime/observe/logger.ts';
 import type { StoreKey } from '../runtime/store/sealing/store-key.ts';
 import type { CoreApi } from '../runtime/threads/core-api.ts';
 import { type Config, configSchema } from './config.ts';
-import { features, kinds } from './kinds.ts';
+import { features, kinds, hintedKinds } from './kinds.ts';
 import { metrics } from './metrics.ts';
+import { permissionCatalogue, settingCatalogue } from './catalogues.ts';
 
 export function setupParts(program: string, version: string): SetupParts<Config> {
   return {
     configSchema,
+    settingCatalogue,
+    permissionCatalogue,
     program,
     meshAddress,
     async hasPeers(dataDirectory) {

@@ -1,5 +1,5 @@
 /** Creates the data directory of a single node from a backup: the restored store, and the files that `ringpost init` writes. */
-import { settingNames, splitSets } from '../actors/base/settings/seeds.ts';
+import { splitSets } from '../actors/base/settings/seeds.ts';
 import { configOf, keepConfig } from '../cluster/admin/cli/forming.ts';
 import { prepareFounding } from '../cluster/identity/founding.ts';
 import { missingFeatures } from '../cluster/membership/metadata/features.ts';
@@ -13,6 +13,7 @@ import { loadStoreKey } from '../runtime/store/sealing/key-source.ts';
 import { configSchema } from './config.ts';
 import { features } from './kinds.ts';
 import { restoreMailStore } from './restore-store.ts';
+import { settingCatalogue } from './catalogues.ts';
 
 export const nodeRestorer: NodeRestorer = {
   check: (order) => requireEmpty(configOf(formingOf(order)).data),
@@ -20,9 +21,9 @@ export const nodeRestorer: NodeRestorer = {
 };
 
 function formingOf({ sources, node, clock, random }: NodeOrder) {
-  const [setting] = splitSets(sources.sets ?? []).cluster;
+  const [setting] = splitSets(settingCatalogue, sources.sets ?? []).cluster;
   if (setting !== undefined) throw settingAtRestore(setting.key);
-  return { configSchema, sources: { ...sources, alsoKnown: settingNames }, node, clock, random };
+  return { configSchema, sources: { ...sources, alsoKnown: settingCatalogue.names }, node, clock, random };
 }
 
 async function restore(order: NodeRestore): Promise<RestoredNode> {

@@ -25,8 +25,7 @@ import { metrics } from './metrics.ts';
 /** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
 const witnessWorkerHeap = { workingBytesMax: 0 };
 
-/** Modules with further admin endpoints, which the HTTP worker loads. */
-const endpointModules = [new URL('../cluster/admin/endpoints.ts', import.meta.url).href];
+const tablesUrl = new URL('./http.ts', import.meta.url).href;
 
 /** Settles when the node has stopped. @throws {OperationError} when it cannot start */
 export async function runNode(
@@ -51,7 +50,7 @@ export async function runNode(
   if (needsLogThread(config)) enableLogFeeds();
   const log = openNodeLog(loaded);
   const certificate = (): CertificateSet => composed.node.certificate;
-  const specs = edgeSpecs({ config, version, endpointModules, dataPath: resolve(config.data), certificate, isWitness });
+  const specs = edgeSpecs({ config, version, tablesUrl, dataPath: resolve(config.data), certificate, isWitness });
   // A witness runs only the HTTP worker, for its admin socket.
   const edges = new Edges(
     specs.filter(({ name }) => !isWitness || name === 'http'),
@@ -75,7 +74,7 @@ export async function runNode(
     tracing?.start(core);
     return hooks.setUp(core);
   };
-  const composed = composeNode({
+  const composed = await composeNode({
     loaded: { ...loaded, config },
     storeKey,
     version,

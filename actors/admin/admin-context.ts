@@ -11,8 +11,16 @@ import type { Caller } from './access/caller.ts';
 import type { AlertService } from '../operations/alerts/service.ts';
 import type { KeyPair, KeyPairKind } from '../directory/dkim/key-pair.ts';
 import type { ClientService } from '../base/config/client-services.ts';
+import type { SettingCatalogue } from '../base/settings/protocol.ts';
+import type { PermissionCatalogue } from './access/permissions.ts';
 
-export interface AdminContext extends EndpointContext {
+/** The tables that `app/` derives from all features. */
+export interface Catalogues {
+  readonly settingCatalogue: SettingCatalogue;
+  readonly permissionCatalogue: PermissionCatalogue;
+}
+
+export interface AdminContext extends EndpointContext, Catalogues {
   /** The party that sent the request, with its rights. */
   readonly caller: Caller;
   /** The name of this node in messages. */

@@ -1,6 +1,6 @@
 /** The cluster settings as a worker thread sees them. They follow every change without a query. Secrets are not included. */
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { clusterSettings, type SettingsAnswers } from './settings/protocol.ts';
+import { clusterSettings, type SettingsAnswers, settingDefaults, settingsTopic } from './settings/protocol.ts';
 
 /** Returns the current value of a cluster setting in its canonical spelling. */
 export type SettingReader = (key: string) => string;
@@ -24,9 +24,9 @@ export class LiveSettings {
    * @throws {OperationError} transient, if the settings cannot be read
    */
   async load(): Promise<void> {
-    this.#unsubscribe ??= this.#core.subscribe('settings', (all) => (this.#all = all as SettingsAnswers['all']));
+    this.#unsubscribe ??= this.#core.subscribe(settingsTopic, (all) => (this.#all = all as SettingsAnswers['all']));
     if (this.#all !== null) return;
-    const { defaultSettings } = await import('./settings/lookup.ts');
+    const defaultSettings = await settingDefaults.call(this.#core);
     const stored = await this.#core.query(clusterSettings, { kind: 'all' } as const, options);
     // A leader of an earlier version does not list the settings that it does not know.
     this.#all ??= { ...defaultSettings, ...stored };

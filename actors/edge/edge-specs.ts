@@ -27,7 +27,7 @@ export interface EdgeFacts {
   readonly version: string;
   readonly isWitness?: boolean;
   /** See `HttpWorkerConfig`. */
-  readonly endpointModules?: readonly string[];
+  readonly tablesUrl: string;
 }
 
 export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
@@ -150,7 +150,7 @@ function httpWorkerConfig({
   certificate,
   dataPath,
   version,
-  endpointModules = [],
+  tablesUrl,
   isWitness = false,
 }: EdgeFacts): HttpWorkerConfig {
   const { http, https, acme, hostname, limits } = config;
@@ -173,7 +173,7 @@ function httpWorkerConfig({
     metricsTokenFile: https.metricsTokenFile,
     tls: certificate(),
     adminSocketPath: adminSocketPath(dataPath),
-    endpointModules,
+    tablesUrl,
     hostname,
     dnsServers: dnsServersOf(config),
     clientServices: clientServicesOf(config),

@@ -14,6 +14,7 @@ import type { Registration } from '../discovery/registry.ts';
 import { type NodeEndpoints, servicesOf } from '../discovery/services.ts';
 import type { ClusterConfig } from '../membership/config.ts';
 import { firstAddress, meshAddress } from '../mesh/advertised-address.ts';
+import type { Service } from '../../runtime/node/service.ts';
 
 export interface NodeDiscoveryOptions {
   readonly config: Pick<ClusterConfig, 'discovery' | 'mesh' | 'node' | 'hostname'>;
@@ -30,6 +31,23 @@ export interface NodeDiscovery {
   warnings(): readonly NodeProblem[];
   readings(): ReadingsOf<typeof discoveryMetrics>;
   stop(): Promise<void>;
+}
+
+export function discoveryService(options: NodeDiscoveryOptions): Service {
+  let running: NodeDiscovery | undefined;
+  return {
+    // Only now is the data directory locked, so a second process cannot remove the entries of the first.
+    attach() {
+      try {
+        running = startDiscovery(options);
+      } catch (error) {
+        options.log.error({ err: error }, 'could not start service discovery');
+      }
+    },
+    warnings: () => running?.warnings() ?? [],
+    readings: () => running?.readings() ?? {},
+    stop: async () => await running?.stop(),
+  };
 }
 
 export function startDiscovery(options: NodeDiscoveryOptions): NodeDiscovery {

@@ -161,9 +161,15 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
    * values, so each function advances its row far enough that no value is issued twice. It may be applied more than once.
    */
   readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
-  /** True for the kinds of command that are accepted on a full disk, because they free space. Default: none is. */
+  /**
+   * True for the kinds of command that are accepted on a full disk: deletions, and the small steps that lead to one or let a node
+   * start. Default: none. Queries, timers and notices without bodies always run. A command that brings a body never does.
+   */
   readonly runsOnFullDisk?: ((commandKind: string) => boolean) | undefined;
-  /** True for the commands that a majority acknowledges at any durability level (`durability.ts`). Default: none. */
+  /**
+   * True for the commands that a majority acknowledges at any durability level (`durability.ts`), because the operator needs them
+   * while a region is lost. They must store no user data. Default: none.
+   */
   readonly needsOnlyMajority?: ((command: { readonly kind: string }) => boolean) | undefined;
   /**
    * Returns since when the actor has held the body with that tag, if it knows. It dates the bodies that exist when object

@@ -11,7 +11,7 @@ import type { Random } from '../base/random.ts';
 import type { CoreApi } from '../threads/core-api.ts';
 import { badArguments } from './codes.ts';
 
-/** noun.right. The catalogue is `actors/admin/access/permissions.ts`. `run` is for what happens on the machine itself. */
+/** noun.right. The descriptors in `app/features/` declare them. `run` is for what happens on the machine itself. */
 export type Permission = `${string}.${'read' | 'write' | 'run'}`;
 
 /** What every endpoint may use. A subsystem can extend it. Endpoints get nothing else, so tests can fake each part. */

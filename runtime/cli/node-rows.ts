@@ -50,10 +50,6 @@ export function sourcesOf(input: Input, environment: ConfigSources['env'] & obje
   };
 }
 
-export const nodeNouns: ReadonlyMap<string, string> = new Map([
-  ['config', 'Check and describe the configuration of a node'],
-]);
-
 /** These are no errors, because the user who runs the check may be unable to read the key. */
 async function certificateWarnings(config: RuntimeConfig, nowMs: number): Promise<string[]> {
   const { certificateFileProblems, certificateUseOf } = await import('../lifecycle/certificate-problems.ts');

@@ -28,6 +28,8 @@ export interface ProgramSpec {
   readonly rows: readonly CliRow[];
   /** Noun -> what it is, for the words that have verbs under them. */
   readonly nouns: ReadonlyMap<string, string>;
+  /** First word -> the heading under which the top-level help lists it. */
+  readonly headings?: ReadonlyMap<string, string>;
   readonly version: string;
   readonly io: CliIo;
   run(row: CliRow, input: Input): Promise<void>;
@@ -87,6 +89,13 @@ export function buildProgram(spec: ProgramSpec): Program {
     }
     addRow(noun, second, row, spec);
   }
+  for (const noun of nouns.values()) {
+    noun.summary(`${noun.description()}: ${noun.commands.map((verb) => verb.name()).join(', ')}`);
+  }
+  for (const command of root.commands) command.helpGroup(`${spec.headings?.get(command.name()) ?? 'Commands'}:`);
+  root.commandsGroup('Help:').helpCommand('help [command]', 'Show the options and examples of a command');
+  // Last, so that the subcommands do not inherit it and still list their arguments.
+  root.configureHelp({ ...root.configureHelp(), subcommandTerm: (command) => command.name() });
   return {
     async parse(words) {
       try {

@@ -24,6 +24,7 @@ import { tableLines } from './table.ts';
 export interface CliSpec {
   readonly rows: readonly CliRow[];
   readonly nouns: ReadonlyMap<string, string>;
+  readonly headings?: ReadonlyMap<string, string>;
   readonly version: string;
   readonly configSchema: Cli['configSchema'];
   readonly io: CliIo;

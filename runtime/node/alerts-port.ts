@@ -23,3 +23,6 @@ export const alertsPort = {
   /** Sends this node's bulletin to every peer that is up, and returns theirs. With null, it only returns those that have arrived. */
   exchange: coreMethod<string | null, Bulletins>('alertsExchange'),
 };
+
+/** Returns the numbers that the services of this node report for their alert rules. */
+export const alertLevels = coreMethod<void, Readonly<Record<string, number>>>('alertLevels');

@@ -13,6 +13,7 @@ import { isPassDue, readState, type ScrubState, unrepairedCount } from '../store
 import type { CoreTarget } from '../threads/core-target.ts';
 import type { NodeProblem } from './cluster-port.ts';
 import type { Inspection } from './core-target.ts';
+import type { Service } from './service.ts';
 
 export interface NodeScrubOptions {
   readonly parts: Pick<LogParts, 'self' | 'store' | 'tree' | 'clock'>;
@@ -25,7 +26,7 @@ export interface NodeScrubOptions {
 /** The delay after a start, in which the node catches up, and between two attempts to repair. A shorter period shortens it. */
 const wakeMs = { usual: 5 * minuteMs, min: 1_000 } as const;
 
-export class NodeScrub {
+export class NodeScrub implements Service {
   readonly #o: NodeScrubOptions;
   #loading: Promise<Scrubber> | undefined;
   #scrubber: Scrubber | undefined;

@@ -1,7 +1,7 @@
 /**
  * The form in which a subsystem declares its metrics, and the counters and histograms of a running node.
  *
- * Each subsystem has its table in a `metrics.ts`, and `app/metrics.ts` collects them. Names and labels are public:
+ * Each subsystem has its table in a `metrics.ts`, which its descriptor in `app/features/` names. Names and labels are public:
  * dashboards and alerts depend on them.
  */
 import { invariant } from '../base/invariant.ts';
@@ -55,10 +55,8 @@ export interface MetricTable {
   readonly derived?: Readonly<Record<string, DerivedSpec>>;
 }
 
-type Merged<Tables> = Tables extends readonly [infer First, ...infer Rest] ? First & Merged<Rest> : unknown;
-
 /** Combines the tables of several subsystems. */
-export function mergeMetrics<const Tables extends readonly MetricTable[]>(tables: Tables): Merged<Tables> {
+export function mergeMetrics(tables: readonly MetricTable[]): MetricTable {
   const names = tables.flatMap(({ counters, histograms, gauges, derived }) =>
     Object.keys({ ...counters, ...histograms, ...gauges, ...derived }),
   );
@@ -69,7 +67,7 @@ export function mergeMetrics<const Tables extends readonly MetricTable[]>(tables
     histograms: all('histograms'),
     gauges: all('gauges'),
     derived: all('derived'),
-  } as Merged<Tables>;
+  } as MetricTable;
 }
 
 /** 0.25 ms to 8 s: an fsync takes under 1 ms on a good disk, and seconds on a failing one. */

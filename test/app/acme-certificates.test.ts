@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acmeCertificates } from '../../app/acme-certificates.ts';
-import type { TopicSources } from '../../actors/topics.ts';
+import type { TopicSources } from '../../app/topics.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 type Settle = (outcome: object) => void;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { kinds } from '../../actors/kinds.ts';
+import { kinds } from '../../app/kinds.ts';
 import type { Recipient } from '../../actors/mail/message.ts';
 import type { Work } from '../../actors/delivery/delivery-domain/protocol.ts';
 import type { Message } from '../../actors/user-data/mailbox/protocol.ts';

@@ -49,8 +49,6 @@ const lookMs = 500;
 const clockNoticedMs = 62_000;
 
 export async function runSeed(plan: Plan, print: ((line: string) => void) | null): Promise<SeedResult> {
-  // The tracker imports this on first use, which would take real time.
-  await import('../../actors/base/settings/lookup.ts');
   const world = new SimWorld(plan, print);
   await (isPromotion(plan.profile) ? new PromotionRun(world) : new SeedRun(world)).toTheEnd();
   return resultOf(world);

@@ -2,7 +2,7 @@
 import type { ActorRef } from '../../runtime/actor/actor.ts';
 import { refused, tryLater } from '../../runtime/base/errors.ts';
 import type { CoreApi } from '../../runtime/threads/core-api.ts';
-import { kinds } from '../../actors/kinds.ts';
+import { kinds } from '../../app/kinds.ts';
 import { ActorBench } from './actor-bench.ts';
 
 export class BenchCore implements CoreApi {

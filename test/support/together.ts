@@ -6,10 +6,14 @@
  * process. `../files.ts` lists them beside the rooms that share.
  */
 import { globSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join, relative } from 'node:path';
 import { describe } from 'node:test';
 import { repositoryRoot } from '../../drill/harness/child.ts';
+// These await at their top. A test file that had to wait for one would register its tests in the suite of another file.
+import '../../app/http.ts';
+import '../../app/kinds.ts';
+import '../../app/metrics.ts';
+import './command-table.ts';
 
 const aloneMark = /^\/\/ Alone: /m;
 
@@ -26,9 +30,13 @@ export function testFiles(directory: string): string[] {
 
 /** Runs the files of a folder, but for those that are alone. */
 export function runTogether(directory: string): void {
-  // An `import` would end after the suite that it is in.
-  const require = createRequire(import.meta.url);
-  for (const path of testFiles(directory)) {
-    if (!isAlone(path)) void describe(relative(repositoryRoot, path), () => void require(path));
+  const loading: Promise<unknown>[] = [];
+  for (const path of testFiles(directory).filter((each) => !isAlone(each))) {
+    void describe(relative(repositoryRoot, path), async () => {
+      const own = import(path);
+      loading.push(own);
+      await own;
+      await Promise.allSettled(loading);
+    });
   }
 }

@@ -24,7 +24,7 @@ void test("rule: reaching behind an actor's protocol is found, also from an edge
 
 void test('rule: protocols, the vocabulary and the own folder are open, and the table of kinds sees the actors', () => {
   const found = plant(actorWalls, {
-    'actors/kinds.ts': "import './user-data/mailbox/mailbox.ts';",
+    'app/kinds.ts': "import '../actors/user-data/mailbox/mailbox.ts';",
     'actors/user-data/mailbox/a.ts': "import './keys.ts';\nimport '../../mail/message.ts';",
     'actors/edge/smtp/a.ts': "import '../../user-data/mailbox/protocol.ts';\nimport '../../inbound/inspect/stage.ts';",
     'actors/edge/http/a.ts': "import '../../directory/account/password.ts';\nimport '../../admin/rows.ts';",

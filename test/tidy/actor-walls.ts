@@ -25,9 +25,6 @@ const notAnActor: ReadonlyMap<string, string> = new Map([
   ['filter', 'runs Sieve scripts in the edges, before that commit'],
 ]);
 
-/** Tables that collect what the actors and edges declare. */
-const collectors = ['actors/kinds.ts', 'actors/settings-table.ts', 'actors/topics.ts', 'actors/base/live-settings.ts'];
-
 /** What stands in front of the actors and asks them; no actor and no vocabulary may know it. */
 const doorsteps = ['edge', 'admin', 'courier', 'alerts', 'audit'];
 
@@ -44,7 +41,6 @@ const openToEdges: ReadonlyMap<string, string> = new Map([
     'actors/user-data/mailbox/sharing.ts',
     'a grant changes two mailboxes, in the same order for IMAP and the admin API',
   ],
-  ['actors/base/settings/lookup.ts', 'the audit log must know which settings are secret'],
   ['actors/base/settings/seeds.ts', 'the commands that start a node apply the settings given with --set'],
   ['actors/tracking/webhooks/codes.ts', 'the admin API refuses a hidden webhook like an unknown one'],
   ['actors/tracking/webhooks/manage.ts', 'changes of a webhook that involve both of its actors and the event log'],
@@ -72,7 +68,7 @@ export const actorWalls: Rule = {
 };
 
 function brokenWall(from: string, to: string): string | null {
-  if (collectors.includes(from) || isCompositionRoot(from)) return null;
+  if (isCompositionRoot(from)) return null;
   const [here, there] = [actorsFolder(from), actorsFolder(to)];
   if (there === null || here === there) return null;
   if (here !== null && doorsteps.includes(there) && !doorsteps.includes(here)) {

@@ -20,8 +20,6 @@ export const clusterLayers: Rule = layered('cluster', [
 const upwardImports: readonly (readonly [from: string, to: string])[] = [
   ['actors/user-data/mailbox/', 'actors/delivery/delivery-domain/protocol.ts'],
   ['actors/tracking/suppression/', 'actors/delivery/scheduled-mail/protocol.ts'],
-  ['actors/base/settings/', 'actors/settings-table.ts'],
-  ['actors/operations/alerts/service.ts', 'actors/topics.ts'],
 ];
 
 export const actorAreas: Rule = layered('actors', [
@@ -35,8 +33,6 @@ export const actorAreas: Rule = layered('actors', [
   ['operations'],
   ['admin'],
   ['edge'],
-  ['full-disk-commands.ts', 'majority-commands.ts', 'settings-table.ts', 'topics.ts'],
-  ['kinds.ts'],
 ]);
 
 function layered(folder: string, layers: Layers): Rule {

@@ -1,10 +1,10 @@
 /** The access declaration of an admin endpoint: what `invoke` must know about it beyond its permission. */
 import type { AdminContext } from '../admin-context.ts';
-import type { KnownPermission } from './permissions.ts';
+import type { Permission } from '../../../runtime/cli/admin-row.ts';
 
 /** A permission that applies when the arguments meet a condition, or always if it has none. */
 export interface ConditionalPermission<Args> {
-  readonly permission: KnownPermission;
+  readonly permission: Permission;
   when?(args: Args): boolean;
 }
 
@@ -33,7 +33,7 @@ export interface Access<Args = unknown, Answer = unknown> {
   /** Needed in addition. */
   readonly also?: readonly ConditionalPermission<Args>[];
   /** Returns further permissions that depend on stored data. It runs after the check of the domains. */
-  alsoFor?(args: Args, context: AdminContext): Promise<readonly KnownPermission[]>;
+  alsoFor?(args: Args, context: AdminContext): Promise<readonly Permission[]>;
   /** Returns the notices that are delivered before the request runs. */
   notices?(args: Args, context: AdminContext): readonly UserNotice[] | Promise<readonly UserNotice[]>;
   /** Keeps the names of other hosted domains in the answer. Otherwise they are masked, except in message content. */

@@ -12,6 +12,8 @@ import { builtInRoles, holds } from './roles.ts';
 import { accessOf } from './rules/table.ts';
 import { seesDomain } from './scope.ts';
 
+type Requester = Pick<AdminContext, 'caller' | 'permissionCatalogue'>;
+
 export interface AuthorisedRequest {
   readonly access: Access;
   readonly parsed: unknown;
@@ -24,23 +26,23 @@ export async function authorise(row: AdminRow, context: AdminContext, args: unkn
   const { caller } = context;
   const access = accessOf(row);
   if (access === undefined) throw localOnly(row);
-  const refusal = refusalOf(row, caller, access);
+  const refusal = refusalOf(row, context, access);
   if (refusal !== null) throw refusal;
   const parsed = row.parse(args);
-  const missing = permissionsFor(row, parsed).find((permission) => !isGranted(caller, permission));
+  const missing = permissionsFor(row, parsed).find((permission) => !isGranted(context, permission));
   if (missing !== undefined) throw lacksPermission(row, missing);
   const domains = [...new Set((await access.domains?.(parsed, context)) ?? [])];
   const isUnnamed = access.scope === 'named' && caller.domains !== null && domains.length === 0;
   if (isUnnamed || !domains.every((domain) => seesDomain(caller, domain))) throw outsideDomains(row, caller);
-  const further = (await access.alsoFor?.(parsed, context))?.find((permission) => !isGranted(caller, permission));
+  const further = (await access.alsoFor?.(parsed, context))?.find((permission) => !isGranted(context, permission));
   if (further !== undefined) throw lacksPermission(row, further);
   return { access, parsed, domains };
 }
 
 /** Returns true when the caller may use the endpoint with at least some arguments. */
-export function mayCall(row: AdminRow, caller: Caller): boolean {
+export function mayCall(row: AdminRow, context: Requester): boolean {
   const access = accessOf(row);
-  return caller.kind === 'local' || (access !== undefined && refusalOf(row, caller, access) === null);
+  return context.caller.kind === 'local' || (access !== undefined && refusalOf(row, context, access) === null);
 }
 
 /** Returns all permissions that a request with these arguments needs. */
@@ -51,16 +53,17 @@ export function permissionsFor(row: AdminRow, parsed: unknown): readonly Permiss
 }
 
 /** Makes the checks that need no arguments. */
-function refusalOf(row: AdminRow, caller: Caller, { instead, also = [], scope }: Access): OperationError | null {
-  const main = instead !== undefined && isGranted(caller, instead.permission) ? [] : [row.permission];
+function refusalOf(row: AdminRow, context: Requester, { instead, also = [], scope }: Access): OperationError | null {
+  const main = instead !== undefined && isGranted(context, instead.permission) ? [] : [row.permission];
   const always = also.filter((one) => one.when === undefined).map(({ permission }) => permission);
-  const missing = [...main, ...always].find((permission) => !isGranted(caller, permission));
+  const missing = [...main, ...always].find((permission) => !isGranted(context, permission));
   if (missing !== undefined) return lacksPermission(row, missing);
+  const { caller } = context;
   return caller.domains !== null && scope === 'cluster' ? outsideDomains(row, caller) : null;
 }
 
-function isGranted(caller: Caller, permission: Permission): boolean {
-  if (caller.kind !== 'operator') return false;
+function isGranted({ caller, permissionCatalogue }: Requester, permission: Permission): boolean {
+  if (caller.kind !== 'operator' || !permissionCatalogue.isKnown(permission)) return false;
   if (permission === 'self.read' || permission === 'self.write') return true;
   // A domain admin whose record lacks its domains must not become an admin of all domains.
   const needsDomains = builtInRoles.some((role) => role.needsDomains && caller.roles.includes(role.name));

@@ -11,7 +11,6 @@ import { type AuditedAct, audited, recordAudit } from '../../operations/audit/re
 import { authorise, permissionsFor } from './authorise.ts';
 import type { Caller } from './caller.ts';
 import { DomainView } from './domain-view.ts';
-import { isAudited, readsContent } from './permissions.ts';
 
 /** What a node provides to every request. */
 export type NodeContext = Omit<AdminContext, 'principal' | 'caller'>;
@@ -31,7 +30,9 @@ export async function invoke(
     // The socket makes no lookup here, because it must work without a quorum.
     const parsed = row.parse(args);
     const run = (): Promise<unknown> => row.run(context, parsed, upload);
-    return await (permissionsFor(row, parsed).some(isAudited) ? audited(context, act, run) : run());
+    return await (permissionsFor(row, parsed).some(node.permissionCatalogue.isAudited)
+      ? audited(context, act, run)
+      : run());
   }
   try {
     return await invokeRemotely(row, context, act, upload);
@@ -59,6 +60,7 @@ async function invokeRemotely(row: AdminRow, context: AdminContext, act: Audited
     }
     return await row.run(context, parsed, upload);
   };
+  const { isAudited, readsContent } = context.permissionCatalogue;
   const permissions = permissionsFor(row, parsed);
   const answer = permissions.some(isAudited)
     ? await audited(context, domains.length === 0 ? act : { ...act, domains }, run)

@@ -4,9 +4,9 @@ import { refused } from '../../../runtime/base/errors.ts';
 import { invariant } from '../../../runtime/base/invariant.ts';
 import { silenceMsMax } from '../../operations/alerts/ledger.ts';
 import { alertNamed, overviewOf, type ShownAlert, silence } from '../../operations/alerts/overview.ts';
-import { ruleList } from '../../operations/alerts/rules.ts';
 import type { AlertService } from '../../operations/alerts/service.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
+import type { RuleTable } from '../../operations/alerts/rules.ts';
 
 function serviceOf({ alerts }: AdminContext): AlertService {
   invariant(alerts, 'a running node has the alert service');
@@ -44,18 +44,19 @@ export const alertsSilence = adminRow({
   }),
   async run(context, args) {
     const { monitor } = serviceOf(context);
-    const alert = alertNamed(args.alert);
+    const { rules } = serviceOf(context);
+    const alert = alertNamed(rules, args.alert);
     if (args.node !== null && args.forMs > 0) {
       const { self, current, silent } = monitor.peers;
-      requireNode(alert, args.node, [self, ...current.keys(), ...silent.map(({ node }) => node)].sort());
+      requireNode(rules, alert, args.node, [self, ...current.keys(), ...silent.map(({ node }) => node)].sort());
     }
     const changed = await silence(monitor, { ...args, alert }, context.clock.nowMs());
     return { ...changed, missingNodes: monitor.peers.silent.map(({ node }) => node) };
   },
 });
 
-function requireNode(alert: string, node: string, members: readonly string[]): void {
-  if (ruleList.some(([name, { isPerNode }]) => name === alert && isPerNode !== true)) {
+function requireNode(rules: RuleTable, alert: string, node: string, members: readonly string[]): void {
+  if (Object.entries(rules).some(([name, { isPerNode }]) => name === alert && isPerNode !== true)) {
     throw refused('badArguments', { problem: `${alert} is about the whole cluster.`, fix: 'leave out --node.' });
   }
   if (!members.includes(node)) {

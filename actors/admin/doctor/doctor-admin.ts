@@ -31,7 +31,7 @@ export const doctorCluster = adminRow({
       domains,
       relay: settings['relay']?.value ?? '',
       usesAcme: settings['acme.enabled']?.value === 'true',
-      dnsbl: visibleSetting(context.caller, 'spam.dnsbl', settings['spam.dnsbl']?.value ?? ''),
+      dnsbl: visibleSetting(context, 'spam.dnsbl', settings['spam.dnsbl']?.value ?? ''),
     };
   },
 });

@@ -20,7 +20,7 @@ import { holdsNode, readDataHeader } from '../../../runtime/store/data-directory
 import { validatingResolver } from '../../base/dns/validating-resolver.ts';
 import { dnsLimits } from '../../base/dns/limits.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { settingNames, splitSets } from '../../base/settings/seeds.ts';
+import { splitSets } from '../../base/settings/seeds.ts';
 import { dnsLookup } from '../dns/dns-lookup.ts';
 import { nodeStatus } from '../status/status.ts';
 import { publishedRecords } from './check-dns.ts';
@@ -31,9 +31,11 @@ import { type CheckName, checkNames } from './doctor-cli.ts';
 import { systemMachine } from './machine-probes.ts';
 import { systemNetwork } from './network-probes.ts';
 import { requireRemoteChecks, runRemoteCheck } from './remote-checks.ts';
+import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 /** What the composition root supplies. */
 export interface DoctorParts {
+  readonly settingCatalogue: SettingCatalogue;
   readonly configSchema: ConfigSchema<DoctorConfig>;
   /** The members that the data directory remembers. Null if it holds no node. */
   membership(dataDirectory: string): Promise<{
@@ -51,7 +53,11 @@ export async function runDoctor(cli: Cli, input: Input, parts: DoctorParts): Pro
   if (cli.remoteUrl !== null) return await runRemotely(cli, input, names, msMax);
   const endMs = clock.monotonicMs() + msMax;
   const given = sourcesOf(input, cli.io.environment);
-  const loaded = parts.configSchema.load({ ...given, sets: splitSets(given.sets ?? []).node, alsoKnown: settingNames });
+  const loaded = parts.configSchema.load({
+    ...given,
+    sets: splitSets(parts.settingCatalogue, given.sets ?? []).node,
+    alsoKnown: parts.settingCatalogue.names,
+  });
   for (const text of loaded.warnings) cli.note(`warning: ${text}`);
   const { config } = loaded;
   const targets = {

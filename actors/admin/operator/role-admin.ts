@@ -1,8 +1,7 @@
 /** The endpoints for custom roles, and the catalogue of permissions that they are made of. */
 import { z } from 'zod';
 import { clusterWide } from '../access/access.ts';
-import { knownPermissions, type PermissionFacts, permissionCatalogue } from '../access/permissions.ts';
-import { builtInRoles, covers, rightsOf } from '../access/roles.ts';
+import { builtInRoles, covers } from '../access/roles.ts';
 import { type CustomRole, clusterOperators } from '../../directory/operators/protocol.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
@@ -34,8 +33,10 @@ function requireCustomName(name: string): void {
   if (builtInRoles.some((role) => role.name === name)) throw builtInRole(name);
 }
 
-function requireCovered({ caller }: AdminContext, role: CustomRole): void {
-  if (!covers(caller, { permissions: rightsOf([role.name], [role]), domains: null }))
+function requireCovered(context: AdminContext, role: CustomRole): void {
+  if (
+    !covers(context.caller, { permissions: context.permissionCatalogue.rightsOf([role.name], [role]), domains: null })
+  )
     throw beyondOwnRights(`The role ${role.name}`);
 }
 
@@ -66,7 +67,7 @@ export const roleList = adminRow({
   async run(context): Promise<readonly ListedRole[]> {
     const builtIn = builtInRoles.map(({ name, summary, needsDomains }) => ({
       name,
-      permissions: expandPermissions([name], []),
+      permissions: expandPermissions(context, [name], []),
       description: summary,
       isBuiltIn: true,
       needsDomains,
@@ -81,11 +82,12 @@ export const permissionList = adminRow({
   summary: 'List the permissions that a role or a token can have',
   args: z.strictObject({}),
   access: clusterWide,
-  run: async () =>
-    knownPermissions.map((name) => {
-      const { summary, exposes }: PermissionFacts = permissionCatalogue[name];
-      return { name, summary, exposes: exposes ?? null };
-    }),
+  run: async ({ permissionCatalogue }) =>
+    Object.entries(permissionCatalogue.table).map(([name, { summary, exposes = null }]) => ({
+      name,
+      summary,
+      exposes,
+    })),
 });
 
 export const roleAdd = adminRow({
@@ -96,7 +98,7 @@ export const roleAdd = adminRow({
   access: clusterWide,
   async run(context, args) {
     requireCustomName(args.name);
-    const permissions = expandPermissions(args.permissions, await customRolesOf(context));
+    const permissions = expandPermissions(context, args.permissions, await customRolesOf(context));
     return await put(context, { ...args, permissions }, true);
   },
 });
@@ -116,8 +118,8 @@ export const roleSet = adminRow({
   async run(context, args) {
     const roles = await customRolesOf(context);
     const before = managedRole(context, args.name, roles);
-    const granted = expandPermissions([...(args.permissions ?? [before.name]), ...args.grant], roles);
-    const revoked = expandPermissions(args.revoke, roles);
+    const granted = expandPermissions(context, [...(args.permissions ?? [before.name]), ...args.grant], roles);
+    const revoked = expandPermissions(context, args.revoke, roles);
     const permissions = granted.filter((permission) => !revoked.includes(permission));
     return await put(context, { ...before, permissions, description: args.description ?? before.description }, false);
   },

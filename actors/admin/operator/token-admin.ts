@@ -1,8 +1,7 @@
 /** The endpoints that create, list and revoke operator tokens. Only the hash of a token's secret is stored. */
 import { z } from 'zod';
 import { clusterWide } from '../access/access.ts';
-import { isKnownPermission } from '../access/permissions.ts';
-import { holds, rightsOf } from '../access/roles.ts';
+import { holds } from '../access/roles.ts';
 import { hashTokenSecret, newTokenSecret } from '../../directory/account/token.ts';
 import {
   clusterOperators,
@@ -15,6 +14,7 @@ import { ask, query } from '../directory.ts';
 import { scopeNotHeld, tokenMustExpire, tokenOutlivesCaller } from './codes.ts';
 import { operatorName } from './operator-admin.ts';
 import { customRolesOf, expandPermissions, managedOperator, operatorNamed, unchanged } from './rights.ts';
+import type { Permission } from '../../../runtime/cli/admin-row.ts';
 
 const dayMs = 24 * 3_600_000;
 export const tokenDaysDefault = 90;
@@ -27,11 +27,11 @@ export interface ListedOperatorToken extends Omit<OperatorToken, 'operatorId'> {
 /** A role stands for those of its permissions that the operator has. A permission that is named must be held. */
 async function scopesOf(context: AdminContext, access: OperatorAccess, names: readonly string[]): Promise<string[]> {
   const { operator, customRoles } = access;
-  const held = { permissions: rightsOf(operator.roles, customRoles) };
-  const isHeld = (name: string): boolean => name === 'self.read' || holds(held, name);
-  const missing = names.find((name) => isKnownPermission(name) && !isHeld(name));
+  const held = { permissions: context.permissionCatalogue.rightsOf(operator.roles, customRoles) };
+  const isHeld = (name: Permission): boolean => name === 'self.read' || holds(held, name);
+  const missing = names.find((name) => context.permissionCatalogue.isKnown(name) && !isHeld(name));
   if (missing !== undefined) throw scopeNotHeld(operator.name, missing);
-  return expandPermissions(names, await customRolesOf(context)).filter(isHeld);
+  return expandPermissions(context, names, await customRolesOf(context)).filter(isHeld);
 }
 
 /** A new token never outlives the caller's token. The default lifetime is shortened, and a requested one is refused. */

@@ -6,7 +6,6 @@ import {
   mapSettingDefault,
   mapSettingFields,
   type MapSettingKey,
-  parseSetting,
   type SettingsAnswers,
 } from '../../base/settings/protocol.ts';
 import type { AdminContext } from '../admin-context.ts';
@@ -31,7 +30,7 @@ export async function setMapSetting(
   key: MapSettingKey,
   given: string | null,
 ): Promise<SettingsAnswers['set']> {
-  const value = given === null ? mapSettingDefault(key) : parseSetting(key, given).value;
+  const value = given === null ? mapSettingDefault(key) : context.settingCatalogue.parseSetting(key, given).value;
   const changed = await clusterPort.setRegionSettings.call(context.core, { [mapSettingFields[key]]: value });
   const [before, after] = [valueIn(changed.before, key), valueIn(changed.after, key)];
   // The settings actor only keeps the history. Its shard may be refusing writes, which must not fail the change.

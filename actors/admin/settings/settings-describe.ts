@@ -2,12 +2,7 @@
 import { z } from 'zod';
 import { clusterWide } from '../access/access.ts';
 import { visibleSetting } from '../access/visible-setting.ts';
-import {
-  clusterSettings,
-  describeSetting,
-  formatSetting,
-  type SettingDescription,
-} from '../../base/settings/protocol.ts';
+import { clusterSettings, type SettingDescription } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { query } from '../directory.ts';
 import { allSettings } from './map-settings.ts';
@@ -38,8 +33,8 @@ export const settingsDescribe = adminRow({
       query(context, clusterSettings, { kind: 'patterns' }),
     ]);
     const settings = Object.entries(all).map(([key, { value, isDefault }]): DescribedSetting => {
-      const text = formatSetting(key, visibleSetting(context.caller, key, value));
-      return { key, text, isDefault, ...(describeSetting(key) ?? ofLaterVersion) };
+      const text = context.settingCatalogue.formatSetting(key, visibleSetting(context, key, value));
+      return { key, text, isDefault, ...(context.settingCatalogue.describeSetting(key) ?? ofLaterVersion) };
     });
     return { settings: settings.sort((a, b) => (a.key < b.key ? -1 : 1)), patterns };
   },

@@ -7,13 +7,7 @@ import { readSecret } from '../../../runtime/cli/io.ts';
 import { formatTime } from '../../../runtime/cli/units.ts';
 import { visibleSetting } from '../access/visible-setting.ts';
 import { keepDeletedKey } from '../../user-data/mailbox/protocol.ts';
-import {
-  clusterSettings,
-  formatSetting,
-  isMapSetting,
-  settingWarning,
-  tidySettingKey,
-} from '../../base/settings/protocol.ts';
+import { clusterSettings, isMapSetting, tidySettingKey, type SettingCatalogue } from '../../base/settings/protocol.ts';
 import { ask, query } from '../directory.ts';
 import { adminRow } from '../admin-context.ts';
 import { applyRetention, requireRetentionSupport } from '../mailbox/recovery/retention-admin.ts';
@@ -52,7 +46,7 @@ const settingsGet = adminRow({
     const name = tidySettingKey(key);
     if (isMapSetting(name)) return await getMapSetting(context, name);
     const one = await query(context, clusterSettings, { kind: 'one', key });
-    return { ...one, value: visibleSetting(context.caller, one.key, one.value) };
+    return { ...one, value: visibleSetting(context, one.key, one.value) };
   },
 });
 
@@ -65,7 +59,7 @@ const settingsAll = adminRow({
     const all = await allSettings(context);
     const rows = Object.entries(all).map(([key, { value, isDefault }]) => ({
       key,
-      value: visibleSetting(context.caller, key, value),
+      value: visibleSetting(context, key, value),
       isDefault,
     }));
     return rows.sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -88,8 +82,7 @@ const settingsHistory = adminRow({
   async run(context) {
     const changes = await query(context, clusterSettings, { kind: 'history', limit: historyLinesMax });
     return changes.map((change) => {
-      const visible = (value: string | null): string | null =>
-        value && visibleSetting(context.caller, change.key, value);
+      const visible = (value: string | null): string | null => value && visibleSetting(context, change.key, value);
       return { ...change, before: visible(change.before), after: visible(change.after) };
     });
   },
@@ -97,7 +90,7 @@ const settingsHistory = adminRow({
 
 export const settingsAdmin = [settingsSet, settingsGet, settingsAll, settingsPatterns, settingsHistory];
 
-export const settingsCli: readonly CliRow[] = [
+export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
   {
     name: 'set',
     permission: settingsSet.permission,
@@ -130,10 +123,10 @@ export const settingsCli: readonly CliRow[] = [
       const answer = await cli.node.call(settingsSet, { key: given, value });
       await cli.print(answer, ({ key, before, after, changed }) =>
         changed
-          ? `${key} = ${said(key, after)} (before: ${said(key, before)})`
-          : `${key} is already ${said(key, after)}.`,
+          ? `${key} = ${said(catalogue, key, after)} (before: ${said(catalogue, key, before)})`
+          : `${key} is already ${said(catalogue, key, after)}.`,
       );
-      const warning = value === null ? null : settingWarning(answer.key, value);
+      const warning = value === null ? null : catalogue.settingWarning(answer.key, value);
       if (warning !== null) cli.note(`warning: ${warning}`);
     },
   },
@@ -149,7 +142,7 @@ export const settingsCli: readonly CliRow[] = [
     needs: 'node',
     async run(cli, input) {
       const answer = await cli.node.call(settingsGet, { key: input.argument('key') });
-      const text = formatSetting(answer.key, answer.value);
+      const text = catalogue.formatSetting(answer.key, answer.value);
       await cli.print(answer, ({ value }) => value);
       if (!cli.isJson && text !== answer.value) cli.note(`(${text})`);
     },
@@ -169,8 +162,8 @@ export const settingsCli: readonly CliRow[] = [
             { title: 'TIME', cell: (row) => formatTime(row.atMs) },
             { title: 'BY', cell: (row) => row.by },
             { title: 'KEY', cell: (row) => row.key },
-            { title: 'BEFORE', cell: (row) => inHistory(row.key, row.before) },
-            { title: 'AFTER', cell: (row) => inHistory(row.key, row.after) },
+            { title: 'BEFORE', cell: (row) => inHistory(catalogue, row.key, row.before) },
+            { title: 'AFTER', cell: (row) => inHistory(catalogue, row.key, row.after) },
           ],
           empty: 'No settings have been changed.',
         });
@@ -180,7 +173,7 @@ export const settingsCli: readonly CliRow[] = [
         rows: await cli.node.call(settingsAll, {}),
         columns: [
           { title: 'KEY', cell: (row) => row.key },
-          { title: 'VALUE', cell: (row) => formatSetting(row.key, row.value) },
+          { title: 'VALUE', cell: (row) => catalogue.formatSetting(row.key, row.value) },
           { title: '', cell: (row) => (row.isDefault ? '(default)' : '') },
         ],
         empty: 'There are no settings.',
@@ -194,11 +187,11 @@ export const settingsCli: readonly CliRow[] = [
   },
 ];
 
-const said = (key: string, value: string | null): string =>
-  value === null ? 'the default' : value === '' ? 'none' : formatSetting(key, value);
+const said = (catalogue: SettingCatalogue, key: string, value: string | null): string =>
+  value === null ? 'the default' : value === '' ? 'none' : catalogue.formatSetting(key, value);
 
-const inHistory = (key: string, value: string | null): string =>
-  value === null ? '(default)' : formatSetting(key, value);
+const inHistory = (catalogue: SettingCatalogue, key: string, value: string | null): string =>
+  value === null ? '(default)' : catalogue.formatSetting(key, value);
 
 /** Null: back to the default. */
 async function valueOf(cli: Cli, input: Input, key: string): Promise<string | null> {

@@ -15,8 +15,8 @@ import { holdsNode } from '../../../runtime/store/data-directory.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import type { MailConfig } from '../../base/config/config.ts';
 import { type Address, parseAddress } from '../../mail/address.ts';
-import type { SeededSetting } from '../../base/settings/protocol.ts';
-import { newClusterSettings, settingNames, splitSets } from '../../base/settings/seeds.ts';
+import type { SeededSetting, SettingCatalogue } from '../../base/settings/protocol.ts';
+import { newClusterSettings, splitSets } from '../../base/settings/seeds.ts';
 
 /** Enough for people, and little enough that a stolen password does not get the server listed. */
 const sendingLimits = ['sending.recipientsPerHourMax=300', 'sending.recipientsPerDayMax=1000'];
@@ -42,13 +42,14 @@ export async function planSetup<Config extends MailConfig>(
   cli: Cli,
   input: Input,
   schema: ConfigSchema<Config>,
+  catalogue: SettingCatalogue,
 ): Promise<SetupPlan<Config>> {
   const address = parseAddress(input.argument('address'));
   const given = sourcesOf(input, cli.io.environment);
-  const split = splitSets(given.sets ?? []);
+  const split = splitSets(catalogue, given.sets ?? []);
   for (const warning of split.warnings) cli.note(`warning: ${warning}`);
   const sets = [...split.node, ...optionSets(input), ...keySets(input)];
-  const current = schema.load({ ...given, sets, alsoKnown: settingNames });
+  const current = schema.load({ ...given, sets, alsoKnown: catalogue.names });
   requireHostname(current);
   requireSavable(schema, { ...given, sets });
   if (!input.flag('encryption') && hasKeyRing(current.config.data)) {
@@ -67,7 +68,7 @@ export async function planSetup<Config extends MailConfig>(
   const acme = wantsAcme ? ['acme.enabled=true', `acme.contact=${address.normalised}`] : [];
   // The settings that `init` saved would otherwise come too late, at the first start.
   const first = holdsNode(config.data) ? readFirstSettings(config.data) : newClusterSettings;
-  const { cluster } = splitSets([...sendingLimits, canary, ...acme, ...first, ...(given.sets ?? [])]);
+  const { cluster } = splitSets(catalogue, [...sendingLimits, canary, ...acme, ...first, ...(given.sets ?? [])]);
   const settings = cluster.filter(({ key }) => !turnsAcmeOff || key !== 'acme.enabled');
   const createsKey = keyFile !== null || input.option('key-file') !== null;
   return { address, sources, loaded, keys: keyValuesOf(sources.sets), settings, turnsAcmeOff, createsKey };

@@ -9,10 +9,10 @@ import { productionListeners } from '../../../runtime/config/production.ts';
 import { keySourcesOf } from '../../../runtime/node/config.ts';
 import { hasKeyRing } from '../../../runtime/store/sealing/key-ring.ts';
 import { clientListeners, type MailConfig } from '../../base/config/config.ts';
-import { formatSetting } from '../../base/settings/protocol.ts';
 import { formatZone } from '../dns/dns.ts';
 import { shellQuoted } from '../quickstart.ts';
 import type { setupAccount, setupSettings } from './setup-admin.ts';
+import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 export interface SetupFacts {
   readonly config: MailConfig;
@@ -24,6 +24,7 @@ export interface SetupFacts {
 }
 
 interface Program {
+  readonly settingCatalogue: SettingCatalogue;
   readonly program: string;
   meshAddress(config: MailConfig): string | null;
 }
@@ -57,7 +58,7 @@ export function setupReport(input: Input, program: Program, facts: SetupFacts) {
     isRunning: facts.isRunning,
     needsRestart: facts.isRunning && changedKeys.length > 0,
     dns,
-    notes: notesOf(facts, meshAddress, command),
+    notes: notesOf(facts, meshAddress, command, program.settingCatalogue),
     nextSteps: nextSteps(facts, command),
   };
 }
@@ -74,7 +75,12 @@ function encryptionOf({ data, store }: MailConfig) {
 
 type Command = (words: string) => string;
 
-function notesOf({ config, settings, account }: SetupFacts, meshAddress: string | null, command: Command): string[] {
+function notesOf(
+  { config, settings, account }: SetupFacts,
+  meshAddress: string | null,
+  command: Command,
+  catalogue: SettingCatalogue,
+): string[] {
   const notes: string[] = [];
   const listeners = clientListeners(config);
   for (const [key, usual] of productionListeners) {
@@ -82,7 +88,7 @@ function notesOf({ config, settings, account }: SetupFacts, meshAddress: string 
     if (isUsual !== true) notes.push(`${key} stays as you set it. For the usual port, add --set ${key}=${usual}`);
   }
   for (const { key, value } of settings.kept) {
-    const current = value === null ? 'its default' : `"${formatSetting(key, value)}"`;
+    const current = value === null ? 'its default' : `"${catalogue.formatSetting(key, value)}"`;
     notes.push(`${key} was set before and stays at ${current}. To change it: ${command(`set ${key} VALUE`)}`);
   }
   if (meshAddress === null || isLoopbackAddress(meshAddress)) {

@@ -29,9 +29,10 @@ import { localContext } from '../startup/first-account.ts';
 import { setupAccount, setupSettings } from './setup-admin.ts';
 import { planSetup, type SetupPlan } from './setup-plan.ts';
 import { formatSetup, type SetupFacts, setupReport } from './setup-report.ts';
+import type { Catalogues } from '../admin-context.ts';
 
 /** What the composition root supplies. */
-export interface SetupParts<Config extends MailConfig = MailConfig> {
+export interface SetupParts<Config extends MailConfig = MailConfig> extends Catalogues {
   readonly configSchema: ConfigSchema<Config>;
   /** The shell command that runs this program. */
   readonly program: string;
@@ -50,7 +51,7 @@ export interface SetupParts<Config extends MailConfig = MailConfig> {
 type Call = AdminClient['call'];
 
 export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promise<void> {
-  const plan = await planSetup(cli, input, parts.configSchema);
+  const plan = await planSetup(cli, input, parts.configSchema, parts.settingCatalogue);
   const password = await givenPassword(cli, input);
   if (password === '') throw emptyPassword();
   const { config } = plan.loaded;
@@ -77,7 +78,7 @@ export async function runSetup(cli: Cli, input: Input, parts: SetupParts): Promi
     };
     if (isRunning) return await finish((row, args) => client.call(row, args));
     await parts.withOfflineNode(config, storeKey, (core) =>
-      finish((row, args) => row.handle(localContext(core, config, 'setup'), args, new Uint8Array())),
+      finish((row, args) => row.handle(localContext(core, config, 'setup', parts), args, new Uint8Array())),
     );
   } finally {
     client.close();

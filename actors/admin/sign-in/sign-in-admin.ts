@@ -44,7 +44,7 @@ export const signInLink = adminRow({
   async run(context, { name = builtInUser.name, address, expiresInMs }) {
     const subject =
       address === undefined ? await operatorSubject(context, name) : await accountSubject(context, address);
-    const user = await userOf(context.core, subject);
+    const user = await userOf(context, subject);
     if (user === null) {
       throw refused('userDisabled', { problem: `${address ?? name} is disabled.`, fix: 'enable it first.' });
     }
@@ -59,7 +59,7 @@ export const signInLink = adminRow({
 });
 
 async function sessionsOf(context: AdminContext, subject: Subject) {
-  const user = await userOf(context.core, subject);
+  const user = await userOf(context, subject);
   const sessions = await query(context, signInOf(subject), { kind: 'sessions' });
   return listSessions(sessions.filter(({ stamp }) => stamp === user?.stamp));
 }

@@ -3,10 +3,10 @@ import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { Caller } from '../access/caller.ts';
-import { rightsOf } from '../access/roles.ts';
 import { type AccountFacts, accounts } from '../../directory/account/protocol.ts';
 import { clusterOperators, type Operator } from '../../directory/operators/protocol.ts';
 import { type FactorFacts, hasSecondFactor, type Subject } from '../../directory/sign-in/protocol.ts';
+import type { AdminContext } from '../admin-context.ts';
 
 export interface User extends Pick<Caller, 'name' | 'roles' | 'permissions' | 'domains'> {
   readonly subject: Subject;
@@ -39,14 +39,17 @@ export const accountStamp = ({ disabledMs = 0 }: AccountFacts, passwordId: strin
   `${passwordId} ${disabledMs}`;
 
 /** Returns null if the subject was removed or is disabled. */
-export async function userOf(core: CoreApi, subject: Subject): Promise<User | null> {
+export async function userOf(
+  { core, permissionCatalogue }: Pick<AdminContext, 'core' | 'permissionCatalogue'>,
+  subject: Subject,
+): Promise<User | null> {
   if (subject.realm === 'account') return await accountUser(core, subject);
   if (subject.id === builtInUser.subject.id) return builtInUser;
   const found = await core.query(clusterOperators, { kind: 'byId', operatorId: subject.id }, signInOptions);
   if (!found?.operator.enabled) return null;
   const { name, roles, domains, source } = found.operator;
   const stamp = operatorStamp(found.operator);
-  const permissions = rightsOf(roles, found.customRoles);
+  const permissions = permissionCatalogue.rightsOf(roles, found.customRoles);
   return { subject, name, roles, permissions, domains, stamp, isFromProvider: source === 'oidc', facts: null };
 }
 

@@ -13,16 +13,17 @@ import { isOpenToMail, type MailConfig } from '../../base/config/config.ts';
 import { type HttpListener, webOriginOf } from '../../base/config/http-listener.ts';
 import { dataOption, type QuickstartOptions, quickstart } from '../quickstart.ts';
 import { signInLink } from '../sign-in/sign-in-admin.ts';
-import type { AdminContext } from '../admin-context.ts';
+import type { AdminContext, Catalogues } from '../admin-context.ts';
 
 /** Creates the first domain and account unless they exist, and returns the instructions to print. */
 export async function createFirstAccount(
   core: CoreApi,
   config: MailConfig,
   options: Pick<QuickstartOptions, 'address' | 'program'>,
+  catalogues: Catalogues,
 ): Promise<string> {
   const { data, smtp, imap, imaps, http } = config;
-  const context = localContext(core, config, 'quickstart');
+  const context = localContext(core, config, 'quickstart', catalogues);
   const { text } = await quickstart(context, {
     ...options,
     smtp: smtp.listen[0] ?? { host: '127.0.0.1', port: 25 },
@@ -48,8 +49,15 @@ async function consoleLines(context: AdminContext, command: string): Promise<str
 }
 
 /** Returns the context for admin steps that `command` runs in the process of the node. */
-export function localContext(core: CoreApi, config: MailConfig, command: string): AdminContext {
+export function localContext(
+  core: CoreApi,
+  config: MailConfig,
+  command: string,
+  { settingCatalogue, permissionCatalogue }: Catalogues,
+): AdminContext {
   return {
+    settingCatalogue,
+    permissionCatalogue,
     core,
     caller: localCaller,
     principal: { kind: 'operator', id: command },

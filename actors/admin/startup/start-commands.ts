@@ -13,8 +13,9 @@ import { isNodeFileOwn, keepInNodeFile } from '../../../runtime/config/node-file
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { MailConfig } from '../../base/config/config.ts';
 import { parseAddress } from '../../mail/address.ts';
-import { seedSettings, settingNames, type SplitSets, splitSets, splitSetsOfNode } from '../../base/settings/seeds.ts';
+import { seedSettings, type SplitSets, splitSets, splitSetsOfNode } from '../../base/settings/seeds.ts';
 import { quickstartAddresses, quickstartDefaults } from './quickstart-defaults.ts';
+import type { Catalogues } from '../admin-context.ts';
 
 export interface ProgramFacts {
   readonly version: string;
@@ -29,7 +30,7 @@ export interface NodeHooks {
   readonly ready: (node: { readonly isWitness: boolean }) => Promise<void>;
 }
 
-export interface StartOptions<Config> extends ProgramFacts {
+export interface StartOptions<Config> extends ProgramFacts, Catalogues {
   readonly configSchema: ConfigSchema<Config>;
   /** Called for a directory without a node. Returns true if the node has joined a cluster, and false if it may create one. */
   readonly joinAtFirstStart: (sources: ConfigSources, tell: (text: string) => void) => Promise<boolean>;
@@ -39,24 +40,24 @@ export interface StartOptions<Config> extends ProgramFacts {
 
 export function startCommands<Config extends MailConfig>(options: StartOptions<Config>): NodeCommands {
   return {
-    splitSets,
-    settingNames,
+    splitSets: (sets) => splitSets(options.settingCatalogue, sets),
+    settingNames: options.settingCatalogue.names,
     start: (sources) => start(options, sources),
     quickstart: (sources, address) => quickstart(options, sources, address),
   };
 }
 
 async function start<Config extends MailConfig>(options: StartOptions<Config>, sources: ConfigSources): Promise<void> {
-  const { version, io, runNode } = options;
-  let loaded = loadKeys(options.configSchema, sources);
+  const { version, io, runNode, settingCatalogue } = options;
+  let loaded = loadKeys(options, sources);
   let hasNode = await holdsNode(loaded.config.data);
-  if (!hasNode && (await options.joinAtFirstStart(nodeSources(sources), noticesTo(io)))) {
+  if (!hasNode && (await options.joinAtFirstStart(nodeSources(options, sources), noticesTo(io)))) {
     hasNode = true;
     // The join has saved the name of the node, and perhaps its listeners.
-    loaded = loadKeys(options.configSchema, sources);
+    loaded = loadKeys(options, sources);
   }
   const { data, smtp } = loaded.config;
-  const sets = splitSetsOfNode(sources.sets ?? [], hasNode, noticesTo(io));
+  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], hasNode, noticesTo(io));
   if (!hasNode) {
     await io.out(
       `${data} has no node yet, so this creates a new cluster. To add a node to an existing cluster, use "ringpost join".\n`,
@@ -64,7 +65,7 @@ async function start<Config extends MailConfig>(options: StartOptions<Config>, s
   }
   const addresses = smtp.listen.map(({ host, port }) => `${host}:${port}`).join(', ');
   await runNode(loaded, {
-    setUp: (core) => applyInitialSettings(core, data, sets, io),
+    setUp: (core) => applyInitialSettings(core, data, sets, options),
     ready: ({ isWitness }) =>
       io.out(
         isWitness
@@ -79,13 +80,13 @@ async function quickstart<Config extends MailConfig>(
   sources: ConfigSources,
   address: string | null,
 ): Promise<void> {
-  const { program, io, runNode } = options;
-  const loaded = loadKeys(options.configSchema, { ...sources, defaults: quickstartDefaults });
+  const { program, io, runNode, settingCatalogue } = options;
+  const loaded = loadKeys(options, { ...sources, defaults: quickstartDefaults });
   // Checked early, so that an invalid address leaves no data directory behind.
   if (address !== null) parseAddress(address);
   const { data } = loaded.config;
   const isNew = !(await holdsNode(data));
-  const sets = splitSetsOfNode(sources.sets ?? [], !isNew, noticesTo(io));
+  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], !isNew, noticesTo(io));
   await io.out(`Data directory: ${resolve(data)}\n`);
   // Saved before the node is created, as `init` does. Keys that are given again replace those that failed the first time.
   const saved = isNew ? [...quickstartAddresses(loaded), ...sets.node] : sets.node;
@@ -94,9 +95,9 @@ async function quickstart<Config extends MailConfig>(
   await runNode(loaded, {
     async setUp(core) {
       const { createFirstAccount } = await import('./first-account.ts');
-      await applyInitialSettings(core, data, sets, io);
+      await applyInitialSettings(core, data, sets, options);
       try {
-        instructions = await createFirstAccount(core, loaded.config, { address, program });
+        instructions = await createFirstAccount(core, loaded.config, { address, program }, options);
       } catch (error) {
         // An existing node may be waiting for a quorum. Its account was created at an earlier start.
         if (isNew || !(error instanceof OperationError) || !error.transient) throw error;
@@ -110,19 +111,24 @@ async function quickstart<Config extends MailConfig>(
 }
 
 /** Removes the cluster-wide settings that `--set` may also contain. */
-function nodeSources(sources: ConfigSources): ConfigSources {
-  return { ...sources, sets: splitSets(sources.sets ?? []).node, alsoKnown: settingNames };
+function nodeSources({ settingCatalogue }: Catalogues, sources: ConfigSources): ConfigSources {
+  return { ...sources, sets: splitSets(settingCatalogue, sources.sets ?? []).node, alsoKnown: settingCatalogue.names };
 }
 
-function loadKeys<Config>(schema: ConfigSchema<Config>, sources: ConfigSources): LoadedConfig<Config> {
-  return schema.load(nodeSources(sources));
+function loadKeys<Config>(options: StartOptions<Config>, sources: ConfigSources): LoadedConfig<Config> {
+  return options.configSchema.load(nodeSources(options, sources));
 }
 
 /** Settings on the command line override those that `init` saved. */
-async function applyInitialSettings(core: CoreApi, dataDirectory: string, sets: SplitSets, io: CliIo): Promise<void> {
-  const saved = splitSets(readFirstSettings(dataDirectory)).cluster;
+async function applyInitialSettings(
+  core: CoreApi,
+  dataDirectory: string,
+  sets: SplitSets,
+  { io, settingCatalogue }: ProgramFacts & Catalogues,
+): Promise<void> {
+  const saved = splitSets(settingCatalogue, readFirstSettings(dataDirectory)).cluster;
   const byKey = new Map([...saved, ...sets.cluster].map((setting) => [setting.key, setting]));
-  await seedSettings(core, [...byKey.values()], {
+  await seedSettings(settingCatalogue, core, [...byKey.values()], {
     clock: systemClock,
     tell: noticesTo(io),
     given: () => dropFirstSettings(dataDirectory),

@@ -3,7 +3,6 @@ import { OperationError, refused } from '../../../runtime/base/errors.ts';
 import { nearest } from '../../../runtime/base/suggest.ts';
 import { parseDomain } from '../../mail/address.ts';
 import type { SettingKind, SettingPattern } from '../setting-kinds.ts';
-import { settingPatterns } from '../../settings-table.ts';
 
 const placeholder = '<domain>';
 
@@ -21,6 +20,7 @@ const partsOf = ({ name }: SettingPattern): readonly [string, string] => {
 
 /** Returns null when no pattern matches. @throws {OperationError} `badSetting` when the domain is invalid */
 export function matchPattern(
+  settingPatterns: readonly SettingPattern[],
   key: string,
   domainOf: (text: string, key: string) => string = requireDomain,
 ): MatchedPattern | null {
@@ -46,7 +46,7 @@ function requireDomain(text: string, key: string): string {
 }
 
 /** Suggests a correction for a key that contains a domain: `domain.example.org.inDoubts` → `domains.example.org.inDoubt`. */
-export function nearestPattern(key: string): string | null {
+export function nearestPattern(settingPatterns: readonly SettingPattern[], key: string): string | null {
   const words = key.split('.');
   const [first = ''] = words;
   const last = words.at(-1) ?? '';

@@ -1,18 +1,11 @@
 /**
  * The settings actor: the cluster-wide settings and the list of local domains.
- * There is one, with the key `cluster`. The settings are listed in `../../settings-table.ts`.
+ * There is one, with the key `cluster`. The features in `app/features/` declare the settings.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import { coreMethod } from '../../../runtime/threads/core-method.ts';
 
-export {
-  describeSetting,
-  formatSetting,
-  parseSetting,
-  redactSetting,
-  type SettingDescription,
-  settingWarning,
-  tidySettingKey,
-} from './lookup.ts';
+export { type SettingCatalogue, type SettingDescription, tidySettingKey } from './lookup.ts';
 export { isMapSetting, mapSettingDefault, mapSettingFields, type MapSettingKey } from './replication.ts';
 
 /** Of a secret, `before` and `after` say only `set`. */
@@ -82,3 +75,9 @@ export interface SettingsProtocol {
 
 const settings = defineActor<SettingsProtocol>('settings');
 export const clusterSettings: ActorRef<SettingsProtocol> = settings.ref('cluster');
+
+/** The core publishes all settings without their secrets, at once and after every change. */
+export const settingsTopic = 'settings';
+
+/** Returns the defaults of this version, so that a worker need not load the table of settings. */
+export const settingDefaults = coreMethod<void, SettingsAnswers['all']>('settingDefaults');

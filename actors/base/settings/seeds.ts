@@ -7,10 +7,9 @@
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { explained, OperationError, problemOf, refused } from '../../../runtime/base/errors.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
-import { settingPatterns, settingsTable } from '../../settings-table.ts';
 import { clusterSettings, type SeededSetting } from './protocol.ts';
-import { formatSetting, isSettingKey, parseSetting, redactSetting, settingOf, settingWarning } from './lookup.ts';
 import { isMapSetting } from './replication.ts';
+import type { SettingCatalogue } from './lookup.ts';
 
 export interface SplitSets {
   /** `key=value`, as they were given: for the configuration, which rejects unknown keys. */
@@ -23,25 +22,19 @@ export interface SplitSets {
 /** A new cluster starts with these instead of the defaults, which must keep an upgraded cluster as it was. */
 export const newClusterSettings: readonly string[] = ['inbound.enforce=true'];
 
-/** For "did you mean" among the keys of a node. */
-export const settingNames: readonly string[] = [
-  ...Object.keys(settingsTable),
-  ...settingPatterns.map(({ name }) => name),
-];
-
 /** The later of two values for one key wins. @throws {OperationError} `badSetting` */
-export function splitSets(sets: readonly string[]): SplitSets {
+export function splitSets(catalogue: SettingCatalogue, sets: readonly string[]): SplitSets {
   const node: string[] = [];
   const cluster = new Map<string, string>();
   const warnings: string[] = [];
   for (const set of sets) {
     const equals = set.indexOf('=');
     const name = set.slice(0, Math.max(0, equals)).trim();
-    if (!isSettingKey(name)) {
+    if (!catalogue.isSettingKey(name)) {
       node.push(set);
       continue;
     }
-    const { key, value } = parseSetting(name, set.slice(equals + 1));
+    const { key, value } = catalogue.parseSetting(name, set.slice(equals + 1));
     if (isMapSetting(key)) {
       throw refused('badSetting', {
         problem: `${key} cannot be given with --set, because it is checked against the nodes of the running cluster.`,
@@ -49,7 +42,7 @@ export function splitSets(sets: readonly string[]): SplitSets {
       });
     }
     cluster.set(key, value);
-    const warning = settingWarning(key, set.slice(equals + 1));
+    const warning = catalogue.settingWarning(key, set.slice(equals + 1));
     if (warning !== null) warnings.push(warning);
   }
   return { node, cluster: [...cluster].map(([key, value]) => ({ key, value })), warnings };
@@ -61,10 +54,15 @@ export function splitSets(sets: readonly string[]): SplitSets {
  * @param tell prints a message for the operator
  * @throws {OperationError} `badSetting`, `secretInCommandLine`
  */
-export function splitSetsOfNode(sets: readonly string[], hasNode: boolean, tell: (text: string) => void): SplitSets {
-  const split = splitSets(sets);
+export function splitSetsOfNode(
+  catalogue: SettingCatalogue,
+  sets: readonly string[],
+  hasNode: boolean,
+  tell: (text: string) => void,
+): SplitSets {
+  const split = splitSets(catalogue, sets);
   for (const warning of split.warnings) tell(`warning: ${warning}`);
-  const isSecret = ({ key }: SeededSetting): boolean => settingOf(key).is.isSecret === true;
+  const isSecret = ({ key }: SeededSetting): boolean => catalogue.settingOf(key).is.isSecret === true;
   const secret = split.cluster.find(isSecret);
   if (secret === undefined) return split;
   const problem = `--set ${secret.key} would show the secret in the process list for as long as the node runs.`;
@@ -92,13 +90,14 @@ const givenMsMax = 24 * 3_600_000;
  * @throws {OperationError} when the cluster rejects them permanently
  */
 export async function seedSettings(
+  catalogue: SettingCatalogue,
   core: Pick<CoreApi, 'ask'>,
   settings: readonly SeededSetting[],
   { clock, tell, given }: Seeding,
 ): Promise<void> {
   if (settings.length === 0) return given();
   const names = settings.map(({ key }) => key).join(', ');
-  const asked = giveAll(core, settings, tell).then(given, (error: unknown) => {
+  const asked = giveAll(catalogue, core, settings, tell).then(given, (error: unknown) => {
     if (!(error instanceof OperationError) || !error.transient) throw error;
     const problem = `Could not set ${names} yet: ${problemOf(error.data)}`;
     tell(explained({ problem, fix: 'run "ringpost set KEY VALUE", or restart this node.' }).text);
@@ -113,6 +112,7 @@ export async function seedSettings(
 }
 
 async function giveAll(
+  catalogue: SettingCatalogue,
   core: Pick<CoreApi, 'ask'>,
   settings: readonly SeededSetting[],
   tell: (text: string) => void,
@@ -121,7 +121,11 @@ async function giveAll(
   const { kept } = await core.ask(clusterSettings, { kind: 'seed', settings }, { principal, timeoutMs: givenMsMax });
   for (const { key, value } of kept) {
     const current =
-      value === null ? 'its default' : value === '' ? 'none' : `"${formatSetting(key, redactSetting(key, value))}"`;
+      value === null
+        ? 'its default'
+        : value === ''
+          ? 'none'
+          : `"${catalogue.formatSetting(key, catalogue.redactSetting(key, value))}"`;
     const problem = `${key} stays at ${current}: it was set before, and --set gives only an initial value.`;
     tell(explained({ problem, fix: `change it with "ringpost set ${key} VALUE".` }).text);
   }

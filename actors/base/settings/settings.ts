@@ -2,15 +2,14 @@
  * The settings actor: stores the cluster-wide settings, their history and the list of local domains.
  *
  * A secret (`relay.password`) is returned only to a `node` principal that asks `withSecrets`. Other readers and the history see `set`.
- * Leaves to others: declaring the settings (`../../settings-table.ts`) and publishing changes to the workers (`../../topics.ts`).
+ * Leaves to others: declaring the settings (`app/features/`) and publishing changes to the workers (`app/topics.ts`).
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { refused } from '../../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { parseDomain } from '../../mail/address.ts';
-import { settingPatterns, settingsTable } from '../../settings-table.ts';
 import type { SettingChange, SettingsAnswers, SettingsCommand, SettingsProtocol, SettingsQuery } from './protocol.ts';
-import { isSettingKey, type KnownSetting, parseSetting, settingOf } from './lookup.ts';
+import type { KnownSetting, SettingCatalogue } from './lookup.ts';
 
 const settingKey = (key: string): readonly string[] => ['s', key];
 const domainKey = (domain: string): readonly string[] => ['d', domain];
@@ -25,11 +24,11 @@ const settingsMax = 5000;
 /** Under which a change of the list of domains stands in the history. */
 const domainsName = 'domains';
 
-const commands: CommandTable<Turn, SettingsCommand, SettingsAnswers> = {
+const commandsOf = (catalogue: SettingCatalogue): CommandTable<Turn, SettingsCommand, SettingsAnswers> => ({
   set(turn, { key: given, value }) {
-    const known = settingOf(given);
+    const known = catalogue.settingOf(given);
     const { key } = known;
-    const after = value === null ? null : parseSetting(key, value).value;
+    const after = value === null ? null : catalogue.parseSetting(key, value).value;
     const before = turn.get<string>(settingKey(key)) ?? null;
     if (before !== after) change(turn, known, before, after);
     return { key, before: shown(known, before), after: shown(known, after), changed: before !== after };
@@ -42,8 +41,8 @@ const commands: CommandTable<Turn, SettingsCommand, SettingsAnswers> = {
       turn.range<SettingChange>({ prefix: ['h'], limit: historyMax }).map(({ value }) => value.key),
     );
     for (const { key: given, value: text } of asked) {
-      const { key, value } = parseSetting(given, text);
-      const known = settingOf(key);
+      const { key, value } = catalogue.parseSetting(given, text);
+      const known = catalogue.settingOf(key);
       const before = turn.get<string>(settingKey(key)) ?? null;
       if (before === value) continue;
       if (before === null && !touched.has(key)) {
@@ -72,19 +71,22 @@ const commands: CommandTable<Turn, SettingsCommand, SettingsAnswers> = {
     remember(turn, domainsName, domain, null);
     return {};
   },
-};
+});
 
-const queries: CommandTable<View, SettingsQuery, SettingsAnswers> = {
+const queriesOf = (catalogue: SettingCatalogue): CommandTable<View, SettingsQuery, SettingsAnswers> => ({
   all(view, { withSecrets = false }) {
     const set = new Map(
       view.range<string>({ prefix: ['s'], limit: settingsMax }).map(({ key, value }) => [String(key[1]), value]),
     );
     const maySee = withSecrets && view.principal.kind === 'node';
     // A version that went may have known others.
-    const keys = new Set([...Object.keys(settingsTable), ...[...set.keys()].filter(isSettingKey)]);
+    const keys = new Set([
+      ...Object.keys(catalogue.table),
+      ...[...set.keys()].filter((key) => catalogue.isSettingKey(key)),
+    ]);
     return Object.fromEntries(
       [...keys].map((key) => {
-        const known = settingOf(key);
+        const known = catalogue.settingOf(key);
         const value = set.get(key) ?? null;
         const text = maySee ? value : shown(known, value);
         return [key, { value: text ?? defaultOf(known), isDefault: value === null }];
@@ -93,16 +95,20 @@ const queries: CommandTable<View, SettingsQuery, SettingsAnswers> = {
   },
 
   one(view, { key: given }) {
-    const known = settingOf(given);
+    const known = catalogue.settingOf(given);
     const { key } = known;
     const value = view.get<string>(settingKey(key)) ?? null;
     if (value !== null) return { key, value: shown(known, value) ?? '', isDefault: false };
     const general = known.pattern?.fallsBackTo ?? null;
     if (general === null) return { key, value: defaultOf(known), isDefault: true };
-    return { key, value: view.get<string>(settingKey(general)) ?? defaultOf(settingOf(general)), isDefault: true };
+    return {
+      key,
+      value: view.get<string>(settingKey(general)) ?? defaultOf(catalogue.settingOf(general)),
+      isDefault: true,
+    };
   },
 
-  patterns: () => settingPatterns.map(({ name, does }) => ({ name, does })),
+  patterns: () => catalogue.patterns.map(({ name, does }) => ({ name, does })),
 
   /** Newest first. */
   history(view, { limit }) {
@@ -117,14 +123,25 @@ const queries: CommandTable<View, SettingsQuery, SettingsAnswers> = {
   domains(view) {
     return view.range({ prefix: ['d'], limit: domainsMax }).map(({ key }) => String(key[1]));
   },
-};
+});
 
-export const settings: ActorKind<SettingsProtocol> = {
-  kind: 'settings',
-  rowVersion: 1,
-  command: (turn, command) => runCommand(commands, turn, command),
-  query: (view, query) => runCommand(queries, view, query),
-};
+export function settingsKind(catalogue: SettingCatalogue): ActorKind<SettingsProtocol> {
+  const [commands, queries] = [commandsOf(catalogue), queriesOf(catalogue)];
+  return {
+    kind: 'settings',
+    rowVersion: 1,
+    runsOnFullDisk: (command) => ['seed', 'set', 'removeDomain'].includes(command),
+    needsOnlyMajority: isSeedOrCopies,
+    command: (turn, command) => runCommand(commands, turn, command),
+    query: (view, query) => runCommand(queries, view, query),
+  };
+}
+
+/** While a region is lost, the operator must be able to start a node and to change the durability level. */
+function isSeedOrCopies(given: { readonly kind: string }): boolean {
+  const command = given as SettingsCommand;
+  return command.kind === 'seed' || (command.kind === 'set' && command.key.trim().startsWith('copies.'));
+}
 
 function change(turn: Turn, known: KnownSetting, before: string | null, after: string | null): void {
   const { key } = known;

@@ -58,6 +58,8 @@ const queries: CommandTable<View, DeliveryDomainQuery, DeliveryDomainAnswers> = 
 export const deliveryDomain: ActorKind<DeliveryDomainProtocol, InHand> = {
   kind: 'delivery-domain',
   rowVersion: 1,
+  // Every step of a delivery leads to the removal of the message from its queue.
+  runsOnFullDisk: (command) => command !== 'enqueue',
   activate: () => new Map(),
 
   command(turn, command, inHand) {

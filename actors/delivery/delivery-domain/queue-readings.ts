@@ -7,6 +7,21 @@ import type { Core } from '../../../runtime/node/core.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { deliveryDomains } from './protocol.ts';
 import { QueueGauges } from './queue-gauges.ts';
+import type { Service } from '../../../runtime/node/service.ts';
+import { outcomeCounter } from './outcome-counts.ts';
+
+/** Reports the gauges of the queues, and counts the outcomes of deliveries. */
+export function queueService(clock: Clock, log: Pick<Logger, 'error'>): Service {
+  let gauges: QueueGauges;
+  return {
+    attach(core, counts) {
+      gauges = queueReadings(core, clock, log);
+      core.engine.watchEvents(outcomeCounter(counts as Parameters<typeof outcomeCounter>[0], clock));
+    },
+    readings: () => gauges.read(),
+    detach: () => gauges.close(),
+  };
+}
 
 export function queueReadings(core: Core, clock: Clock, log: Pick<Logger, 'error'>): QueueGauges {
   const { shardCount } = core.directory.header;

@@ -73,6 +73,8 @@ const commands: CommandTable<Turn, PoolsCommand, PoolsAnswers> = {
 export const ipPoolsKind: ActorKind<PoolsProtocol> = {
   kind: ipPools.kind,
   rowVersion: 1,
+  // The couriers need it to empty the queues.
+  runsOnFullDisk: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => (query.kind === 'list' ? list(view) : hasOffers(view, query.node)),
 };

@@ -82,6 +82,7 @@ const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> =
 export const scheduledMailKind: ActorKind<ScheduledMailProtocol> = {
   kind: scheduledMail.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => command === 'cancel',
   command: (turn, command) => runCommand(commands, turn, command),
   query: list,
   notice: checked,

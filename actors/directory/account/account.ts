@@ -199,6 +199,8 @@ const queries: CommandTable<View, AccountQuery, AccountAnswers> = {
 export const account: ActorKind<AccountProtocol> = {
   kind: 'account',
   rowVersion: 1,
+  runsOnFullDisk: (command) =>
+    ['setEnabled', 'remove', 'removeCredential', 'finishRequest', 'releaseRequest'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice(turn, notice) {

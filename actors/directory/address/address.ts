@@ -127,6 +127,8 @@ const queries: CommandTable<View, AddressQuery, AddressAnswers> = {
 export const address: ActorKind<AddressProtocol> = {
   kind: 'address',
   rowVersion: 1,
+  // Removing an account retargets the aliases that include it.
+  runsOnFullDisk: (command) => ['release', 'retarget'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 

@@ -143,6 +143,7 @@ const queries: CommandTable<View, LocalDomainQuery, LocalDomainAnswers> = {
 export const localDomain: ActorKind<LocalDomainProtocol> = {
   kind: 'local-domain',
   rowVersion: 1,
+  runsOnFullDisk: (command) => ['forget', 'remove', 'removeKey', 'clearRelayRecipients'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

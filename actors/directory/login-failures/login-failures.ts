@@ -67,6 +67,8 @@ const queries: CommandTable<View, LoginFailuresQuery, LoginFailuresAnswers> = {
 export const loginFailuresKind: ActorKind<LoginFailuresProtocol> = {
   kind: loginFailures.kind,
   rowVersion: 1,
+  // Logins go on, so their failures must still be counted.
+  needsOnlyMajority: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   timer: (turn) => save(turn, currentRow(turn)),

@@ -136,6 +136,8 @@ const queries: CommandTable<View, OperatorsQuery, OperatorsAnswers> = {
 export const operatorsKind: ActorKind<OperatorsProtocol> = {
   kind: 'operators',
   rowVersion: 1,
+  // Access must be revocable at any time.
+  runsOnFullDisk: (command) => ['update', 'remove', 'revokeTokens', 'removeRole'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -28,6 +28,7 @@ const queries: CommandTable<View, Protocol['query'], Protocol['answers']> = {
 export const sharedDirectoryKind: ActorKind<Protocol> = {
   kind: sharedDirectory.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => command === 'remove',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -225,6 +225,9 @@ const queries: CommandTable<View, SignInQuery, SignInAnswers> = {
 export const signInKind: ActorKind<SignInProtocol> = {
   kind: signIns.kind,
   rowVersion: 1,
+  // Its rows are few and small, and a full disk must not keep a session from being revoked or an operator from looking.
+  runsOnFullDisk: () => true,
+  needsOnlyMajority: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice: (turn, { kind }) => void (kind === 'erase' ? erase(turn) : endSessionsAndLinks(turn)),

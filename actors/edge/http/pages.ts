@@ -1,8 +1,7 @@
-/** The routes of the HTTP listeners other than probes and metrics: the APIs, sign-in, the web pages and mail client setup. */
+/** The routes of the HTTP listeners other than probes and metrics: those of the features, the web pages and the HTTP API. */
 import { Hono } from 'hono';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import { LoginThrottle } from '../../directory/account/login-throttle.ts';
-import { dnsLookup } from '../../admin/dns/dns-lookup.ts';
 import { mailEventLogOf } from '../../operations/mail-log/edge-log.ts';
 import { CorrespondentRecorder } from '../../delivery/routing/correspondent-recorder.ts';
 import { SendLimiter } from '../../delivery/routing/send-limiter.ts';
@@ -12,21 +11,29 @@ import { LoginLog } from '../listener/login-log.ts';
 import type { AdminCommands } from './admin-api.ts';
 import type { ReportBug } from './admin-call.ts';
 import { adminNetworkGuard } from './admin-networks.ts';
-import { adminApp } from './admin-v1/app.ts';
-import { authApp } from './auth/auth-app.ts';
-import { setupApp } from './client-setup/setup-app.ts';
-import { mtaStsApp } from './mta-sts-app.ts';
-import { selfServiceRoutes } from './self-service/routes.ts';
-import { sesRoutes } from './ses/routes.ts';
-import { unsubscribeApp } from './unsubscribe-app.ts';
 import type { ApiContext } from './v1/api-context.ts';
 import { apiApp } from './v1/api.ts';
 import { ByteBudget } from './v1/byte-budget.ts';
 import { webApp } from './web/web-app.ts';
 import type { HttpWorkerConfig } from './worker.ts';
+import type { Services } from './services.ts';
 
-export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug: ReportBug, log: Logger): Hono<any> {
-  const { limits, version, clientServices, dnsServers } = config;
+export type Routes = Hono<any>;
+
+/** What the routes of all features share, so that one limit on logins and on memory covers them. */
+export interface RouteContext extends ApiContext {
+  readonly node: AdminCommands;
+  readonly logins: LoginLog;
+  readonly log: Logger;
+}
+
+export async function makePages(
+  { commands, routes }: Services,
+  config: HttpWorkerConfig,
+  bug: ReportBug,
+  log: Logger,
+): Promise<Routes> {
+  const { limits, version } = config;
   const { core, clock, random, hostname } = commands;
   const common = { core, clock, random, hostname };
   const throttle = new LoginThrottle(clock);
@@ -43,15 +50,10 @@ export function makePages(commands: AdminCommands, config: HttpWorkerConfig, bug
     budget: new ByteBudget(limits.requestBytesMax),
     bug,
   };
-  const apps: readonly Hono<any>[] = [
+  const apps: readonly Routes[] = [
     adminNetworkGuard(config.adminNetworks),
-    setupApp({ core, services: clientServices, bug }),
-    mtaStsApp({ ...common, lookUp: (type, name) => dnsLookup(dnsServers)(type, name), bug }),
-    authApp({ ...common, throttle, logins, log, bug }),
-    adminApp({ commands, throttle, logins, bug }),
-    selfServiceRoutes({ node: commands, throttle, logins, bug }),
-    unsubscribeApp(core, bug),
-    sesRoutes(apiContext),
+    ...(await routes({ ...apiContext, logins, node: commands, log })),
+    // Last, because they answer the paths that are left.
     webApp(core),
     apiApp(apiContext, version),
   ];

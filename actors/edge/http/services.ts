@@ -9,15 +9,24 @@ import type { AdminRow } from '../../../runtime/cli/admin-row.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { hashPassword, requirePasswordHash } from '../../directory/account/password.ts';
-import { adminRows } from '../../admin/admin-rows.ts';
 import { AlertService } from '../../operations/alerts/service.ts';
 import { startAudit } from '../../operations/audit/record.ts';
 import { makeKeyPair } from '../../directory/dkim/key-pair.ts';
 import type { AdminCommands } from './admin-api.ts';
 import { webOriginOf } from '../../base/config/http-listener.ts';
 import type { HttpWorkerConfig } from './worker.ts';
+import type { Catalogues } from '../../admin/admin-context.ts';
+import type { RuleTable } from '../../operations/alerts/rules.ts';
+import type { RouteContext, Routes } from './pages.ts';
 
-export interface Services {
+/** The parts of all features that run in this thread. */
+export interface HttpTables extends Catalogues {
+  readonly rows: readonly AdminRow[];
+  readonly alertRules: RuleTable;
+  readonly routes: (context: RouteContext) => Promise<readonly Routes[]>;
+}
+
+export interface Services extends Pick<HttpTables, 'routes'> {
   readonly commands: AdminCommands;
   readonly alerts: AlertService;
   /** Writes the audit records that still wait. */
@@ -25,16 +34,14 @@ export interface Services {
 }
 
 export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log: Logger): Promise<Services> {
-  const { hostname, clientServices, isOpenToMail, dnsServers, endpointModules } = config;
-  const modules = await Promise.all(
-    endpointModules.map((url) => import(url) as Promise<{ endpoints: readonly AdminRow[] }>),
-  );
-  const common = { core, clock: systemClock, random: systemRandom, hostname };
-  const alerts = new AlertService({ ...common, ...config.alerts, dnsServers, log });
+  const { hostname, clientServices, isOpenToMail, dnsServers } = config;
+  const { httpTables } = (await import(config.tablesUrl)) as { httpTables: HttpTables };
+  const { alertRules: rules, routes, ...tables } = httpTables;
+  const common = { ...tables, core, clock: systemClock, random: systemRandom, hostname };
+  const alerts = new AlertService({ ...common, ...config.alerts, rules, dnsServers, log });
   await alerts.start();
   const commands: AdminCommands = {
     ...common,
-    rows: [...adminRows, ...modules.flatMap(({ endpoints }) => endpoints)],
     hashPassword,
     checkPasswordHash: requirePasswordHash,
     makeKeyPair,
@@ -44,5 +51,5 @@ export async function makeServices(core: CoreApi, config: HttpWorkerConfig, log:
     webOrigin: webOriginOf(config.listeners, hostname),
     alerts,
   };
-  return { alerts, commands, stopAudit: startAudit(common, log) };
+  return { alerts, commands, routes, stopAudit: startAudit(common, log) };
 }

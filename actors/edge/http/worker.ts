@@ -23,8 +23,8 @@ export interface HttpWorkerConfig {
   readonly tls: CertificateSet;
   /** `adminSocketPath(dataDirectory)`. */
   readonly adminSocketPath: string;
-  /** URLs of modules that export `endpoints`: admin endpoints of other subsystems, served beside those for mail. */
-  readonly endpointModules: readonly string[];
+  /** The URL of a module that exports `httpTables`, an `HttpTables`. */
+  readonly tablesUrl: string;
   readonly hostname: string;
   /** The URL of this node's public HTTPS listener, for unsubscribe links. */
   readonly ownOrigin?: string;
@@ -52,12 +52,12 @@ runEdgeWorker<HttpWorkerConfig>(async (core, config, name) => {
   });
   const loadPages = async () => {
     // The edge imports the third one itself, at a scrape, which may be much later.
-    const [{ commands }, { makePages }] = await Promise.all([
+    const [running, { makePages }] = await Promise.all([
       services(),
       import('./pages.ts'),
       import('../../../runtime/observe/metrics-text.ts'),
     ]);
-    return makePages(commands, config, bug, log);
+    return await makePages(running, config, bug, log);
   };
   const { metricsTokenFile } = config;
   const publicApps = config.listeners.some(({ role }) => role !== 'http')

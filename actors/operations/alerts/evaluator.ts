@@ -8,7 +8,7 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
 import { type Alert, type Episode, isFiring, keyOf } from './ledger.ts';
-import { type Facts, ruleList } from './rules.ts';
+import type { Facts, RuleTable } from './rules.ts';
 
 export interface Evaluation {
   /** The episodes that are new, resolved, or still firing. */
@@ -34,7 +34,7 @@ export class Evaluator {
     this.#timers.clear();
   }
 
-  evaluate(facts: Facts, known: readonly Episode[]): Evaluation {
+  evaluate(rules: RuleTable, facts: Facts, known: readonly Episode[]): Evaluation {
     const [nowMs, monotonicMs] = [Math.floor(this.#clock.nowMs()), this.#clock.monotonicMs()];
     const before = this.#timers;
     this.#timers = new Map();
@@ -45,7 +45,7 @@ export class Evaluator {
     };
     const episodes: Episode[] = [];
     const pending: Alert[] = [];
-    for (const [alert, rule] of ruleList) {
+    for (const [alert, rule] of Object.entries(rules)) {
       const firing = known.filter((episode) => episode.alert === alert && isFiring(episode));
       const fires = (node: string | null): boolean => firing.some((episode) => episode.node === node);
       const findings = rule.find(facts, fires).map((finding) => ({

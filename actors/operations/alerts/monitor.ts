@@ -21,7 +21,7 @@ import type { LocalCopy } from './local-copy.ts';
 import type { Origin } from './notification.ts';
 import { noPeers, type Peers, peersOf } from './peers.ts';
 import { type Channels, type Receiver, receiversOf, requestMsMax } from './receivers.ts';
-import { type Facts, hasQuorum, levelsOf, sum } from './rules.ts';
+import { type Facts, hasQuorum, levelsOf, sum, type RuleTable } from './rules.ts';
 import type { SettingsCopy } from './settings-copy.ts';
 import { Window } from './window.ts';
 
@@ -33,6 +33,7 @@ export interface MonitorOptions extends Channels {
   readonly isWitness: boolean;
   readonly actors: Pick<Actors, 'query'>;
   readonly settings: SettingsCopy;
+  readonly rules: RuleTable;
   readonly copy: LocalCopy;
   readonly exchange: (bulletin: string | null) => Promise<Bulletins>;
   readonly problems: () => Promise<readonly ClusterProblem[]>;
@@ -253,7 +254,7 @@ export class Monitor {
   }
 
   async #notify(facts: Facts): Promise<void> {
-    const { episodes, pending } = this.#evaluator.evaluate(facts, this.ledger.episodes);
+    const { episodes, pending } = this.#evaluator.evaluate(this.#o.rules, facts, this.ledger.episodes);
     const { receivers } = this;
     const owed = Object.fromEntries(receivers.map(({ id }) => [id, told.nothing]));
     const withReceivers = (episode: Episode): Episode =>

@@ -3,7 +3,7 @@ import { formatTime } from '../../../runtime/cli/units.ts';
 import { noSuchSilence, unknownAlert } from './codes.ts';
 import { type Alert, isFiring, isSilenced, keyOf, type Silence } from './ledger.ts';
 import type { Monitor } from './monitor.ts';
-import { ruleList } from './rules.ts';
+import type { RuleTable } from './rules.ts';
 
 export interface ShownAlert extends Omit<Alert, 'startedMs'> {
   readonly state: 'firing' | 'pending';
@@ -63,8 +63,8 @@ export function overviewOf(monitor: Monitor, nowMs: number): AlertsOverview {
 }
 
 /** Returns the name as it is in the table, or `all`. @throws {OperationError} `unknownAlert` */
-export function alertNamed(typed: string): string {
-  const names = ruleList.map(([name]) => name);
+export function alertNamed(rules: RuleTable, typed: string): string {
+  const names = Object.keys(rules);
   const found = [...names, 'all'].find((name) => name.toLowerCase() === typed.toLowerCase());
   if (found === undefined) throw unknownAlert(typed, names);
   return found;

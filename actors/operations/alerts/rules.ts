@@ -1,5 +1,5 @@
 /**
- * The table of built-in alerts. Each rule is a pure function of the facts of one check; `evaluator.ts` adds the waiting times.
+ * The built-in alerts, in a table for each feature. Each rule is a pure function of the facts of one check; `evaluator.ts` adds the waiting times.
  *
  * A rule with a threshold uses a lower one while its alert fires, so that a value near the threshold does not make it flap.
  */
@@ -8,10 +8,9 @@ import { formatCount, formatDuration, formatPlural } from '../../../runtime/cli/
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
 import type { SenderState } from '../../tracking/senders/protocol.ts';
 import type { Bulletin, Reading } from './bulletin.ts';
-import type { alertSettings } from './settings.ts';
 import type { WindowTotals } from './window.ts';
 
-export type AlertSetting = keyof typeof alertSettings;
+export type AlertSetting = `alerts.${string}`;
 
 export interface Facts {
   readonly setting: (key: AlertSetting) => number;
@@ -45,6 +44,9 @@ export interface Rule {
   /** Whether the absence of a finding proves that the condition is over. Missing facts never resolve an alert. */
   isKnown(facts: Facts, node: string | null): boolean;
 }
+
+/** By the name of the alert. */
+export type RuleTable = Readonly<Record<string, Rule>>;
 
 const withCode = ({ problems }: Facts, ...codes: readonly string[]): ClusterProblem[] =>
   problems.filter(({ code }) => codes.includes(code));
@@ -107,7 +109,7 @@ function rateRule({ bad, all, percent, volumeMin, words, fix }: Rate): Rule {
 
 const queueFix = 'run "ringpost queue domains" to see which domains wait, and "ringpost queue list" to see why';
 
-export const rules = {
+export const clusterAlerts: RuleTable = {
   NoQuorum: {
     severity: 'critical',
     waits: 'alerts.noQuorumAfter',
@@ -150,6 +152,9 @@ export const rules = {
     },
     isKnown: isSurveyed,
   },
+};
+
+export const nodeAlerts: RuleTable = {
   DiskLow: {
     severity: 'critical',
     isPerNode: true,
@@ -185,6 +190,22 @@ export const rules = {
       facts.canaries.get(node ?? '')?.state !== 'waiting' &&
       !facts.unmeasured.includes(node ?? ''),
   },
+  ErrorRate: rateRule({
+    bad: 'errors',
+    all: 'requests',
+    percent: 'alerts.errorPercent',
+    volumeMin: 'alerts.errorRequestsMin',
+    words: 'requests failed because of this server',
+    fix: 'run "ringpost cluster status", and check the logs for errors',
+  }),
+  DeadLetters: {
+    severity: 'warning',
+    find: (facts) => findingsOf(withCode(facts, 'deadLetters')),
+    isKnown: areLeadersSurveyed,
+  },
+};
+
+export const queueAlerts: RuleTable = {
   QueueGrowing: {
     severity: 'warning',
     find(facts, isFiring) {
@@ -213,6 +234,27 @@ export const rules = {
     },
     isKnown: areQueuesKnown,
   },
+  BounceRate: rateRule({
+    bad: 'bounced',
+    all: 'finished',
+    percent: 'alerts.bouncePercent',
+    volumeMin: 'alerts.bounceRecipientsMin',
+    words: 'outbound recipients failed permanently',
+    fix: 'look for a stolen account, an outdated mailing list or a blocklist entry; "ringpost doctor" checks the blocklists',
+  }),
+  InDoubt: {
+    severity: 'warning',
+    find(facts) {
+      // With `queue.inDoubt` set to hold or drop, a message never has that state.
+      const count = Math.max(sum(levelsOf(facts, 'inDoubt')), facts.window.inDoubt);
+      const summary = `${formatPlural(count, 'outbound message')} may or may not have been delivered`;
+      return count === 0 ? [] : [{ node: null, summary, fix: 'run "ringpost queue in-doubt"' }];
+    },
+    isKnown: areQueuesKnown,
+  },
+};
+
+export const webhookAlerts: RuleTable = {
   WebhookBacklog: {
     severity: 'warning',
     find(facts) {
@@ -228,14 +270,9 @@ export const rules = {
     },
     isKnown: areQueuesKnown,
   },
-  BounceRate: rateRule({
-    bad: 'bounced',
-    all: 'finished',
-    percent: 'alerts.bouncePercent',
-    volumeMin: 'alerts.bounceRecipientsMin',
-    words: 'outbound recipients failed permanently',
-    fix: 'look for a stolen account, an outdated mailing list or a blocklist entry; "ringpost doctor" checks the blocklists',
-  }),
+};
+
+export const senderAlerts: RuleTable = {
   SenderPaused: {
     severity: 'warning',
     find({ pausedSenders }) {
@@ -250,14 +287,9 @@ export const rules = {
     },
     isKnown: ({ pausedSenders }) => pausedSenders != null,
   },
-  ErrorRate: rateRule({
-    bad: 'errors',
-    all: 'requests',
-    percent: 'alerts.errorPercent',
-    volumeMin: 'alerts.errorRequestsMin',
-    words: 'requests failed because of this server',
-    fix: 'run "ringpost cluster status", and check the logs for errors',
-  }),
+};
+
+export const certificateAlerts: RuleTable = {
   Certificate: {
     severity: 'warning',
     isPerNode: true,
@@ -268,26 +300,12 @@ export const rules = {
     },
     isKnown: (facts, node) => (node === null ? areLeadersSurveyed(facts) : isSurveyed(facts, node)),
   },
+};
+
+export const backupAlerts: RuleTable = {
   BackupOverdue: {
     severity: 'warning',
     find: (facts) => findingsOf(withCode(facts, 'backupOverdue', 'backupVerifyOverdue', 'backupNodeUnknown')),
     isKnown: areLeadersSurveyed,
   },
-  DeadLetters: {
-    severity: 'warning',
-    find: (facts) => findingsOf(withCode(facts, 'deadLetters')),
-    isKnown: areLeadersSurveyed,
-  },
-  InDoubt: {
-    severity: 'warning',
-    find(facts) {
-      // With `queue.inDoubt` set to hold or drop, a message never has that state.
-      const count = Math.max(sum(levelsOf(facts, 'inDoubt')), facts.window.inDoubt);
-      const summary = `${formatPlural(count, 'outbound message')} may or may not have been delivered`;
-      return count === 0 ? [] : [{ node: null, summary, fix: 'run "ringpost queue in-doubt"' }];
-    },
-    isKnown: areQueuesKnown,
-  },
-} as const satisfies Record<string, Rule>;
-
-export const ruleList: readonly (readonly [name: string, rule: Rule])[] = Object.entries(rules);
+};

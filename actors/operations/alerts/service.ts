@@ -3,13 +3,12 @@ import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { randomText } from '../../../runtime/base/ids.ts';
 import type { Random } from '../../../runtime/base/random.ts';
-import { alertsPort } from '../../../runtime/node/alerts-port.ts';
+import { alertsPort, alertLevels } from '../../../runtime/node/alerts-port.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
 import { kpiPort } from '../../../runtime/node/kpi-port.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
-import { settingsTopic } from '../../topics.ts';
 import type { Reading } from './bulletin.ts';
 import type { CanaryListener } from './canary-probe.ts';
 import { Canary } from './canary.ts';
@@ -22,7 +21,8 @@ import { type Notification, testAlert } from './notification.ts';
 import { pausedSenders } from './paused-senders.ts';
 import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
-import { webhookLevels } from '../../tracking/webhooks/protocol.ts';
+import { type SettingCatalogue, settingsTopic } from '../../base/settings/protocol.ts';
+import type { RuleTable } from './rules.ts';
 
 /** Plain data: it crosses a thread. */
 export interface AlertsConfig {
@@ -33,6 +33,8 @@ export interface AlertsConfig {
 }
 
 export interface AlertServiceOptions extends AlertsConfig {
+  readonly rules: RuleTable;
+  readonly settingCatalogue: SettingCatalogue;
   readonly core: CoreApi;
   readonly clock: Clock;
   readonly random: Random;
@@ -52,14 +54,17 @@ const closedTopic = 'closed';
 
 export class AlertService {
   readonly monitor: Monitor;
+  readonly rules: RuleTable;
   readonly #o: AlertServiceOptions;
-  readonly #settings = new SettingsCopy();
+  readonly #settings: SettingsCopy;
   #unsubscribes: readonly (() => void)[] = [];
   #isDrained = false;
 
   constructor(options: AlertServiceOptions) {
     const { core, clock, log, dataPath, listener } = options;
     this.#o = options;
+    this.rules = options.rules;
+    this.#settings = new SettingsCopy(options.settingCatalogue);
     const canary = new Canary({
       clock,
       everyMs: () => (listener === null ? 0 : this.#settings.number('alerts.canaryEvery')),
@@ -156,10 +161,9 @@ async function readingOf(core: CoreApi): Promise<Reading | null> {
   try {
     const { counts, levels } = await kpiPort.reading.call(core);
     const { bounced, delivered, errors, requests, inDoubt } = counts;
-    const webhooks = await webhookLevels.call(core);
     return {
       counts: { bounced, finished: bounced + delivered, errors, requests, inDoubt },
-      levels: { ...levels, ...webhooks },
+      levels: { ...levels, ...(await alertLevels.call(core)) },
     };
   } catch (error) {
     // The other alerts must go on, and those that need the reading keep their state.

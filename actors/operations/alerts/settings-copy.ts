@@ -1,10 +1,9 @@
 /** The settings that alerts need, with their secrets. They stay as they were last read while the settings shard has no leader. */
 import type { Actors } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { clusterSettings } from '../../base/settings/protocol.ts';
+import { clusterSettings, type SettingCatalogue } from '../../base/settings/protocol.ts';
 import type { Saved } from './local-copy.ts';
 import type { AlertSetting } from './rules.ts';
-import { alertSettings } from './settings.ts';
 
 const options = { principal: { kind: 'node', id: 'alerts' }, timeoutMs: 2_000 } as const;
 
@@ -12,8 +11,13 @@ export class SettingsCopy {
   values: Saved['settings'] = null;
   domains: Saved['domains'] = [];
   #latest = 0;
+  readonly #catalogue: SettingCatalogue;
 
-  readonly text = (key: AlertSetting): string => this.values?.[key] ?? alertSettings[key].byDefault;
+  constructor(catalogue: SettingCatalogue) {
+    this.#catalogue = catalogue;
+  }
+
+  readonly text = (key: AlertSetting): string => this.values?.[key] ?? this.#catalogue.table[key]!.byDefault;
   readonly number = (key: AlertSetting): number => Number(this.text(key));
 
   /** Returns false if the settings cannot be read now. */

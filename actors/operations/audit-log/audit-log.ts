@@ -19,6 +19,10 @@ const rowsPerTurnMax = 200;
 export const auditLogKind: ActorKind<AuditLogProtocol> = {
   kind: auditLogs.kind,
   rowVersion: 1,
+  // A remote operator's deletion is recorded before it runs.
+  runsOnFullDisk: (command) => command === 'store',
+  // A remote operator's change is recorded before it runs.
+  needsOnlyMajority: () => true,
   command(turn, { records, keepMs }) {
     for (const record of records) store(turn, record);
     if (keepMs !== null) turn.put(keepKey, keepMs);

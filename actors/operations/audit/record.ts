@@ -17,11 +17,14 @@ import { harmlessText, redactDetails } from './redact.ts';
 import { AuditSeries } from './series.ts';
 import { domainsOf, targetOf } from './subject.ts';
 import { AuditWriter } from './writer.ts';
+import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 export interface AuditContext {
   readonly core: CoreApi;
   readonly clock: Clock;
   readonly random: Random;
+  /** Tells which settings may be recorded with their value. */
+  readonly settingCatalogue?: SettingCatalogue;
 }
 
 export interface AuditedAct {
@@ -115,7 +118,7 @@ function newRecord(context: AuditContext, { actor, action, args, target, domains
     action,
     target: target === undefined ? targetOf(args) : harmlessText(target),
     domains: domainsOf(args, domains ?? (kind === 'account' ? [name] : [])),
-    details: redactDetails(args),
+    details: redactDetails(args, context.settingCatalogue),
     outcome: 'started',
     errorCode: null,
     count: 1,

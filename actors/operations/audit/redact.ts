@@ -6,7 +6,7 @@
  */
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { AuditRecord, AuditValue } from '../audit-log/protocol.ts';
-import { redactSetting, settingOf } from '../../base/settings/lookup.ts';
+import type { SettingCatalogue } from '../../base/settings/protocol.ts';
 
 export const redacted = '[redacted]';
 
@@ -42,11 +42,12 @@ export function harmlessText(text: string): string {
 export const isFields = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-export function redactDetails(args: unknown): AuditRecord['details'] {
+/** Without `settings`, the value of every setting counts as a secret. */
+export function redactDetails(args: unknown, settings?: SettingCatalogue): AuditRecord['details'] {
   if (!isFields(args)) return {};
   const details: Record<string, AuditValue> = {};
   let leftCharacters = detailCharactersMax;
-  for (const [name, value] of Object.entries(redactFields(args, 0))) {
+  for (const [name, value] of Object.entries(redactFields(args, 0, settings))) {
     const kept = JSON.stringify(value).length <= leftCharacters ? value : summaryOf(args[name]);
     details[name] = kept;
     leftCharacters -= name.length + JSON.stringify(kept).length;
@@ -63,33 +64,45 @@ export function withoutFolderNames(record: AuditRecord): AuditRecord {
 
 const summaryOf = (value: unknown): string => (Array.isArray(value) ? `[${value.length} items]` : '[too large]');
 
-function redactFields(fields: Readonly<Record<string, unknown>>, depth: number): Record<string, AuditValue> {
+function redactFields(
+  fields: Readonly<Record<string, unknown>>,
+  depth: number,
+  settings?: SettingCatalogue,
+): Record<string, AuditValue> {
   const entries = Object.entries(fields).filter(([name, value]) => value !== undefined && fieldShape.test(name));
   return Object.fromEntries(
     entries.slice(0, itemsMax).map(([name, value]): [string, AuditValue] => {
       const isEmpty = value === null || typeof value === 'boolean';
       if (secretField.test(name) && !isEmpty) return [name, redacted];
-      const isHarmless = name === 'value' ? isOpenSetting(fields['key']) : harmlessFields.has(name);
+      const isHarmless = name === 'value' ? isOpenSetting(fields['key'], settings) : harmlessFields.has(name);
       if (name === 'value' && !isHarmless && !isEmpty) return [name, redacted];
       const isSetting = name === 'value' && typeof value === 'string';
-      return [name, redactValue(isSetting ? redactSetting(String(fields['key']), value) : value, isHarmless, depth)];
+      return [
+        name,
+        redactValue(
+          isSetting ? settings?.redactSetting(String(fields['key']), value) : value,
+          isHarmless,
+          depth,
+          settings,
+        ),
+      ];
     }),
   );
 }
 
-function redactValue(value: unknown, isHarmless: boolean, depth: number): AuditValue {
+function redactValue(value: unknown, isHarmless: boolean, depth: number, settings?: SettingCatalogue): AuditValue {
   if (value === null || typeof value === 'boolean' || typeof value === 'number') return value;
   if (typeof value === 'string') return isHarmless ? harmlessText(value) : redacted;
   if (depth >= depthMax) return redacted;
-  if (!Array.isArray(value)) return isFields(value) ? redactFields(value, depth + 1) : redacted;
-  const items = value.slice(0, itemsMax).map((item) => redactValue(item, isHarmless, depth + 1));
+  if (!Array.isArray(value)) return isFields(value) ? redactFields(value, depth + 1, settings) : redacted;
+  const items = value.slice(0, itemsMax).map((item) => redactValue(item, isHarmless, depth + 1, settings));
   return value.length > itemsMax ? [...items, `[${value.length - itemsMax} more]`] : items;
 }
 
 /** A misspelled key may have been meant for a secret setting. */
-function isOpenSetting(key: unknown): boolean {
+function isOpenSetting(key: unknown, settings?: SettingCatalogue): boolean {
   try {
-    return typeof key === 'string' && settingOf(key).is.isSecret !== true;
+    return typeof key === 'string' && settings !== undefined && settings.settingOf(key).is.isSecret !== true;
   } catch (error) {
     if (error instanceof OperationError) return false;
     throw error;

@@ -105,6 +105,7 @@ const queries: CommandTable<View, ScheduleProtocol['query'], ScheduleAnswers> = 
 export const schedule: ActorKind<ScheduleProtocol> = {
   kind: backupSchedule.kind,
   rowVersion: 1,
+  needsOnlyMajority: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -5,13 +5,14 @@
 import type { Actors } from '../../../runtime/actor/actor.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import type { BackupStatus, ClusterView } from '../../../runtime/node/backup-port.ts';
+import { type BackupStatus, type ClusterView, backupPort } from '../../../runtime/node/backup-port.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { Readings } from '../../../runtime/observe/metric-table.ts';
 import { backupReadings } from './metrics.ts';
 import { planOf, type Settings } from './plan.ts';
 import { backupSchedule, type Plan, type ScheduleState } from './protocol.ts';
 import type { BackupRunner } from './runner.ts';
+import { OnDemand, type Service } from '../../../runtime/node/service.ts';
 
 export interface BackupServiceOptions {
   readonly node: string;
@@ -26,36 +27,40 @@ export interface BackupServiceOptions {
 /** A status must stay quick while the shard of the schedule has no leader. */
 const readMs = { confirmed: 1_500, local: 500 } as const;
 
-export class BackupService {
+export class BackupService implements Service<Settings> {
+  readonly inspections = [backupPort.status.handledBy(() => this.status())];
   readonly #o: BackupServiceOptions;
   #actors: Actors | null = null;
   #settings: Settings | null = null;
-  #runner: BackupRunner | null = null;
+  readonly #runner: OnDemand<BackupRunner>;
   #lastState: ScheduleState | null = null;
-  #isStopped = false;
-  /** Starts and stops of the runner, which happen one at a time. */
-  #changes: Promise<void> = Promise.resolve();
 
   constructor(options: BackupServiceOptions) {
     this.#o = options;
+    this.#runner = new OnDemand({
+      ...options,
+      name: 'the backup schedule',
+      isWanted: () => this.#actors !== null && !options.isWitness && this.#isScheduled(),
+      start: () => this.#startRunner(this.#actors!),
+      changed: (runner) => runner.planChanged(),
+      stop: (runner) => runner.stop(),
+    });
   }
 
   /** Call this once the admin socket is open, which the jobs need. */
   start(actors: Actors): void {
     this.#actors = actors;
-    this.#update();
+    this.#runner.update();
   }
 
   settingsChanged(settings: Settings): void {
     this.#settings = settings;
-    this.#update();
+    this.#runner.update();
   }
 
   /** Settles when no job runs any more. Never rejects. */
   stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#update();
-    return this.#changes;
+    return this.#runner.stop();
   }
 
   /** Returns null while the node is starting. */
@@ -93,33 +98,19 @@ export class BackupService {
     return cluster?.isFeatureOn === true && this.#settings !== null ? planOf(this.#settings, cluster.generation) : null;
   }
 
-  #update(): void {
-    this.#changes = this.#changes
-      .then(() => this.#startOrStopRunner())
-      .catch((err: unknown) => this.#o.log.error({ err }, 'could not start the backup schedule'));
-  }
-
-  async #startOrStopRunner(): Promise<void> {
-    const { node, isWitness, dataDirectory, clock, log } = this.#o;
-    const actors = this.#actors;
-    if (actors === null || isWitness || this.#isStopped || !this.#isScheduled()) {
-      await this.#runner?.stop();
-      this.#runner = null;
-    } else if (this.#runner === null) {
-      const [{ BackupRunner }, { startJobProcess }] = await Promise.all([
-        import('./runner.ts'),
-        import('./job-process.ts'),
-      ]);
-      this.#runner = new BackupRunner({
-        node,
-        actors,
-        clock,
-        log,
-        plan: () => this.#plan(),
-        startJob: (job) => startJobProcess(job, dataDirectory, clock),
-      });
-    } else {
-      this.#runner.planChanged();
-    }
+  async #startRunner(actors: Actors): Promise<BackupRunner> {
+    const { node, dataDirectory, clock, log } = this.#o;
+    const [{ BackupRunner }, { startJobProcess }] = await Promise.all([
+      import('./runner.ts'),
+      import('./job-process.ts'),
+    ]);
+    return new BackupRunner({
+      node,
+      actors,
+      clock,
+      log,
+      plan: () => this.#plan(),
+      startJob: (job) => startJobProcess(job, dataDirectory, clock),
+    });
   }
 }

@@ -14,6 +14,7 @@ import type { Settings, Situation } from './plan.ts';
 import { acmeEnabledKey, type NodeOffer } from './protocol.ts';
 import type { ResolveAddresses } from './published-names.ts';
 import type { Renewer } from './renewer.ts';
+import { OnDemand, type Service } from '../../../runtime/node/service.ts';
 
 export interface AcmeServiceOptions {
   readonly offer: NodeOffer;
@@ -34,42 +35,45 @@ const reads = {
   patient: {},
 } as const satisfies Record<string, Partial<AskOptions>>;
 
-export class AcmeService {
+export class AcmeService implements Service<Settings> {
   readonly #o: AcmeServiceOptions;
   #actors: Actors | null = null;
   #settings: Settings | null = null;
-  #renewer: Renewer | null = null;
+  readonly #renewer: OnDemand<Renewer>;
   #lastSituation: Situation | null = null;
-  #isStopped = false;
-  /** Starts and stops of the renewer, which happen one at a time. */
-  #changes: Promise<void> = Promise.resolve();
 
   constructor(options: AcmeServiceOptions) {
     this.#o = options;
+    this.#renewer = new OnDemand({
+      ...options,
+      name: 'the renewal of certificates',
+      isWanted: () => this.#actors !== null && !options.isWitness && this.#isEnabled,
+      start: () => this.#startRenewer(this.#actors!),
+      changed: (renewer) => renewer.wake(),
+      stop: (renewer) => renewer.stop(),
+    });
   }
 
   start(actors: Actors): void {
     this.#actors = actors;
-    this.#update();
+    this.#renewer.update();
   }
 
   settingsChanged(settings: Settings): void {
     this.#settings = settings;
-    this.#update();
+    this.#renewer.update();
   }
 
   /** Never rejects. */
   stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#update();
-    return this.#changes;
+    return this.#renewer.stop();
   }
 
   get inspections(): [string, (argument: unknown) => unknown][] {
     return [
       certificatesPort.status.handledBy(() => this.#status(reads.confirmed)),
       certificatesPort.list.handledBy(() => this.#list()),
-      certificatesPort.wake.handledBy(() => this.#update()),
+      certificatesPort.wake.handledBy(() => this.#renewer.update()),
     ];
   }
 
@@ -110,24 +114,6 @@ export class AcmeService {
     const { readSituation } = await import('./plan.ts');
     const principal = { kind: 'node', id: this.#o.offer.node } as const;
     return await readSituation(actors, { principal, ...how }, settings, cluster.runners);
-  }
-
-  #update(): void {
-    this.#changes = this.#changes
-      .then(() => this.#startOrStopRenewer())
-      .catch((err: unknown) => this.#o.log.error({ err }, 'could not start the renewal of certificates'));
-  }
-
-  async #startOrStopRenewer(): Promise<void> {
-    const actors = this.#actors;
-    if (actors === null || this.#o.isWitness || this.#isStopped || !this.#isEnabled) {
-      await this.#renewer?.stop();
-      this.#renewer = null;
-    } else if (this.#renewer === null) {
-      this.#renewer = await this.#startRenewer(actors);
-    } else {
-      this.#renewer.wake();
-    }
   }
 
   async #startRenewer(actors: Actors): Promise<Renewer> {

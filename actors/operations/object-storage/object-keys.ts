@@ -45,6 +45,8 @@ const queries: CommandTable<View, ObjectKeysQuery, ObjectKeysAnswers> = {
 export const objectKeysKind: ActorKind<ObjectKeysProtocol> = {
   kind: objectKeys.kind,
   rowVersion: 1,
+  // Moving mail to object storage frees space.
+  runsOnFullDisk: (command) => command === 'add',
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -13,6 +13,7 @@ import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { SettingsAnswers } from '../../base/settings/protocol.ts';
 import { objectsStarting } from './codes.ts';
 import type { NodeTier } from './node-tier.ts';
+import type { Service } from '../../../runtime/node/service.ts';
 
 export interface ObjectServiceOptions {
   readonly isWitness: boolean;
@@ -26,7 +27,7 @@ export interface ObjectServiceOptions {
 /** The edges serve before the node has started, and a read that early waits this long for the start. */
 const startWaitMs = 10_000;
 
-export class ObjectService {
+export class ObjectService implements Service<SettingsAnswers['all']> {
   readonly #o: ObjectServiceOptions;
   readonly #ready = Promise.withResolvers<void>();
   #core: Core | null = null;

@@ -165,6 +165,7 @@ const queries: CommandTable<View, SesResourcesQuery, SesResourcesAnswers> = {
 export const sesResourcesKind: ActorKind<SesResourcesProtocol> = {
   kind: sesResources.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => command === 'erase' || command.startsWith('delete'),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

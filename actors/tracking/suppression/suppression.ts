@@ -27,6 +27,7 @@ const countsKey = ['n'];
 export const suppressionKind: ActorKind<SuppressionProtocol> = {
   kind: suppressions.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => ['remove', 'dropList'].includes(command),
   command(turn, command) {
     if (command.kind === 'add') return add(turn, command.entries);
     if (command.kind === 'remove') return remove(turn, command);

@@ -128,6 +128,8 @@ function sweep(turn: Turn): void {
 export const webhookProgressKind: ActorKind<ProgressProtocol> = {
   kind: webhookProgress.kind,
   rowVersion: 1,
+  // Its rows are bounded, and without them the same events would be sent again and again.
+  runsOnFullDisk: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
   notice(turn, notice) {

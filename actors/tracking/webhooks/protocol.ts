@@ -6,7 +6,6 @@
  *   the node that sends.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
-import { coreMethod } from '../../../runtime/threads/core-method.ts';
 import type { EventType } from '../event-log/protocol.ts';
 
 export const webhookFormats = ['ringpost', 'ses'] as const;
@@ -217,6 +216,3 @@ export type WebhookLevels = {
   /** The time since an event was last dropped. Absent if none ever was. */
   readonly webhookDropAgeSeconds?: number;
 };
-
-/** Answers null while no webhook is enabled. */
-export const webhookLevels = coreMethod<void, WebhookLevels | null>('webhookLevels');

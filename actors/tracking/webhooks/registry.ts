@@ -100,6 +100,7 @@ const queries: CommandTable<View, RegistryProtocol['query'], RegistryAnswers> = 
 export const webhookRegistryKind: ActorKind<RegistryProtocol> = {
   kind: webhookRegistry.kind,
   rowVersion: 1,
+  runsOnFullDisk: (command) => ['update', 'rotate', 'remove'].includes(command),
   command: (turn, command) => runCommand(commands, turn, command),
   query: (view, query) => runCommand(queries, view, query),
 };

@@ -6,8 +6,10 @@ import type { CoreTarget } from '../../../runtime/threads/core-target.ts';
 import { Supervisor } from '../../../runtime/threads/supervisor.ts';
 import { nullIfUnavailable } from './log-watch.ts';
 import type { webhookMetrics } from './metrics.ts';
-import { type WebhookLevels, webhookLevels, webhooksTopic } from './protocol.ts';
+import { type WebhookLevels, webhooksTopic, type RegistryAnswers } from './protocol.ts';
 import type { WebhookWorkerConfig } from './worker.ts';
+import { OnDemand, type Service } from '../../../runtime/node/service.ts';
+import type { Outcome } from '../../../runtime/actor/request.ts';
 
 export interface WebhookServiceOptions {
   readonly config: WebhookWorkerConfig;
@@ -17,41 +19,53 @@ export interface WebhookServiceOptions {
 }
 
 const stopMsMax = 3_000;
-const restartMs = 10_000;
 
-export class WebhookService {
-  readonly inspections = [webhookLevels.handledBy(() => this.#levels())];
+/** Returns the value of `webhooksTopic` for an answer of the registry, or undefined if it is unknown. */
+export function enabledCountOf(outcome: Outcome): number | undefined {
+  if (outcome.ok) return (outcome.answer as RegistryAnswers['list']).filter(({ isEnabled }) => isEnabled).length;
+  // No webhook exists while an older node can lead the shard.
+  return outcome.error.code === 'unknownActorKind' ? 0 : undefined;
+}
+
+export class WebhookService implements Service {
   readonly #o: WebhookServiceOptions;
-  #worker: Supervisor | null = null;
-  #isWanted = false;
-  #isStopped = false;
-  #unsubscribe = (): void => undefined;
-  #cancelRestart = (): void => undefined;
-  /** Starts and stops of the worker, which happen one at a time. */
-  #changes: Promise<void> = Promise.resolve();
+  #worker: OnDemand<Supervisor> | undefined;
+  #unsubscribe: (() => void) | undefined;
 
   constructor(options: WebhookServiceOptions) {
     this.#o = options;
   }
 
-  start(target: CoreTarget): void {
-    if (this.#o.isWitness || this.#isStopped) return;
+  start(_core: unknown, target: CoreTarget): void {
+    const { isWitness, clock, config, log } = this.#o;
+    if (isWitness) return;
+    let isWanted = false;
+    this.#worker = new OnDemand({
+      name: 'the webhook worker',
+      clock,
+      log,
+      isWanted: () => isWanted,
+      async start() {
+        const entry = new URL('worker.ts', import.meta.url);
+        const worker = new Supervisor({ name: 'webhooks', entry, clock, log, config: () => config });
+        await worker.start({ target });
+        return worker;
+      },
+      stop: (worker) => worker.stop(stopMsMax),
+    });
     this.#unsubscribe = target.subscribe(webhooksTopic, (count) => {
-      this.#isWanted = count !== 0;
-      this.#update(target);
+      isWanted = count !== 0;
+      this.#worker?.update();
     });
   }
 
-  /** Never rejects. */
-  stop(): Promise<void> {
-    if (!this.#isStopped) this.#unsubscribe();
-    this.#isStopped = true;
-    this.#update(null);
-    return this.#changes;
+  async stop(): Promise<void> {
+    this.#unsubscribe?.();
+    await this.#worker?.stop();
   }
 
   async readings(): Promise<ReadingsOf<typeof webhookMetrics>> {
-    const levels = await this.#levels();
+    const levels = await this.levels();
     return {
       ringpost_webhook_backlog: levels?.webhookBacklog ?? null,
       ringpost_webhook_delay_seconds: levels?.webhookDelaySeconds ?? null,
@@ -60,32 +74,9 @@ export class WebhookService {
   }
 
   /** Returns null while no worker serves. */
-  async #levels(): Promise<WebhookLevels | null> {
-    return ((await this.#worker?.stats().catch(nullIfUnavailable)) as WebhookLevels | null | undefined) ?? null;
-  }
-
-  #update(target: CoreTarget | null): void {
-    const { clock, log } = this.#o;
-    this.#changes = this.#changes
-      .then(() => this.#startOrStop(target))
-      .catch((err: unknown) => {
-        log.error({ err }, 'could not start the webhook worker');
-        this.#cancelRestart = clock.after(restartMs, () => this.#update(target));
-      });
-  }
-
-  async #startOrStop(target: CoreTarget | null): Promise<void> {
-    const { clock, config, log } = this.#o;
-    this.#cancelRestart();
-    if (target === null || this.#isStopped || !this.#isWanted) {
-      const worker = this.#worker;
-      this.#worker = null;
-      await worker?.stop(stopMsMax);
-    } else if (this.#worker === null) {
-      const entry = new URL('worker.ts', import.meta.url);
-      const worker = new Supervisor({ name: 'webhooks', entry, clock, log, config: () => config });
-      await worker.start({ target });
-      this.#worker = worker;
-    }
+  async levels(): Promise<WebhookLevels | null> {
+    return (
+      ((await this.#worker?.running?.stats().catch(nullIfUnavailable)) as WebhookLevels | null | undefined) ?? null
+    );
   }
 }

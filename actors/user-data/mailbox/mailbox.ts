@@ -133,6 +133,21 @@ const timers: ReadonlyMap<string, (turn: Turn) => void> = new Map([
 export const mailbox: ActorKind<MailboxProtocol> = {
   kind: 'mailbox',
   rowVersion: 1,
+  // SELECT claims recent messages, and many clients delete a message by moving it to the trash.
+  runsOnFullDisk: (command) =>
+    [
+      'claimRecent',
+      'setFlags',
+      'move',
+      'expunge',
+      'deleteFolder',
+      'unsubscribe',
+      'removeAddress',
+      'purge',
+      'purgeKept',
+      'setRetention',
+      'revokeRights',
+    ].includes(command),
   leaps,
   bodyHeldSinceMs,
   command(turn, command) {

@@ -1,4 +1,4 @@
-/** The table of the cluster's subcommands, in the order in which help shows them, and what their nouns are. */
+/** The table of the cluster's subcommands. */
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { haproxyRow } from '../balancer/haproxy-row.ts';
 import { rebuildRow } from '../rebuild/rebuild-row.ts';
@@ -9,9 +9,6 @@ import { type FormingCommands, formingRows } from './forming-rows.ts';
 import { memberRows } from './member-rows.ts';
 import { promoteRow } from './promote-row.ts';
 import { type UpgradeRowOptions, upgradeRow } from './upgrade-row.ts';
-
-export { clusterNouns } from './cluster-rows.ts';
-export { withJoinTokens } from './token-row.ts';
 
 /** What they need of the whole program. */
 export interface ClusterCommands extends FormingCommands, UpgradeRowOptions {

@@ -102,10 +102,3 @@ export const clusterRows: readonly CliRow[] = [
   },
   ...caRows,
 ];
-
-export const clusterNouns: ReadonlyMap<string, string> = new Map([
-  ['cluster', 'nodes, shards and leaders: status, members, shards, leaders, watch'],
-  ['standby', 'non-voting replicas in a second region: status, enable, disable'],
-  ['ca', 'the certificate authority that authenticates nodes: status, rotate'],
-  ['upgrade', 'compatibility of a new version: check'],
-]);

@@ -7,10 +7,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { localCaller } from '../../../actors/admin/access/caller.ts';
-import { adminRows } from '../../../actors/admin/admin-rows.ts';
-import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { startAdminApi } from '../../../actors/edge/http/admin-api.ts';
-import { kinds } from '../../../actors/kinds.ts';
+import { kinds } from '../../../app/kinds.ts';
 import { actorKeys } from '../../../runtime/actor/actor-keys.ts';
 import { eventsOf, findSubjects } from '../../../runtime/actor/history.ts';
 import type { EventListener } from '../../../runtime/actor/watchers.ts';
@@ -21,7 +19,7 @@ import { limits } from '../../../runtime/base/limits.ts';
 import { systemRandom } from '../../../runtime/base/random.ts';
 import { adminSocketPath } from '../../../runtime/cli/admin-socket.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
-import { nodeNouns, nodeRows } from '../../../runtime/cli/node-rows.ts';
+import { nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { runCli } from '../../../runtime/cli/run.ts';
 import { openLoneCore } from '../../support/lone-log.ts';
 import { openCore } from '../../../runtime/node/core.ts';
@@ -33,6 +31,9 @@ import { configSchema } from '../../../app/config.ts';
 import { requirePasswordHash } from '../../../actors/directory/account/password.ts';
 import type { AdminContext } from '../../../actors/admin/admin-context.ts';
 import type { KeyPair } from '../../../actors/directory/dkim/key-pair.ts';
+import { httpTables } from '../../../app/http.ts';
+import { commandsWith, commandTable } from '../../support/command-table.ts';
+import { catalogues } from '../../support/tables.ts';
 
 export type Inspection = (argument: unknown) => unknown;
 
@@ -99,6 +100,7 @@ export async function adminWorld(
     },
   });
   const context: AdminContext = {
+    ...catalogues,
     core: failing,
     caller: localCaller,
     principal: { kind: 'operator', id: 'test' },
@@ -120,7 +122,7 @@ export async function adminWorld(
     clock: context.clock,
     random: context.random,
     socketPath: adminSocketPath(directory),
-    commands: () => Promise.resolve({ ...context, rows: adminRows }),
+    commands: () => Promise.resolve({ ...context, rows: httpTables.rows }),
     bug: (what, error) => void bugs.push({ what, error }),
   });
   const cli = (words: readonly string[], input: string | Uint8Array = ''): Promise<CliSaid> =>
@@ -173,8 +175,8 @@ export async function say(
   const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
   const status = await runCli(words, {
     configSchema,
-    rows: [...node, ...mailCliRows],
-    nouns: new Map([...nodeNouns, ...mailNouns]),
+    ...commandTable,
+    rows: commandsWith(node),
     version: '1.2.3',
     io,
     clock: systemClock,

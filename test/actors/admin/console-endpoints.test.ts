@@ -4,8 +4,8 @@ import { type Caller, localCaller } from '../../../actors/admin/access/caller.ts
 import { accountImport } from '../../../actors/admin/account/account-admin.ts';
 import { accountSearch, accountShow } from '../../../actors/admin/account/account-search.ts';
 import { settingsDescribe } from '../../../actors/admin/settings/settings-describe.ts';
-import { parseSetting } from '../../../actors/base/settings/lookup.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
+import { parseSetting } from '../../support/tables.ts';
 
 const accounts = [
   'al@a.example',

@@ -1,7 +1,6 @@
 /** Reading queues that are too long for one answer, on a core that only pretends to have them. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
 import { queueAdmin } from '../../../actors/admin/queue/queue-admin.ts';
 import { queueCursor, readPage } from '../../../actors/admin/queue/queue-pages.ts';
 import type { QueueItem } from '../../../actors/delivery/delivery-domain/protocol.ts';
@@ -13,6 +12,8 @@ import { runCli } from '../../../runtime/cli/run.ts';
 import { directoryOf } from '../../runtime/store/temporary-directory.ts';
 import { configSchema } from '../../../app/config.ts';
 import type { AdminContext } from '../../../actors/admin/admin-context.ts';
+import { commandTable } from '../../support/command-table.ts';
+import { catalogues } from '../../support/tables.ts';
 
 const itemOf = (number: number): QueueItem => ({
   itemId: String(number).padStart(26, '0'),
@@ -61,7 +62,7 @@ async function listed(
     ...chance,
     socketPath,
     bug,
-    commands: () => Promise.resolve({ ...context, ...chance, rows: queueAdmin }),
+    commands: () => Promise.resolve({ ...context, ...chance, ...catalogues, rows: queueAdmin }),
   });
   const io = {
     out: (chunk: string | Uint8Array) => Promise.resolve(out(String(chunk), asked.pages)),
@@ -71,7 +72,7 @@ async function listed(
     isInTerminal: false,
     environment: {},
   };
-  const spec = { configSchema, rows: mailCliRows, nouns: mailNouns, version: '1', io, ...chance };
+  const spec = { configSchema, ...commandTable, version: '1', io, ...chance };
   const status = await runCli(['queue', 'list', ...words, '--data', data], spec);
   await api.stop(0);
   assert.equal(status, 0);

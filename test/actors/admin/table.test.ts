@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adminRows } from '../../../actors/admin/admin-rows.ts';
-import { mailCliRows, mailNouns } from '../../../actors/admin/cli-rows.ts';
-import { nodeNouns, nodeRows } from '../../../runtime/cli/node-rows.ts';
 import { say } from './admin-world.ts';
+import { httpTables } from '../../../app/http.ts';
+import { commandTable } from '../../support/command-table.ts';
 
-const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
-const rows = [...node, ...mailCliRows];
+const { rows, nouns } = commandTable;
 const permission = /^[a-z]+(?:[A-Z][a-z]+)*\.(?:read|write|run)$/;
 
 void test('every subcommand has a permission, a summary, examples and a noun that help explains', () => {
@@ -16,20 +14,20 @@ void test('every subcommand has a permission, a summary, examples and a noun tha
     assert.ok(row.examples.length > 0, row.name);
     for (const example of row.examples) assert.ok(example.startsWith(`ringpost ${row.name}`), example);
     const [noun = '', verb] = row.name.split(' ');
-    if (verb !== undefined) assert.ok(mailNouns.has(noun) || nodeNouns.has(noun), noun);
+    if (verb !== undefined) assert.ok(nouns.has(noun), noun);
     for (const { name, summary } of row.args ?? []) assert.ok(/^[<[]/.test(name) && summary.length > 0, row.name);
   }
 });
 
 void test('names are given once, on the command line and in the admin API', () => {
-  for (const table of [rows, adminRows]) {
+  for (const table of [rows, httpTables.rows]) {
     const names = table.map((row) => row.name);
     assert.deepEqual(names, [...new Set(names)]);
   }
 });
 
 void test('every row of the admin API has a permission and a summary, and refuses arguments that it does not know', async () => {
-  for (const row of adminRows) {
+  for (const row of httpTables.rows) {
     assert.match(row.permission, permission, row.name);
     assert.match(row.summary, /^[A-Z].*[^.]$/, row.name);
     await assert.rejects(

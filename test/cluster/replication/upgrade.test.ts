@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Message } from '../../../actors/user-data/mailbox/protocol.ts';
-import { kinds } from '../../../actors/kinds.ts';
+import { kinds } from '../../../app/kinds.ts';
 import type { ConfigurationChange } from '../../../cluster/raft/protocol.ts';
 import { nodeId, shardId } from '../../../runtime/base/ids.ts';
 import { encodeRow } from '../../../runtime/codec/row.ts';

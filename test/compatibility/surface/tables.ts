@@ -1,11 +1,8 @@
 /** Public names that the program declares: commands, flags, settings, admin routes, metric labels and error codes. */
-import { adminRows } from '../../../actors/admin/admin-rows.ts';
-import { endpoints } from '../../../cluster/admin/endpoints.ts';
 import { authApp } from '../../../actors/edge/http/auth/auth-app.ts';
 import { ownEndpoints } from '../../../actors/edge/http/self-service/endpoints.ts';
 import { statusOf } from '../../../actors/edge/http/v1/problem.ts';
 import { mailEventFields, mailEventNames } from '../../../actors/operations/mail-log/fields.ts';
-import { settingNames } from '../../../actors/base/settings/seeds.ts';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { exitStatusOf } from '../../../runtime/cli/codes.ts';
@@ -15,12 +12,14 @@ import { BenchCore } from '../../support/bench-core.ts';
 import { productFiles, readRepository } from '../../tidy/repository.ts';
 import { type Node, nodesOf } from '../../tidy/syntax.ts';
 import { commandRows } from './command-line.ts';
+import { settingNames } from '../../support/tables.ts';
+import { httpTables } from '../../../app/http.ts';
 
 export function declaredNames(): string[] {
   return [
     ...commandRows.flatMap(namesOfCommand),
     ...settingNames.map((name) => `setting ${name.replace(/<[^>]*>/g, '*')}`),
-    ...[...adminRows, ...endpoints].map(({ name }) => `route POST /admin/${name}`),
+    ...httpTables.rows.map(({ name }) => `route POST /admin/${name}`),
     ...browserRoutes(),
     ...describeMetrics(metrics).flatMap(({ name, labels }) => labels.map((label) => `metric ${name}{${label}}`)),
     ...mailEventNames.map((name) => `log event ${name}`),

@@ -1,7 +1,7 @@
 /** The references of configuration keys and of settings. */
-import { settingPatterns, settingsTable } from '../../../actors/settings-table.ts';
 import { configSchema } from '../../../app/config.ts';
 import { code, optionSection, page } from './page.ts';
+import { settingPatterns, settingsTable } from '../../support/tables.ts';
 
 export function configurationPage(): string {
   // A default that depends on the machine is described in words, so these values do not appear.

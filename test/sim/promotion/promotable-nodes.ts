@@ -3,7 +3,7 @@
  *
  * Leaves to others: when a node is cut off (`interruptions.ts`), who asks for it (`operator.ts`).
  */
-import { kinds } from '../../../actors/kinds.ts';
+import { kinds } from '../../../app/kinds.ts';
 import { EvictionDetector } from '../../../cluster/node/eviction-detector.ts';
 import type { Identity } from '../../../cluster/identity/identity-files.ts';
 import { rememberedOf } from '../../../cluster/identity/remembered-map.ts';

@@ -4,13 +4,12 @@
  *
  * Leaves to others: data directory, LMDB, sockets and certificates (process tests).
  */
-import { kinds } from '../../../actors/kinds.ts';
+import { kinds } from '../../../app/kinds.ts';
 import { accounts } from '../../../actors/directory/account/protocol.ts';
 import { addresses } from '../../../actors/directory/address/protocol.ts';
 import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
 import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
-import { clusterActor } from '../../../cluster/membership/metadata/cluster-actor.ts';
 import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { LogParts } from '../../../runtime/actor/log.ts';
@@ -28,7 +27,7 @@ import { RoleWatch } from './role-watch.ts';
 import type { NodePlace, SimNode } from './sim-node.ts';
 import { WatchedLog } from './watched-log.ts';
 
-const mailKinds = [...kinds, [clusterActor.kind, clusterActor as ActorKind]] as const;
+const mailKinds = [...kinds];
 /** As `app/main.ts` has them. */
 const hintedKinds = [clusterSettings.kind, addresses.kind, accounts.kind, localDomains.kind];
 

@@ -28,7 +28,7 @@ import { accessUnavailable, badToken, noSuchAdminRoute, tooManyBadTokens } from 
 import { describeAdminApi } from './openapi.ts';
 import { authenticateOperatorToken, type TokenContext } from './token-caller.ts';
 
-export interface AdminAppOptions extends Omit<TokenContext, 'core'> {
+export interface AdminAppOptions extends Pick<TokenContext, 'throttle' | 'logins'> {
   readonly commands: AdminCommands;
   readonly bug: ReportBug;
 }
@@ -73,7 +73,7 @@ export function adminApp(options: AdminAppOptions): Hono<HttpEnv> {
       return await invoke(row, caller, node, args, upload);
     };
     // `invoke` then throws and audits the refusal, and the body stays unread.
-    if (!mayCall(row, caller)) await run({});
+    if (!mayCall(row, { ...node, caller })) await run({});
     const { incoming } = c.env;
     incoming.socket.setTimeout(silenceMsMax);
     const request = { request: c.req.raw, incoming, bytesMax: bodyBytesMaxOf(row), memoryFactor: 1 };
@@ -91,7 +91,6 @@ const changesSignIn = (endpoint: string, args: unknown): boolean =>
 async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }: AdminAppOptions): Promise<Caller> {
   const { address, isEncrypted, isLocal } = c.env.client;
   if (!isEncrypted && !isLocal) throw tlsRequired();
-  const { core } = commands;
   const header = c.req.header('authorization');
   if (header === undefined) {
     if (c.req.header('x-csrf-token') === undefined && readCookie(c, 'operator') === '') throw badToken();
@@ -102,7 +101,7 @@ async function authenticate(c: Context<HttpEnv>, { commands, throttle, logins }:
     });
   }
   const token = /^bearer +(\S+) *$/i.exec(header)?.[1] ?? '';
-  const outcome = await authenticateOperatorToken({ core, throttle, logins }, token, address).catch(
+  const outcome = await authenticateOperatorToken({ ...commands, throttle, logins }, token, address).catch(
     (error: unknown) => {
       throw error instanceof OperationError ? accessUnavailable(error) : error;
     },

@@ -7,15 +7,16 @@
 import { sleep } from '../../../../runtime/base/waiting.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import type { Caller } from '../../../admin/access/caller.ts';
-import { isKnownPermission } from '../../../admin/access/permissions.ts';
-import { holds, rightsOf } from '../../../admin/access/roles.ts';
+import { holds } from '../../../admin/access/roles.ts';
 import type { LoginThrottle } from '../../../directory/account/login-throttle.ts';
 import { isTokenSecret } from '../../../directory/account/token.ts';
 import { clusterOperators, parseOperatorToken } from '../../../directory/operators/protocol.ts';
 import type { LoginLog } from '../../listener/login-log.ts';
+import type { PermissionCatalogue } from '../../../admin/access/permissions.ts';
 
 export interface TokenContext {
   readonly core: Pick<CoreApi, 'query'>;
+  readonly permissionCatalogue: PermissionCatalogue;
   readonly throttle: LoginThrottle;
   readonly logins: Pick<LoginLog, 'record'>;
 }
@@ -30,11 +31,12 @@ const queryOptions = { principal: { kind: 'anonymous', id: 'login' }, timeoutMs:
 
 /** @throws {OperationError} when the cluster cannot be asked */
 export async function authenticateOperatorToken(
-  { core, throttle, logins }: TokenContext,
+  context: TokenContext,
   text: string,
   clientAddress: string,
 ): Promise<TokenOutcome> {
-  const caller = await callerOf(core, text, clientAddress);
+  const { throttle, logins } = context;
+  const caller = await callerOf(context, text, clientAddress);
   if (caller !== null) return { kind: 'authenticated', caller };
   // Not counted under the operator's name, so that guessing tokens cannot lock the operator out of the console.
   const attempt = await throttle.start(clientAddress, `operator token ${parseOperatorToken(text)?.tokenId ?? ''}`);
@@ -47,16 +49,20 @@ export async function authenticateOperatorToken(
   return outcome;
 }
 
-async function callerOf(core: TokenContext['core'], text: string, clientAddress: string): Promise<Caller | null> {
+async function callerOf(
+  { core, permissionCatalogue }: TokenContext,
+  text: string,
+  clientAddress: string,
+): Promise<Caller | null> {
   const parts = parseOperatorToken(text);
   if (parts === null) return null;
   const { operatorId, tokenId, secret } = parts;
   const found = await core.query(clusterOperators, { kind: 'token', operatorId, tokenId }, queryOptions);
   if (!isTokenSecret(found?.hash ?? null, secret) || found === null || !found.operator.enabled) return null;
   const { name, roles, domains } = found.operator;
-  const held = { permissions: rightsOf(roles, found.customRoles) };
+  const held = { permissions: permissionCatalogue.rightsOf(roles, found.customRoles) };
   const permissions =
-    found.token.scopes?.filter(isKnownPermission).filter((scope) => holds(held, scope)) ?? held.permissions;
+    found.token.scopes?.filter(permissionCatalogue.isKnown).filter((scope) => holds(held, scope)) ?? held.permissions;
   const { expiresAtMs } = found.token;
   const credential = { credentialId: tokenId, ...(expiresAtMs !== null && { tokenExpiresAtMs: expiresAtMs }) };
   return { kind: 'operator', name, roles, permissions, domains, via: 'token', ...credential, clientAddress };

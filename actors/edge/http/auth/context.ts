@@ -10,11 +10,13 @@ import type { LoginLog } from '../../listener/login-log.ts';
 import type { HttpEnv } from '../http-app.ts';
 import type { ChangeLimit } from '../self-service/change-limit.ts';
 import type { AuthGets, AuthPosts, Realm } from '../../../admin/sign-in/shapes.ts';
+import type { PermissionCatalogue } from '../../../admin/access/permissions.ts';
 
 export interface AuthContext {
   readonly core: CoreApi;
   readonly clock: Clock;
   readonly random: Random;
+  readonly permissionCatalogue: PermissionCatalogue;
   readonly throttle: LoginThrottle;
   readonly logins: LoginLog;
   readonly log: Pick<Logger, 'warn'>;

@@ -63,14 +63,14 @@ async function operatorOf(request: AuthRequest, identity: Identity): Promise<Use
     const actor = { kind: 'operator', name, via: 'session', clientAddress: request.c.env.client.address } as const;
     await recordAudit(request, { actor, action: 'operator-sync', args: { name, roles, domains } }, 'ok');
   }
-  const user = roles.length === 0 ? null : await userOf(request.core, { realm: 'operator', id });
+  const user = roles.length === 0 ? null : await userOf(request, { realm: 'operator', id });
   if (user === null) throw oidcNoRole();
   return user;
 }
 
-async function accountOf({ core, setting }: AuthRequest, identity: Identity): Promise<User> {
-  const facts = await accountOfIdentity(core, identity, setting);
-  const user = facts === null ? null : await userOf(core, { realm: 'account', id: facts.accountId });
+async function accountOf(request: AuthRequest, identity: Identity): Promise<User> {
+  const facts = await accountOfIdentity(request.core, identity, request.setting);
+  const user = facts === null ? null : await userOf(request, { realm: 'account', id: facts.accountId });
   if (user === null) throw oidcNoAccount();
   return user;
 }

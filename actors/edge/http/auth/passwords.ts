@@ -12,7 +12,7 @@ type Match = { readonly kind: 'authenticated'; readonly id: string; readonly sta
 
 /** @throws {OperationError} `signInFailed`, `tooManyFailures` */
 export async function userOfPassword(request: AuthRequest, name: string, password: string): Promise<User> {
-  const { c, core, realm, logins } = request;
+  const { c, realm, logins } = request;
   const clientAddress = c.env.client.address;
   const match = await (realm === 'operator' ? matchOperator : matchAccount)(request, name, password);
   logins.record({ clientAddress, login: name }, match);
@@ -22,7 +22,7 @@ export async function userOfPassword(request: AuthRequest, name: string, passwor
   }
   // A failure goes only to the login log, so that unauthenticated clients cannot fill the audit log.
   if (match.kind === 'refused') throw signInFailed();
-  const user = await userOf(core, { realm, id: match.id });
+  const user = await userOf(request, { realm, id: match.id });
   if (user?.stamp !== match.stamp) throw signInFailed();
   return user;
 }

@@ -25,8 +25,10 @@ import {
 import { badCsrfToken, signInNeedsTls } from './codes.ts';
 import { clientOf, type EdgeContext, readCookie } from './cookies.ts';
 import type { Realm, Stage } from '../../../admin/sign-in/shapes.ts';
+import type { PermissionCatalogue } from '../../../admin/access/permissions.ts';
 
 export interface SessionContext {
+  readonly permissionCatalogue: PermissionCatalogue;
   readonly core: CoreApi;
   readonly clock: Clock;
 }
@@ -82,11 +84,11 @@ export async function accountSession(
 }
 
 /** Call this after users change their own password. It keeps the session in which they did so, and ends all others. */
-export async function keepSession({ core }: Pick<SessionContext, 'core'>, { user, session }: Current): Promise<void> {
-  const changed = await userOf(core, user.subject);
+export async function keepSession(context: SessionContext, { user, session }: Current): Promise<void> {
+  const changed = await userOf(context, user.subject);
   if (changed === null) throw notSignedIn();
   const restamp = { kind: 'restamp', secretHash: session.secretHash, stamp: changed.stamp } as const;
-  await core.ask(signInOf(user.subject), restamp, signInOptions);
+  await context.core.ask(signInOf(user.subject), restamp, signInOptions);
 }
 
 /** @throws {OperationError} `tlsRequired`, `notSignedIn`, `badCsrfToken`, or a transient error */
@@ -104,7 +106,8 @@ export async function requireSession(
 }
 
 /** Returns the session in any stage. It does not check the CSRF token. */
-export async function findSession(c: EdgeContext, { core }: SessionContext, realm: Realm): Promise<Current | null> {
+export async function findSession(c: EdgeContext, context: SessionContext, realm: Realm): Promise<Current | null> {
+  const { core } = context;
   requireTls(c);
   const token = readCookie(c, realm);
   const subject = subjectOfToken(realm, token);
@@ -116,7 +119,7 @@ export async function findSession(c: EdgeContext, { core }: SessionContext, real
     signInOptions,
   );
   if (session === null) return null;
-  const user = await userOf(core, subject);
+  const user = await userOf(context, subject);
   return user?.stamp === session.stamp ? { user, session, token } : null;
 }
 

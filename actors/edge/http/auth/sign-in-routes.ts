@@ -71,7 +71,7 @@ async function withLink(request: AuthRequest, token: string): Promise<SignedIn> 
   const [ref, linkHash] = [signInOf(subject), hashSecret(token)];
   // A query comes first, because even a refused command can write to the log.
   const user = (await core.query(ref, { kind: 'hasLink', linkHash }, signInOptions))
-    ? await userOf(core, subject)
+    ? await userOf(request, subject)
     : null;
   if (user === null) throw linkExpired();
   return await startSession(request, user, (session) =>
@@ -87,7 +87,7 @@ async function withPasskey(request: AuthRequest, pending: Current | null, creden
   const { passkeys } = await core.query(ref, { kind: 'factors' }, signInOptions);
   const use = await verifyAssertion(request, pending, passkeys, credential);
   if (pending === null) {
-    const user = await userOf(core, subject);
+    const user = await userOf(request, subject);
     // A passkey alone would let an operator of the identity provider in after the provider has removed them.
     if (user === null || user.isFromProvider) throw passkeyRejected();
     return await startSession(request, user, (session) =>

@@ -5,8 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../actors/admin/access/invoke.ts';
-import { rightsOf } from '../../../../actors/admin/access/roles.ts';
-import { adminRows } from '../../../../actors/admin/admin-rows.ts';
 import { type DeliveryPolicy, deliveryDomains } from '../../../../actors/delivery/delivery-domain/protocol.ts';
 import { MailEventLines } from '../../../../actors/operations/mail-log/events.ts';
 import { systemClock } from '../../../../runtime/base/clock.ts';
@@ -17,10 +15,12 @@ import { searchLogs } from '../../../../runtime/observe/logs/search.ts';
 import { Segments } from '../../../../runtime/observe/logs/segments.ts';
 import { dmarcSample } from '../../../support/report-samples.ts';
 import { type AdminWorld, adminWorld } from '../admin-world.ts';
+import { httpTables } from '../../../../app/http.ts';
+import { permissionCatalogue } from '../../../../app/catalogues.ts';
 
 export function operator(role: string, domains: readonly string[] | null = null): Caller {
   const roles = role === 'none' ? [] : [role];
-  const permissions = rightsOf(roles, []);
+  const permissions = permissionCatalogue.rightsOf(roles, []);
   return {
     kind: 'operator',
     name: role,
@@ -64,7 +64,7 @@ export async function accessWorld(): Promise<AccessWorld> {
     },
   );
   const call: AccessWorld['call'] = (caller, name, args, upload = '') => {
-    const row = adminRows.find((each) => each.name === name);
+    const row = httpTables.rows.find((each) => each.name === name);
     assert.ok(row, name);
     return invoke(row, caller, admin.context, args, Buffer.from(upload));
   };

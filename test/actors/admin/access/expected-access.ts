@@ -2,7 +2,7 @@
  * Which built-in roles may use each admin endpoint with at least some arguments.
  *
  * It is written from the description of the roles in docs/setup/roles.md, and must not be derived from permissions or declarations.
- * A new endpoint fails the test until it is listed here.
+ * An endpoint that is not listed must be open to `admin` and to no other role.
  */
 
 const groups: readonly (readonly [roles: string, endpoints: string])[] = [

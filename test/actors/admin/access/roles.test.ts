@@ -6,22 +6,16 @@ import { clusterWide } from '../../../../actors/admin/access/access.ts';
 import { mayCall } from '../../../../actors/admin/access/authorise.ts';
 import { type Caller, localCaller } from '../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../actors/admin/access/invoke.ts';
-import {
-  isKnownPermission,
-  knownPermissions,
-  type PermissionFacts,
-  permissionCatalogue,
-} from '../../../../actors/admin/access/permissions.ts';
-import { covers, holds, rightsOf } from '../../../../actors/admin/access/roles.ts';
+import { covers, holds } from '../../../../actors/admin/access/roles.ts';
 import { tabledEndpoints } from '../../../../actors/admin/access/rules/table.ts';
 import { adminRow } from '../../../../actors/admin/admin-context.ts';
-import { adminRows } from '../../../../actors/admin/admin-rows.ts';
-import { endpoints } from '../../../../cluster/admin/endpoints.ts';
 import { errorData } from '../../../../runtime/base/errors.ts';
 import { type AccessWorld, accessWorld, anyEntry, newAccount, operator } from './access-world.ts';
 import { expectedRoles } from './expected-access.ts';
+import { httpTables } from '../../../../app/http.ts';
+import { permissionCatalogue } from '../../../../app/catalogues.ts';
 
-const rows = [...adminRows, ...endpoints];
+const rows = httpTables.rows;
 const callers = [
   ...['admin', 'support', 'observer', 'none'].map((role) => operator(role)),
   operator('domain-admin', ['a.example']),
@@ -47,15 +41,14 @@ void describe('roles', () => {
     return code === 'badArguments';
   }
 
-  void test('every endpoint has an expectation and a known permission, and no declaration is left over', () => {
+  void test('every endpoint has a known permission, and no declaration or expectation is left over', () => {
     const names = rows.map(({ name }) => name);
-    assert.deepEqual(names.toSorted(), [...expectedRoles.keys()].sort());
     assert.deepEqual(
-      rows.filter(({ permission }) => !isKnownPermission(permission)),
+      rows.filter(({ permission }) => !permissionCatalogue.isKnown(permission)),
       [],
     );
     assert.deepEqual(
-      tabledEndpoints.filter((name) => !names.includes(name)),
+      [...tabledEndpoints, ...expectedRoles.keys()].filter((name) => !names.includes(name)),
       [],
     );
   });
@@ -63,7 +56,7 @@ void describe('roles', () => {
   for (const caller of callers) {
     void test(`the role ${caller.name} reaches exactly its endpoints`, async () => {
       const expected = rows
-        .filter(({ name }) => expectedRoles.get(name)?.includes(caller.name))
+        .filter(({ name }) => (expectedRoles.get(name) ?? ['admin']).includes(caller.name))
         .map(({ name }) => name);
       const passed = await Promise.all(rows.map((row) => passes(row, caller)));
       assert.deepEqual(
@@ -71,7 +64,7 @@ void describe('roles', () => {
         expected,
       );
       assert.deepEqual(
-        rows.filter((row) => mayCall(row, caller)).map(({ name }) => name),
+        rows.filter((row) => mayCall(row, { caller, permissionCatalogue })).map(({ name }) => name),
         expected,
       );
     });
@@ -98,10 +91,12 @@ void describe('roles', () => {
   });
 
   void test('a domain admin without a list of domains has no rights', () => {
-    const open = rows.filter((row) => mayCall(row, operator('domain-admin'))).map(({ name }) => name);
+    const open = rows
+      .filter((row) => mayCall(row, { caller: operator('domain-admin'), permissionCatalogue }))
+      .map(({ name }) => name);
     assert.deepEqual(
       open,
-      rows.filter((row) => mayCall(row, operator('none'))).map(({ name }) => name),
+      rows.filter((row) => mayCall(row, { caller: operator('none'), permissionCatalogue })).map(({ name }) => name),
     );
   });
 
@@ -109,7 +104,7 @@ void describe('roles', () => {
     const address = 'ann@a.example';
     const reroute = { ...anyEntry, action: 'reroute', route: 'x.test:25', preview: false, after: null };
     const domainAdmin = operator('domain-admin', ['a.example']);
-    const everyPermission = { ...operator('custom'), permissions: knownPermissions };
+    const everyPermission = { ...operator('custom'), permissions: permissionCatalogue.names };
     const cases: readonly (readonly [Caller, string, object, string | undefined])[] = [
       [operator('support'), 'queue-control', reroute, 'notAllowed'],
       [operator('support'), 'queue-control', { ...reroute, action: 'retry', route: null }, undefined],
@@ -139,8 +134,8 @@ void describe('roles', () => {
 
 void test('no built-in role but admin has a permission that exposes content or secrets, and an observer only reads', () => {
   for (const caller of callers.filter(({ name }) => name !== 'admin')) {
-    for (const permission of knownPermissions.filter((each) => holds(caller, each))) {
-      const { exposes }: PermissionFacts = permissionCatalogue[permission];
+    for (const permission of permissionCatalogue.names.filter((each) => holds(caller, each))) {
+      const { exposes } = permissionCatalogue.table[permission]!;
       assert.ok(exposes === undefined || exposes === 'accounts', `${caller.name} ${permission}`);
       if (caller.name === 'observer') assert.match(permission, /\.read$/);
     }
@@ -152,9 +147,9 @@ void test('rights are the union of the roles, without unknown roles and permissi
     { name: 'mine', permissions: ['mail.read', 'novel.read'] },
     { name: 'support', permissions: ['backup.run'] },
   ];
-  assert.deepEqual(rightsOf(['mine', 'gone'], custom), ['mail.read']);
-  assert.deepEqual(rightsOf(['support'], custom), rightsOf(['support'], []));
-  assert.equal(rightsOf(['mine', 'admin'], custom), 'all');
+  assert.deepEqual(permissionCatalogue.rightsOf(['mine', 'gone'], custom), ['mail.read']);
+  assert.deepEqual(permissionCatalogue.rightsOf(['support'], custom), permissionCatalogue.rightsOf(['support'], []));
+  assert.equal(permissionCatalogue.rightsOf(['mine', 'admin'], custom), 'all');
 });
 
 void test('an operator covers only permissions and domains that they have', () => {
@@ -164,5 +159,5 @@ void test('an operator covers only permissions and domains that they have', () =
   assert.ok(!covers(limited, operator('domain-admin', ['c.example'])));
   assert.ok(!covers(limited, operator('none')));
   assert.ok(!covers(operator('support'), operator('observer')));
-  assert.ok(!covers({ permissions: knownPermissions, domains: null }, operator('admin')));
+  assert.ok(!covers({ permissions: permissionCatalogue.names, domains: null }, operator('admin')));
 });

@@ -1,7 +1,6 @@
 /** An `AdminWorld` with the remote admin API on loopback. Loopback is a trusted proxy, so a test can pose as any client address. */
 import type { TestContext } from 'node:test';
 import { LoginThrottle, throttleLimits } from '../../../../actors/directory/account/login-throttle.ts';
-import { adminRows } from '../../../../actors/admin/admin-rows.ts';
 import { adminApp } from '../../../../actors/edge/http/admin-v1/app.ts';
 import { startHttpEdge } from '../../../../actors/edge/http/http-edge.ts';
 import { LoginLog } from '../../../../actors/edge/listener/login-log.ts';
@@ -10,6 +9,7 @@ import type { Logger } from '../../../../runtime/observe/logger.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { issue } from '../../../support/certificate-authority.ts';
 import { type AdminWorld, adminWorld, type CliSaid, say } from '../admin-world.ts';
+import { httpTables } from '../../../../app/http.ts';
 
 export interface Answer {
   readonly status: number;
@@ -48,7 +48,7 @@ export async function remoteWorld(t: TestContext): Promise<RemoteWorld> {
   const bug = (_what: string, error: unknown): void => void bugs.push(error);
   const log = { info: (fields: object) => void failedLogins.push(fields) } as Pick<Logger, 'info'>;
   const app = adminApp({
-    commands: { ...world.context, core, rows: adminRows },
+    commands: { ...world.context, core, rows: httpTables.rows },
     throttle: new LoginThrottle(clock, { ...throttleLimits, clientFailuresMax, failureMsMin: 0 }),
     logins: new LoginLog('http', log, clock),
     bug,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
+import { parseSetting } from '../../../support/tables.ts';
 
 void test('the settings for receiving and logins have one stored spelling', () => {
   for (const [key, given, stored] of [

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seedSettings, settingNames, splitSets, splitSetsOfNode } from '../../../../actors/base/settings/seeds.ts';
-import { settings } from '../../../../actors/base/settings/settings.ts';
+import { seedSettings, splitSetsOfNode } from '../../../../actors/base/settings/seeds.ts';
+import { settingsKind } from '../../../../actors/base/settings/settings.ts';
 import { configSchema } from '../../../../app/config.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { settingNames, splitSets } from '../../../support/tables.ts';
+import { settingCatalogue } from '../../../../app/catalogues.ts';
 
 const machine = { hostname: 'mail.example.org', cores: 2 };
 
@@ -31,7 +33,8 @@ void test('--set: what is a setting of the cluster is told from a key of the nod
 
 void test('--set of a node that runs on: a secret would be in the list of processes', () => {
   const told: string[] = [];
-  const split = (sets: readonly string[], isThere = false) => splitSetsOfNode(sets, isThere, (text) => told.push(text));
+  const split = (sets: readonly string[], isThere = false) =>
+    splitSetsOfNode(settingCatalogue, sets, isThere, (text) => told.push(text));
   assert.deepEqual(split(['relay=mx.example.net:25']), splitSets(['relay=mx.example.net:25']));
   const refusal = { code: 'secretInCommandLine', message: /ringpost set relay\.password --stdin/ };
   const sets = ['relay=mx.example.net:25', 'relay.password=s3cret'];
@@ -50,15 +53,20 @@ void test('no key is both a node’s and the cluster’s, and a slip in one of t
 });
 
 void test('what is set already stays, and the operator is told', async () => {
-  const bench = new ActorBench(settings, { key: 'cluster' });
+  const bench = new ActorBench(settingsKind(settingCatalogue), { key: 'cluster' });
   const core = { ask: (_ref: unknown, command: never) => Promise.resolve(bench.ask(command)) } as never;
   const told: string[] = [];
   const clock = new FakeClock();
   const seeding = { clock, tell: (text: string) => void told.push(text), given: () => undefined };
-  await seedSettings(core, splitSets(['relay=127.0.0.1:2526', 'relay.password=s3cret']).cluster, seeding);
+  await seedSettings(
+    settingCatalogue,
+    core,
+    splitSets(['relay=127.0.0.1:2526', 'relay.password=s3cret']).cluster,
+    seeding,
+  );
   assert.equal(bench.query({ kind: 'one', key: 'relay' }).value, '127.0.0.1:2526');
   assert.deepEqual(told, []);
-  await seedSettings(core, splitSets(['relay=127.0.0.1:9', 'relay.password=other']).cluster, seeding);
+  await seedSettings(settingCatalogue, core, splitSets(['relay=127.0.0.1:9', 'relay.password=other']).cluster, seeding);
   assert.equal(bench.query({ kind: 'one', key: 'relay' }).value, '127.0.0.1:2526');
   assert.match(
     told.join('\n'),
@@ -72,7 +80,7 @@ void test('a node that waits for others starts, and its settings are given when 
   const clock = new FakeClock();
   const told: string[] = [];
   const seeding = { clock, tell: (text: string) => void told.push(text), given: () => void told.push('given') };
-  const seeded = seedSettings(core, splitSets(['relay=127.0.0.1:2526']).cluster, seeding);
+  const seeded = seedSettings(settingCatalogue, core, splitSets(['relay=127.0.0.1:2526']).cluster, seeding);
   clock.advance(5_000);
   await seeded;
   assert.deepEqual(told, ['relay will be set when enough other nodes are running.']);

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { settings } from '../../../../actors/base/settings/settings.ts';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
-import { settingsTable } from '../../../../actors/settings-table.ts';
+import { settingsKind } from '../../../../actors/base/settings/settings.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
+import { parseSetting, settingsTable } from '../../../support/tables.ts';
+import { settingCatalogue } from '../../../../app/catalogues.ts';
 
 const refusal =
   (code: string, text = /./) =>
   (error: unknown) =>
     error instanceof OperationError && error.code === code && text.test(error.message);
-const bench = () => new ActorBench(settings, { key: 'cluster' });
+const bench = () => new ActorBench(settingsKind(settingCatalogue), { key: 'cluster' });
 
 void test('every setting has a default that is canonical, and says what it does', () => {
   for (const [key, { byDefault, does, is, permission }] of Object.entries(settingsTable)) {

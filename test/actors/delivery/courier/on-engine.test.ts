@@ -13,7 +13,7 @@ import {
   deliveryDomains,
   deliveryDueTopic,
 } from '../../../../actors/delivery/delivery-domain/protocol.ts';
-import { kinds } from '../../../../actors/kinds.ts';
+import { kinds } from '../../../../app/kinds.ts';
 import { localDomains } from '../../../../actors/directory/local-domain/protocol.ts';
 import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { submit } from '../../../../actors/delivery/routing/submit.ts';

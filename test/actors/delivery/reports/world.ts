@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import type { Resolver } from '../../../../actors/base/dns/resolver.ts';
 import type { DmarcFinding } from '../../../../actors/inbound/inspect/findings.ts';
-import { kinds } from '../../../../actors/kinds.ts';
+import { kinds } from '../../../../app/kinds.ts';
 import { localDomains } from '../../../../actors/directory/local-domain/protocol.ts';
 import type { OutgoingMessage } from '../../../../actors/mail/outgoing.ts';
 import type { SenderContext } from '../../../../actors/delivery/reports/send/sender.ts';

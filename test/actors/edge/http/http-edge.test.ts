@@ -19,6 +19,7 @@ import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { selfSigned } from '../../../support/smtp-certificate.ts';
 import { adminRow } from '../../../../actors/admin/admin-context.ts';
+import { catalogues } from '../../../support/tables.ts';
 
 const firstCertificate = await selfSigned('first.example.org');
 
@@ -197,6 +198,7 @@ async function withApi(
     dnsServers: [],
     clientServices: [],
     isOpenToMail: true,
+    ...catalogues,
     checkPasswordHash: () => undefined,
     rows: [echo, large, broken],
   };

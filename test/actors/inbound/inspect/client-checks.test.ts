@@ -14,8 +14,8 @@ import { greylistRow } from '../../../../actors/inbound/inspect/greylist/row.ts'
 import { newAttemptsPerMinuteMax } from '../../../../actors/inbound/inspect/greylist/shared-greylist.ts';
 import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-row.ts';
 import { inspectorTable } from '../../../../actors/inbound/inspect/inspector-table.ts';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import { inboundWorld, rowOf } from './inbound-world.ts';
+import { parseSetting } from '../../../support/tables.ts';
 
 /** Stands in for sender authentication: SPF passes for `spf.example`, and the From field `forged` fails DMARC. */
 const authentication = rowOf({

@@ -4,11 +4,11 @@ import { greylist } from '../../../../actors/inbound/greylist/greylist.ts';
 import type { Hooks } from '../../../../actors/inbound/inspect/inspector.ts';
 import type { InspectorRow } from '../../../../actors/inbound/inspect/inspector-row.ts';
 import { refusalLog } from '../../../../actors/inbound/refusal-log/refusal-log.ts';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import type { ActorKind } from '../../../../runtime/actor/actor.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { SmtpWorld, type WorldOptions } from '../../../support/smtp-edge-world.ts';
+import { parseSetting } from '../../../support/tables.ts';
 
 export const rowOf = (hooks: Hooks, timeoutMs = 30_000): InspectorRow => ({
   isOn: () => true,

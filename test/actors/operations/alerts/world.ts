@@ -14,6 +14,7 @@ import { alertsPort } from '../../../../runtime/node/alerts-port.ts';
 import type { ClusterProblem } from '../../../../runtime/node/cluster-port.ts';
 import type { CoreTarget } from '../../../../runtime/threads/core-target.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { httpTables } from '../../../../app/http.ts';
 
 export const minute = 60_000;
 export const hookUrl = 'http://hook.test/';
@@ -120,7 +121,8 @@ export class World {
       hostname: `${name}.example.org`,
       isWitness: false,
       actors: { query: (_ref: unknown, { kind }: { kind: string }) => this.#query(name, kind) } as unknown as Actors,
-      settings: new SettingsCopy(),
+      settings: new SettingsCopy(httpTables.settingCatalogue),
+      rules: httpTables.alertRules,
       copy: {
         read: async () => JSON.parse(this.#files.get(name) ?? 'null'),
         write: async (text) => void (life.isOver || this.#files.set(name, text)),

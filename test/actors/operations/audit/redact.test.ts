@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { auditEntry } from '../../../../actors/operations/audit/log-line.ts';
 import { redactDetails, redacted } from '../../../../actors/operations/audit/redact.ts';
+import { settingCatalogue } from '../../../../app/catalogues.ts';
 
 void test('text is redacted unless its field is known to be harmless', () => {
   const args = {
@@ -16,7 +17,8 @@ void test('text is redacted unless its field is known to be harmless', () => {
 });
 
 void test('the value of a setting is kept only if the setting is known and not secret', () => {
-  const valueOf = (key: unknown, value: unknown) => redactDetails({ key, value })['value'];
+  const valueOf = (key: unknown, value: unknown) => redactDetails({ key, value }, settingCatalogue)['value'];
+  assert.equal(redactDetails({ key: 'relay', value: 'a.test:25' })['value'], redacted, 'without the catalogue');
   assert.equal(valueOf('audit.keep', '30d'), '30d');
   for (const key of ['relay.password', 'relay.pasword', 7, undefined]) {
     for (const value of ['x', 1234, { name: 'x' }]) assert.equal(valueOf(key, value), redacted);

@@ -4,12 +4,12 @@ import type { Job, JobOutcome, ScheduleCommand } from '../../../../actors/operat
 import { BackupRunner } from '../../../../actors/operations/backup/runner.ts';
 import { schedule } from '../../../../actors/operations/backup/schedule.ts';
 import { backupStatus } from '../../../../actors/operations/backup/status.ts';
-import { defaultSettings, parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import type { Actors } from '../../../../runtime/actor/actor.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import type { BackupStatus } from '../../../../runtime/node/backup-port.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { defaultSettings, parseSetting } from '../../../support/tables.ts';
 
 export const target = 's3://bucket/mail';
 const quiet = (): void => undefined;

@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { backupReadings } from '../../../../actors/operations/backup/metrics.ts';
 import { planOf } from '../../../../actors/operations/backup/plan.ts';
 import type { Lease } from '../../../../actors/operations/backup/protocol.ts';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import { hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
 import { targetFull } from '../../../../runtime/objects/codes.ts';
 import { ScheduleWorld, target } from './schedule-world.ts';
+import { parseSetting } from '../../../support/tables.ts';
 
 const failed = { kind: 'failed', error: targetFull(target, 'quota').data } as const;
 

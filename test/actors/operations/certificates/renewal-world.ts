@@ -10,12 +10,12 @@ import type {
 } from '../../../../actors/operations/certificates/protocol.ts';
 import { Renewer } from '../../../../actors/operations/certificates/renewer.ts';
 import { acmeStatus, certificateRows } from '../../../../actors/operations/certificates/status.ts';
-import { defaultSettings, parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import type { Actors } from '../../../../runtime/actor/actor.ts';
 import { dayMs } from '../../../../runtime/base/durations.ts';
 import { tryLater } from '../../../../runtime/base/errors.ts';
 import { ActorBench } from '../../../support/actor-bench.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { defaultSettings, parseSetting } from '../../../support/tables.ts';
 
 const quiet = (): void => undefined;
 const turnOfLoop = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -9,9 +9,9 @@ import { acmeReadings } from '../../../../actors/operations/certificates/metrics
 import { challengesFor } from '../../../../actors/operations/certificates/plan.ts';
 import type { NodeOffer, OrderOutcome } from '../../../../actors/operations/certificates/protocol.ts';
 import { emptyRecord } from '../../../../actors/operations/certificates/timetable.ts';
-import { parseSetting } from '../../../../actors/base/settings/lookup.ts';
 import { dayMs, minuteMs } from '../../../../runtime/base/durations.ts';
 import { RenewalWorld } from './renewal-world.ts';
+import { parseSetting } from '../../../support/tables.ts';
 
 const [n1, n2, n3] = ['n1.example.org', 'n2.example.org', 'n3.example.org'];
 const invalid: OrderOutcome = {

@@ -5,10 +5,10 @@ import { signReturnPath } from '../../../../actors/tracking/return-path/address.
 import { BounceIntake } from '../../../../actors/tracking/return-path/intake.ts';
 import { clusterSettings } from '../../../../actors/base/settings/protocol.ts';
 import { timeText } from '../../../../runtime/base/ids.ts';
-import { defaultSettings } from '../../../../actors/base/settings/lookup.ts';
 import { BenchCore } from '../../../support/bench-core.ts';
 import { complaintAbout, dsnAbout } from '../../../support/bounce-reports.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
+import { defaultSettings } from '../../../support/tables.ts';
 
 const longSender = 'order-confirmations-europe@example.org';
 

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { openAsciiContent } from '../../../../actors/delivery/courier/mail-content.ts';
 import type { Job } from '../../../../actors/delivery/delivery-domain/protocol.ts';
 import { type SmtpEdge, startSmtpEdge } from '../../../../actors/edge/smtp/server.ts';
-import { kinds } from '../../../../actors/kinds.ts';
+import { kinds } from '../../../../app/kinds.ts';
 import { formatAnswer } from '../../../../drill/harness/smtp-answers.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';

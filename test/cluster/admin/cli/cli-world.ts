@@ -3,15 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { mailCliRows, mailNouns } from '../../../../actors/admin/cli-rows.ts';
 import { startAdminApi } from '../../../../actors/edge/http/admin-api.ts';
-import { settingNames, splitSets } from '../../../../actors/base/settings/seeds.ts';
-import { clusterNouns, clusterRows } from '../../../../cluster/admin/cli/cluster-rows.ts';
 import { drillRow } from '../../../../cluster/admin/cli/drill-row.ts';
-import { memberRows } from '../../../../cluster/admin/cli/member-rows.ts';
 import { formingRows } from '../../../../cluster/admin/cli/forming-rows.ts';
-import { promoteRow } from '../../../../cluster/admin/cli/promote-row.ts';
-import { withJoinTokens } from '../../../../cluster/admin/cli/token-row.ts';
 import { upgradeRow } from '../../../../cluster/admin/cli/upgrade-row.ts';
 import { ownFeatures } from '../../../../cluster/membership/metadata/features.ts';
 import { type Clock, systemClock } from '../../../../runtime/base/clock.ts';
@@ -25,6 +19,8 @@ import { runCli } from '../../../../runtime/cli/run.ts';
 import { keepFirstSettings } from '../../../../runtime/config/first-settings.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { configSchema } from '../../../../app/config.ts';
+import { settingNames, splitSets, catalogues } from '../../../support/tables.ts';
+import { commandsWith, commandTable } from '../../../support/command-table.ts';
 
 export interface Said {
   readonly status: number;
@@ -35,7 +31,7 @@ export interface Said {
 /** Words that the drill was started with; with seed 13 it finds something. */
 export const drills: (readonly string[])[] = [];
 
-export const allRows: readonly CliRow[] = [
+export const allRows: readonly CliRow[] = commandsWith([
   ...formingRows({
     configSchema,
     version: '0.1.0',
@@ -44,17 +40,13 @@ export const allRows: readonly CliRow[] = [
     settingNames,
     keepFirstSettings,
   }),
-  ...clusterRows,
-  ...memberRows,
-  promoteRow,
   upgradeRow({ version: '0.2.0', features: () => Promise.resolve(ownFeatures) }),
   drillRow((words) => {
     drills.push(words);
     return Promise.resolve(words.includes('13') ? 1 : 0);
   }),
-  ...withJoinTokens(mailCliRows, configSchema),
-];
-export const allNouns: ReadonlyMap<string, string> = new Map([...clusterNouns, ...mailNouns]);
+]);
+export const allNouns: ReadonlyMap<string, string> = commandTable.nouns;
 
 export interface SayOptions {
   readonly input?: string;
@@ -124,6 +116,7 @@ export async function serveInspections(
     clientServices: [],
     isOpenToMail: true,
     hashPassword: never,
+    ...catalogues,
     checkPasswordHash: never,
     makeKeyPair: never,
   };

@@ -1,6 +1,6 @@
 /** A node with mail and a queue on the real engine, a backup reader over its store, and the node that is restored from it. */
 import assert from 'node:assert/strict';
-import { kinds } from '../../../../actors/kinds.ts';
+import { kinds } from '../../../../app/kinds.ts';
 import type { BackupReader, RowGap } from '../../../../runtime/backup/repository/protocol.ts';
 import type { RestoredStore } from '../../../../runtime/backup/restore/restore-store.ts';
 import type { BackupRow, Section } from '../../../../runtime/backup/source.ts';

@@ -4,7 +4,6 @@ import { localCaller } from '../../../../../actors/admin/access/caller.ts';
 import { invoke } from '../../../../../actors/admin/access/invoke.ts';
 import { LoginThrottle } from '../../../../../actors/directory/account/login-throttle.ts';
 import { hashPassword } from '../../../../../actors/directory/account/password.ts';
-import { adminRows } from '../../../../../actors/admin/admin-rows.ts';
 import { adminApp } from '../../../../../actors/edge/http/admin-v1/app.ts';
 import { authApp } from '../../../../../actors/edge/http/auth/auth-app.ts';
 import type { RequestClient } from '../../../../../actors/edge/http/request-client.ts';
@@ -18,6 +17,7 @@ import { AuthClient } from '../../../../support/auth-client.ts';
 import { BenchCore } from '../../../../support/bench-core.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { totpCode } from '../../../../../actors/directory/sign-in/totp.ts';
+import { httpTables } from '../../../../../app/http.ts';
 
 export const origin = 'https://mail.example.org';
 export const password = 'correct horse battery';
@@ -55,7 +55,7 @@ export class AuthWorld {
     clock: this.core.clock,
     random: systemRandom,
     hostname: 'mail.example.org',
-    rows: adminRows,
+    ...httpTables,
     hashPassword: (text: string) => (text === password ? passwordHash : hashPassword(text)),
     dnsServers: [],
     clientServices: [],
@@ -81,7 +81,7 @@ export class AuthWorld {
 
   /** Calls an endpoint as the local socket does. */
   admin(name: string, args: object = {}): Promise<any> {
-    return invoke(adminRows.find((row) => row.name === name)!, localCaller, this.#node, args);
+    return invoke(httpTables.rows.find((row) => row.name === name)!, localCaller, this.#node, args);
   }
 
   set(settings: Readonly<Record<string, string>>): void {

@@ -1,0 +1,13 @@
+/** The settings and the permissions of all features. */
+import { PermissionCatalogue } from '../actors/admin/access/permissions.ts';
+import { SettingCatalogue } from '../actors/base/settings/lookup.ts';
+import { collect, featureList, merged } from './features.ts';
+
+export const settingCatalogue: SettingCatalogue = new SettingCatalogue(
+  merged(await collect(({ settings }) => settings?.())),
+  await collect(({ settingPatterns }) => settingPatterns?.()),
+);
+
+export const permissionCatalogue: PermissionCatalogue = new PermissionCatalogue(
+  merged(featureList.map(({ permissions = {} }) => permissions)),
+);

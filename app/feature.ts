@@ -1,0 +1,88 @@
+/**
+ * The descriptor of a feature: it names the parts that the feature has in the areas. All shared tables are derived from the list of
+ * descriptors in `features.ts`.
+ *
+ * Every command loads every descriptor. So a descriptor is plain data, and imports its code inside the function that returns it.
+ */
+import type { PermissionTable } from '../actors/admin/access/permissions.ts';
+import type { ProgramFacts } from '../actors/admin/startup/start-commands.ts';
+import type { SettingPattern, SettingTable } from '../actors/base/setting-kinds.ts';
+import type { SettingsAnswers } from '../actors/base/settings/protocol.ts';
+import type { RouteContext, Routes } from '../actors/edge/http/pages.ts';
+import type { RuleTable } from '../actors/operations/alerts/rules.ts';
+import type { ClusterMap } from '../cluster/membership/metadata/protocol.ts';
+import type { ActorKind } from '../runtime/actor/actor.ts';
+import type { Clock } from '../runtime/base/clock.ts';
+import type { Random } from '../runtime/base/random.ts';
+import type { AdminRow } from '../runtime/cli/admin-row.ts';
+import type { CliRow } from '../runtime/cli/cli-row.ts';
+import type { ConfigSchema } from '../runtime/config/load.ts';
+import type { Node } from '../runtime/node/node.ts';
+import type { Service } from '../runtime/node/service.ts';
+import type { Logger } from '../runtime/observe/logger.ts';
+import type { MetricTable } from '../runtime/observe/metric-table.ts';
+import type { Config } from './config.ts';
+import type { TopicMaker } from './topics.ts';
+
+export interface Feature {
+  readonly kinds?: () => Promise<readonly ActorKind[]>;
+  /** The kinds whose changes every node is told about, because its topics follow them. */
+  readonly hintedKinds?: readonly string[];
+  readonly settings?: () => Promise<readonly SettingTable[]>;
+  readonly settingPatterns?: () => Promise<readonly SettingPattern[]>;
+  readonly metrics?: () => Promise<readonly MetricTable[]>;
+  readonly permissions?: PermissionTable;
+  readonly alerts?: () => Promise<RuleTable>;
+  /** The first words of its commands. A command line loads only the features that have its first word. */
+  readonly words?: Readonly<Record<string, CommandWord>>;
+  /** The words of other features under which it adds subcommands. */
+  readonly extendsWords?: readonly string[];
+  readonly commands?: (context: CommandContext) => Promise<readonly CliRow[]>;
+  /** The endpoints of the admin API, which run in the HTTP thread. */
+  readonly endpoints?: () => Promise<readonly AdminRow[]>;
+  /** Further routes of the HTTP listeners. */
+  readonly routes?: (context: RouteContext) => Promise<Routes | readonly Routes[]>;
+  /** The values that the core publishes to workers and services, by name. */
+  readonly topics?: () => Promise<Readonly<Record<string, TopicMaker>>>;
+  /** Creates its background work on the core thread. Returns null if the configuration turns it off. */
+  readonly service?: (context: ServiceContext) => Promise<Service<SettingsAnswers['all']> | null>;
+}
+
+/** The headings of `ringpost --help`, in their order. */
+export const taskHeadings = {
+  everyday: 'Everyday tasks',
+  setup: 'Set up and start',
+  mailboxes: 'Mailboxes and filters',
+  sending: 'Send mail',
+  access: 'Control access',
+  monitoring: 'Monitor',
+  storage: 'Back up and store',
+  cluster: 'Run a cluster',
+  recovery: 'Recover from failures',
+} as const;
+
+export interface CommandWord {
+  readonly task: keyof typeof taskHeadings;
+  /** Required for a word that has subcommands. Help appends their names. */
+  readonly summary?: string;
+}
+
+export interface CommandContext extends ProgramFacts {
+  readonly configSchema: ConfigSchema<Config>;
+  /** Returns the cluster feature flags of this program. */
+  readonly features: () => Promise<readonly string[]>;
+}
+
+/** The functions work from `Service.attach` on. */
+export interface ServiceContext {
+  readonly config: Config;
+  readonly version: string;
+  readonly isWitness: boolean;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly map: () => ClusterMap | null;
+  /** Like `map`, but null until the map has learned of a quorum recovery. */
+  readonly currentMap: () => ClusterMap | null;
+  readonly node: () => Node;
+}

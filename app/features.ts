@@ -1,0 +1,61 @@
+/** The list of features. Help and the reference show commands, settings and metrics in this order. */
+import { invariant } from '../runtime/base/invariant.ts';
+import type { Feature } from './feature.ts';
+
+const modules = await Promise.all([
+  import('./features/monitoring.ts'),
+  import('./features/setup.ts'),
+  import('./features/node.ts'),
+  import('./features/accounts.ts'),
+  import('./features/domains.ts'),
+  import('./features/mailboxes.ts'),
+  import('./features/shared-mailboxes.ts'),
+  import('./features/sieve.ts'),
+  import('./features/receiving.ts'),
+  import('./features/spam.ts'),
+  import('./features/queue.ts'),
+  import('./features/sendmail.ts'),
+  import('./features/tls-policies.ts'),
+  import('./features/tracking.ts'),
+  import('./features/suppression.ts'),
+  import('./features/webhooks.ts'),
+  import('./features/ip-pools.ts'),
+  import('./features/ses.ts'),
+  import('./features/logs.ts'),
+  import('./features/reports.ts'),
+  import('./features/settings.ts'),
+  import('./features/tokens.ts'),
+  import('./features/sign-in.ts'),
+  import('./features/operators.ts'),
+  import('./features/certificates.ts'),
+  import('./features/backup.ts'),
+  import('./features/store.ts'),
+  import('./features/object-storage.ts'),
+  import('./features/cluster.ts'),
+  import('./features/discovery.ts'),
+]);
+
+/** The descriptors with their exact types. */
+export type ListedFeature = (typeof modules)[number]['default'];
+
+export const featureList: readonly Feature[] = modules.map((module) => module.default);
+
+type ItemOf<Part> = Part extends readonly (infer Item)[] ? Item : Part;
+
+/** Loads one part of every feature that has it, and returns the items in the order of the list. */
+export async function collect<Part>(
+  load: (feature: Feature) => Promise<Part | null> | undefined,
+): Promise<ItemOf<Part>[]> {
+  const parts = await Promise.all(featureList.map(async (feature) => (await load(feature)) ?? []));
+  return parts.flat() as ItemOf<Part>[];
+}
+
+/** Combines the tables of several features. A second entry of the same name would silently replace the first. */
+export function merged<Entry>(tables: readonly Readonly<Record<string, Entry>>[]): Readonly<Record<string, Entry>> {
+  const all: Record<string, Entry> = {};
+  for (const [name, entry] of tables.flatMap((table) => Object.entries(table))) {
+    invariant(!Object.hasOwn(all, name), `only one feature declares ${name}`);
+    all[name] = entry;
+  }
+  return all;
+}

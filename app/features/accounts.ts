@@ -1,0 +1,55 @@
+/** Accounts and aliases, with their limits and app passwords. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/directory/account/account.ts')).account,
+    (await import('../../actors/directory/address/address.ts')).address,
+    (await import('../../actors/directory/login-failures/login-failures.ts')).loginFailuresKind,
+    (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimit,
+  ],
+  hintedKinds: ['account', 'address'],
+  settings: async () => [
+    (await import('../../actors/directory/account/settings.ts')).accountSettings,
+    (await import('../../actors/directory/send-limit/settings.ts')).sendLimitSettings,
+    (await import('../../actors/delivery/routing/settings.ts')).forwardSettings,
+  ],
+  metrics: async () => [(await import('../../actors/directory/account/metrics.ts')).accountMetrics],
+  permissions: {
+    'account.read': { summary: 'See accounts, their quota, limits and tokens', roles: 'all' },
+    'account.write': {
+      summary: 'Add, change and remove accounts, with forwards and vacation replies',
+      exposes: 'accounts',
+      roles: ['domain-admin'],
+    },
+    'password.write': {
+      summary: 'Reset the password of an account',
+      exposes: 'accounts',
+      roles: ['support', 'domain-admin'],
+    },
+    'limit.write': { summary: 'Change the sending limits of an account' },
+    'address.read': { summary: 'See aliases and forwards', roles: 'all' },
+    'address.write': { summary: 'Add and remove aliases and forwards', exposes: 'accounts', roles: ['domain-admin'] },
+  },
+  words: {
+    account: { task: 'everyday', summary: 'Manage accounts' },
+    address: { task: 'everyday', summary: 'Manage aliases and forwards' },
+    'app-password': { task: 'access', summary: 'Manage the passwords of single mail clients' },
+  },
+  commands: async () => [
+    ...(await import('../../actors/admin/account/account-cli.ts')).accountCli,
+    ...(await import('../../actors/admin/account/account-set.ts')).accountSetCli,
+    ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitCli,
+    ...(await import('../../actors/admin/account/account-import.ts')).accountImportCli,
+    ...(await import('../../actors/admin/address/address-cli.ts')).addressCli,
+    ...(await import('../../actors/admin/account/app-password-cli.ts')).appPasswordCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/account/account-admin.ts')).accountAdmin,
+    ...(await import('../../actors/admin/account/account-search.ts')).accountSearchAdmin,
+    ...(await import('../../actors/admin/account/account-set.ts')).accountSetAdmin,
+    ...(await import('../../actors/admin/account/account-limit.ts')).accountLimitAdmin,
+    ...(await import('../../actors/admin/address/address-admin.ts')).addressAdmin,
+    ...(await import('../../actors/admin/account/app-password-admin.ts')).appPasswordAdmin,
+  ],
+} satisfies Feature;

@@ -1,0 +1,31 @@
+/** Backups, their schedule, and the restore of a cluster. */
+import { resolve } from 'node:path';
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/operations/backup/schedule.ts')).schedule],
+  settings: async () => [(await import('../../actors/operations/backup/settings.ts')).backupSettings],
+  metrics: async () => [(await import('../../actors/operations/backup/metrics.ts')).backupMetrics],
+  permissions: {
+    'backup.read': { summary: 'See the state of backups', roles: ['observer'] },
+    'backup.run': { summary: 'Read all data for a backup, and the credentials of its target', exposes: 'content' },
+  },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).backupAlerts,
+  words: { backup: { task: 'storage', summary: 'Manage backups' }, restore: { task: 'storage' } },
+  endpoints: async () => [
+    ...(await import('../../actors/admin/backup/backup-admin.ts')).backupAdmin,
+    (await import('../../actors/admin/backup/backup-status.ts')).backupStatus,
+    ...(await import('../../actors/admin/backup/schedule-admin.ts')).scheduleAdmin,
+  ],
+  async commands() {
+    const { backupCli } = await import('../../actors/admin/backup/backup-cli.ts');
+    const { restoreCli } = await import('../../actors/admin/backup/restore-cli.ts');
+    return [...backupCli, ...restoreCli(async () => (await import('../restore-node.ts')).nodeRestorer)];
+  },
+  async service({ config, map, ...node }) {
+    const { BackupService } = await import('../../actors/operations/backup/service.ts');
+    const { backupViewOf } = await import('../../cluster/node/backup-view.ts');
+    const place = { node: config.node.id, dataDirectory: resolve(config.data) };
+    return new BackupService({ ...node, ...place, cluster: () => backupViewOf(map()) });
+  },
+} satisfies Feature;

@@ -1,0 +1,23 @@
+/** TLS certificates from ACME. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/operations/certificates/certificates.ts')).certificates],
+  hintedKinds: ['certificates'],
+  settings: async () => [(await import('../../actors/operations/certificates/settings.ts')).acmeSettings],
+  metrics: async () => [(await import('../../actors/operations/certificates/metrics.ts')).acmeMetrics],
+  permissions: {
+    'certificate.read': { summary: 'See ACME certificates', roles: ['observer'] },
+    'certificate.write': { summary: 'Order ACME certificates' },
+  },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).certificateAlerts,
+  words: { certificate: { task: 'setup', summary: 'Manage TLS certificates from ACME' } },
+  commands: async () => (await import('../../actors/admin/certificate/certificate-cli.ts')).certificateCli,
+  endpoints: async () => (await import('../../actors/admin/certificate/certificate-admin.ts')).certificateAdmin,
+  async service({ config, map, ...node }) {
+    const { AcmeService } = await import('../../actors/operations/certificates/service.ts');
+    const { acmeOptionsOf } = await import('../../actors/admin/certificate/node-options.ts');
+    const { acmeViewOf } = await import('../../cluster/node/backup-view.ts');
+    return new AcmeService({ ...node, ...acmeOptionsOf(config), cluster: () => acmeViewOf(map()) });
+  },
+} satisfies Feature;

@@ -1,0 +1,48 @@
+/** Membership, replication and recovery. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../cluster/membership/metadata/cluster-actor.ts')).clusterActor],
+  settings: async () => [(await import('../../actors/base/settings/replication.ts')).replicationSettings],
+  metrics: async () => [(await import('../../cluster/node/metrics.ts')).clusterMetrics],
+  permissions: {
+    'cluster.read': { summary: 'See nodes, shards and leaders', roles: ['observer'] },
+    'cluster.write': { summary: 'Drain, remove and rebuild nodes, move shards, recover the quorum' },
+  },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).clusterAlerts,
+  words: {
+    cluster: { task: 'cluster', summary: 'Inspect nodes, shards and leaders' },
+    init: { task: 'cluster' },
+    join: { task: 'cluster' },
+    drain: { task: 'cluster' },
+    undrain: { task: 'cluster' },
+    leave: { task: 'cluster' },
+    move: { task: 'cluster' },
+    rebalance: { task: 'cluster' },
+    standby: { task: 'cluster', summary: 'Manage the non-voting replicas in a second region' },
+    upgrade: { task: 'cluster', summary: 'Check the compatibility of a new version' },
+    ca: { task: 'cluster', summary: 'Manage the certificate authority that authenticates nodes' },
+    remove: { task: 'recovery' },
+    replace: { task: 'recovery' },
+    rebuild: { task: 'recovery' },
+    promote: { task: 'recovery' },
+    drill: { task: 'recovery' },
+  },
+  extendsWords: ['config'],
+  endpoints: async () => (await import('../../cluster/admin/endpoints.ts')).endpoints,
+  async commands({ configSchema, version, features }) {
+    const { clusterCliRows } = await import('../../cluster/admin/cli/cli-rows.ts');
+    const { keepFirstSettings } = await import('../../runtime/config/first-settings.ts');
+    const { newClusterSettings, splitSets } = await import('../../actors/base/settings/seeds.ts');
+    const { settingCatalogue } = await import('../catalogues.ts');
+    return clusterCliRows({
+      version,
+      configSchema,
+      features,
+      splitSets: (sets) => splitSets(settingCatalogue, sets),
+      settingNames: settingCatalogue.names,
+      keepFirstSettings: (data, sets) => keepFirstSettings(data, [...newClusterSettings, ...sets]),
+      startDrill: async (words) => (await import('../local-cluster/programs.ts')).runDrill(words),
+    });
+  },
+} satisfies Feature;

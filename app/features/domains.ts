@@ -1,0 +1,31 @@
+/** Local domains, with their DNS records and DKIM keys. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/directory/local-domain/local-domain.ts')).localDomain],
+  hintedKinds: ['local-domain'],
+  permissions: {
+    'domain.read': { summary: 'See domains and their DMARC and TLS reports', roles: 'all' },
+    'domain.write': { summary: 'Add, change and remove domains', exposes: 'accounts', roles: ['domain-admin'] },
+    'relay.write': { summary: 'Change the relay host or the detail separator of a domain', exposes: 'content' },
+    'dkim.read': { summary: 'See public DKIM keys', roles: 'all' },
+    'dkim.write': { summary: 'Rotate DKIM keys', roles: ['domain-admin'] },
+    'dns.read': { summary: 'See and check DNS records', roles: 'all' },
+  },
+  words: {
+    domain: { task: 'everyday', summary: 'Manage local domains' },
+    dns: { task: 'setup' },
+    dkim: { task: 'setup', summary: 'Manage DKIM signing keys' },
+  },
+  extendsWords: ['account'],
+  commands: async () => [
+    ...(await import('../../actors/admin/domain/domain.ts')).domainCli,
+    ...(await import('../../actors/admin/dns/dns.ts')).dnsCli,
+    ...(await import('../../actors/admin/domain/dkim.ts')).dkimCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/domain/domain.ts')).domainAdmin,
+    ...(await import('../../actors/admin/domain/dkim.ts')).dkimAdmin,
+    ...(await import('../../actors/admin/dns/dns.ts')).dnsAdmin,
+  ],
+} satisfies Feature;

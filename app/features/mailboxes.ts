@@ -1,0 +1,31 @@
+/** Stored mail, its import, export and recovery, and the setup of mail clients. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/user-data/mailbox/mailbox.ts')).mailbox],
+  settings: async () => [(await import('../../actors/user-data/mailbox/settings.ts')).mailboxSettings],
+  permissions: {
+    'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },
+    'mail.write': { summary: 'Import, restore, delete and send messages', exposes: 'content' },
+  },
+  words: { mailbox: { task: 'mailboxes', summary: 'Manage stored mail' } },
+  commands: async () => [
+    ...(await import('../../actors/admin/mailbox/mailbox-cli.ts')).mailboxCli,
+    ...(await import('../../actors/admin/mailbox/mailbox-import.ts')).mailboxImportCli,
+    ...(await import('../../actors/admin/mailbox/mailbox-export.ts')).mailboxExportCli,
+    ...(await import('../../actors/admin/mailbox/sync/sync-cli.ts')).mailboxSyncCli,
+    ...(await import('../../actors/admin/mailbox/recovery/recovery-cli.ts')).mailboxRecoveryCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/mailbox/mailbox-cli.ts')).mailboxAdmin,
+    (await import('../../actors/admin/mailbox/mailbox-transfer.ts')).mailboxImport,
+    (await import('../../actors/admin/mailbox/mailbox-import-folders.ts')).mailboxImportFolders,
+    (await import('../../actors/admin/mailbox/mailbox-transfer.ts')).mailboxExport,
+    ...(await import('../../actors/admin/mailbox/sync/sync-admin.ts')).mailboxSyncAdmin,
+    ...(await import('../../actors/admin/mailbox/recovery/recovery-cli.ts')).mailboxRecoveryAdmin,
+  ],
+  async routes({ node: { core, clientServices }, bug }) {
+    const { setupApp } = await import('../../actors/edge/http/client-setup/setup-app.ts');
+    return setupApp({ core, services: clientServices, bug });
+  },
+} satisfies Feature;

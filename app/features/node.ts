@@ -1,0 +1,33 @@
+/** The start of a node, and its configuration. */
+import { systemClock } from '../../runtime/base/clock.ts';
+import { systemRandom } from '../../runtime/base/random.ts';
+import type { Feature } from '../feature.ts';
+
+export default {
+  metrics: async () => [
+    (await import('../../runtime/node/metrics.ts')).runtimeMetrics,
+    (await import('../../runtime/observe/tracing/metrics.ts')).tracingMetrics,
+  ],
+  words: {
+    quickstart: { task: 'setup' },
+    start: { task: 'setup' },
+    config: { task: 'setup', summary: 'Check and describe the configuration of a node' },
+  },
+  async commands(context) {
+    const { startCommands } = await import('../../actors/admin/startup/start-commands.ts');
+    const { nodeRows } = await import('../../runtime/cli/node-rows.ts');
+    const { configSchema, version, features } = context;
+    const commands = startCommands({
+      ...context,
+      ...(await import('../catalogues.ts')),
+      async joinAtFirstStart(sources, tell) {
+        const { joinAtFirstStart } = await import('../../cluster/admin/cli/first-start.ts');
+        const { exitingOnSignal } = await import('../../runtime/lifecycle/signals.ts');
+        const start = { configSchema, sources, version, features, tell };
+        return await exitingOnSignal(() => joinAtFirstStart({ ...start, clock: systemClock, random: systemRandom }));
+      },
+      runNode: async (loaded, hooks) => (await import('../run-node.ts')).runNode(loaded, hooks, context),
+    });
+    return nodeRows(commands);
+  },
+} satisfies Feature;

@@ -1,0 +1,15 @@
+/** Message bodies in an object store. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/operations/object-storage/object-keys.ts')).objectKeysKind],
+  settings: async () => [(await import('../../actors/operations/object-storage/settings.ts')).objectSettings],
+  metrics: async () => [(await import('../../actors/operations/object-storage/metrics.ts')).objectMetrics],
+  words: { objects: { task: 'storage', summary: 'Manage the mail in object storage' } },
+  commands: async () => (await import('../../actors/admin/objects/objects-cli.ts')).objectsCli,
+  endpoints: async () => (await import('../../actors/admin/objects/objects-admin.ts')).objectsAdmin,
+  async service(node) {
+    const { ObjectService } = await import('../../actors/operations/object-storage/service.ts');
+    return new ObjectService({ ...node, cluster: node.currentMap });
+  },
+} satisfies Feature;

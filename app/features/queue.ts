@@ -1,0 +1,43 @@
+/** The outbound queues and the courier that empties them. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/delivery/delivery-domain/delivery-domain.ts')).deliveryDomain],
+  settings: async () => [
+    (await import('../../actors/delivery/courier/settings.ts')).relaySettings,
+    (await import('../../actors/delivery/delivery-domain/settings.ts')).queueSettings,
+  ],
+  metrics: async () => [
+    (await import('../../actors/delivery/courier/metrics.ts')).courierMetrics,
+    (await import('../../actors/delivery/delivery-domain/metrics.ts')).queueMetrics,
+  ],
+  permissions: {
+    'queue.read': { summary: 'See the envelopes of queued messages', roles: 'all' },
+    'queue.write': {
+      summary: 'Retry, hold, release and drop queued messages, and pause queues',
+      roles: ['support', 'domain-admin'],
+    },
+    'reroute.write': { summary: 'Send queued messages to another host', exposes: 'content' },
+  },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).queueAlerts,
+  words: { queue: { task: 'everyday', summary: 'Manage the outbound queue' }, send: { task: 'sending' } },
+  commands: async () => [
+    ...(await import('../../actors/admin/send/send.ts')).sendCli,
+    ...(await import('../../actors/admin/queue/queue-cli.ts')).queueCli,
+    ...(await import('../../actors/admin/queue/queue-control.ts')).queueControlCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/send/send.ts')).sendAdmin,
+    ...(await import('../../actors/admin/queue/queue-admin.ts')).queueAdmin,
+    ...(await import('../../actors/admin/queue/queue-control.ts')).queueControlAdmin,
+    (await import('../../actors/admin/queue/queue-change.ts')).queueChange,
+  ],
+  settingPatterns: async () => (await import('../../actors/delivery/delivery-domain/settings.ts')).domainSettings,
+  async topics() {
+    const { announcedKeys } = await import('../topics.ts');
+    const queues = await import('../../actors/delivery/delivery-domain/protocol.ts');
+    return { [queues.deliveryDueTopic]: announcedKeys(queues.deliveryDomains, queues.announceMsMax) };
+  },
+  service: async ({ clock, log }) =>
+    (await import('../../actors/delivery/delivery-domain/queue-readings.ts')).queueService(clock, log),
+} satisfies Feature;

@@ -1,0 +1,31 @@
+/** The SMTP server and the checks of inbound mail. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/delivery/spool/spool.ts')).spool,
+    (await import('../../actors/inbound/greylist/greylist.ts')).greylist,
+    (await import('../../actors/inbound/refusal-log/refusal-log.ts')).refusalLog,
+  ],
+  settings: async () => [
+    (await import('../../actors/edge/smtp/settings.ts')).smtpSettings,
+    (await import('../../actors/inbound/inspect/settings.ts')).inspectionSettings,
+    (await import('../../actors/inbound/inspect/authentication/settings.ts')).authenticationSettings,
+    (await import('../../actors/inbound/inspect/scanners/settings.ts')).scannerSettings,
+  ],
+  metrics: async () => [
+    (await import('../../actors/edge/metrics.ts')).edgeMetrics,
+    (await import('../../actors/inbound/inspect/metrics.ts')).inspectionMetrics,
+    (await import('../../actors/inbound/inspect/scanners/metrics.ts')).scannerMetrics,
+  ],
+  async topics() {
+    const { changedKeys } = await import('../topics.ts');
+    const { accountChangedTopic } = await import('../../actors/edge/smtp/known-accounts.ts');
+    const { addressChangedTopic, domainChangedTopic } = await import('../../actors/edge/smtp/known-addresses.ts');
+    return {
+      [accountChangedTopic]: changedKeys((await import('../../actors/directory/account/protocol.ts')).accounts),
+      [addressChangedTopic]: changedKeys((await import('../../actors/directory/address/protocol.ts')).addresses),
+      [domainChangedTopic]: changedKeys((await import('../../actors/directory/local-domain/protocol.ts')).localDomains),
+    };
+  },
+} satisfies Feature;

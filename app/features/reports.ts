@@ -1,0 +1,17 @@
+/** DMARC and TLS reports, sent and received. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/delivery/report-archive/report-archive.ts')).reportArchive,
+    (await import('../../actors/delivery/report-outbox/report-outbox.ts')).reportOutboxKind,
+  ],
+  settings: async () => [(await import('../../actors/delivery/reports/settings.ts')).reportSettings],
+  metrics: async () => [(await import('../../actors/delivery/reports/metrics.ts')).reportMetrics],
+  permissions: {
+    'reports.write': { summary: 'Import DMARC and TLS reports' },
+  },
+  words: { reports: { task: 'monitoring', summary: 'Read the DMARC and TLS reports about your domains' } },
+  commands: async () => (await import('../../actors/admin/reports/reports-cli.ts')).reportsCli,
+  endpoints: async () => (await import('../../actors/admin/reports/reports-admin.ts')).reportsAdmin,
+} satisfies Feature;

@@ -1,0 +1,9 @@
+/** The Amazon SES API, with its templates and configuration sets. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/tracking/ses-resources/ses-resources.ts')).sesResourcesKind],
+  metrics: async () => [(await import('../../actors/edge/http/ses/metrics.ts')).sesMetrics],
+  endpoints: async () => [(await import('../../actors/admin/ses/ses-admin.ts')).sesResourceList],
+  routes: async (context) => (await import('../../actors/edge/http/ses/routes.ts')).sesRoutes(context),
+} satisfies Feature;

@@ -1,0 +1,23 @@
+/** The preparation and the check of a public mail server. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  words: { setup: { task: 'setup' }, doctor: { task: 'everyday' } },
+  endpoints: async () => [
+    ...(await import('../../actors/admin/setup/setup-admin.ts')).setupAdmin,
+    ...(await import('../../actors/admin/doctor/doctor-admin.ts')).doctorAdmin,
+  ],
+  async commands({ configSchema, program, version }) {
+    const { setupCli } = await import('../../actors/admin/setup/setup-cli.ts');
+    const { doctorCli } = await import('../../actors/admin/doctor/doctor-cli.ts');
+    const { settingCatalogue } = await import('../catalogues.ts');
+    return [
+      setupCli(async () => (await import('../offline-node.ts')).setupParts(program, version)),
+      doctorCli({
+        configSchema,
+        settingCatalogue,
+        membership: async (data) => (await import('../../cluster/identity/identity-files.ts')).readMembership(data),
+      }),
+    ];
+  },
+} satisfies Feature;

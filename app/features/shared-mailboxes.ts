@@ -1,0 +1,11 @@
+/** Shared mailboxes, and rights on folders. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/directory/shared-directory/shared-directory.ts')).sharedDirectoryKind,
+  ],
+  words: { shared: { task: 'mailboxes', summary: 'Manage shared mailboxes and rights' } },
+  commands: async () => (await import('../../actors/admin/shared/shared-cli.ts')).sharedCli,
+  endpoints: async () => (await import('../../actors/admin/shared/shared-admin.ts')).sharedAdmin,
+} satisfies Feature;

@@ -1,0 +1,20 @@
+/** Sieve scripts and vacation replies. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  settings: async () => [(await import('../../actors/delivery/filter/settings.ts')).filterSettings],
+  permissions: {
+    'sieve.read': { summary: 'Read the Sieve scripts of accounts', exposes: 'content' },
+    'sieve.write': { summary: 'Change the Sieve scripts of accounts', exposes: 'accounts' },
+  },
+  words: { sieve: { task: 'mailboxes', summary: 'Manage Sieve scripts' } },
+  extendsWords: ['account'],
+  commands: async () => [
+    ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationCli,
+    ...(await import('../../actors/admin/sieve/sieve-cli.ts')).sieveCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/sieve/account-vacation.ts')).accountVacationAdmin,
+    ...(await import('../../actors/admin/sieve/sieve-admin.ts')).sieveAdmin,
+  ],
+} satisfies Feature;

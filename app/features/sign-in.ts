@@ -1,0 +1,29 @@
+/** Sign-in to the web pages, and the self-service of mail users. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/directory/sign-in/sign-in.ts')).signInKind],
+  settings: async () => [
+    (await import('../../actors/directory/sign-in/settings.ts')).signInSettings,
+    (await import('../../actors/directory/oidc/settings.ts')).oidcSettings,
+    (await import('../../actors/edge/http/self-service/settings.ts')).selfServiceSettings,
+  ],
+  permissions: {
+    'signIn.write': {
+      summary: 'Change the settings of sign-in and OpenID Connect; only admin has it',
+      exposes: 'content',
+    },
+  },
+  words: {
+    'sign-in-link': { task: 'access' },
+    session: { task: 'access', summary: 'Manage browser sessions' },
+    'second-factor': { task: 'access', summary: 'Manage the second factors of operators and accounts' },
+  },
+  commands: async () => (await import('../../actors/admin/sign-in/sign-in-cli.ts')).signInCli,
+  endpoints: async () => (await import('../../actors/admin/sign-in/sign-in-admin.ts')).signInAdmin,
+  async routes({ node, throttle, logins, log, bug }) {
+    const { authApp } = await import('../../actors/edge/http/auth/auth-app.ts');
+    const { selfServiceRoutes } = await import('../../actors/edge/http/self-service/routes.ts');
+    return [authApp({ ...node, throttle, logins, log, bug }), selfServiceRoutes({ node, throttle, logins, bug })];
+  },
+} satisfies Feature;

@@ -1,0 +1,24 @@
+/** The spam classifier, and what it learns from users. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/inbound/spam-lessons/spam-lessons.ts')).spamLessonsKind,
+    (await import('../../actors/inbound/spam-model/spam-model.ts')).spamModelKind,
+    (await import('../../actors/inbound/correspondents/correspondents.ts')).correspondentsKind,
+  ],
+  settings: async () => [(await import('../../actors/inbound/inspect/bayes/settings.ts')).bayesSettings],
+  metrics: async () => [(await import('../../actors/inbound/inspect/learning/metrics.ts')).learningMetrics],
+  permissions: {
+    'spam.read': { summary: 'See the state of the spam classifier', roles: ['observer'] },
+    'spam.write': { summary: 'Train, test and reset the spam classifier' },
+  },
+  words: { spam: { task: 'mailboxes', summary: 'Manage the spam classifier' } },
+  commands: async () => (await import('../../actors/admin/spam/spam-cli.ts')).spamCli,
+  endpoints: async () => (await import('../../actors/admin/spam/spam-admin.ts')).spamAdmin,
+  async topics() {
+    const { announcedKeys } = await import('../topics.ts');
+    const lessons = await import('../../actors/inbound/spam-lessons/protocol.ts');
+    return { [lessons.lessonsDueTopic]: announcedKeys(lessons.spamLessons, lessons.lessonsAnnounceMs) };
+  },
+} satisfies Feature;

@@ -1,0 +1,24 @@
+/** The maintenance of a node's store: compaction, verification and encryption keys. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  metrics: async () => [(await import('../../runtime/store/scrub/metrics.ts')).scrubMetrics],
+  permissions: {
+    'store.read': { summary: 'See the state of the store and the progress of its maintenance', roles: ['observer'] },
+    'store.write': { summary: 'Compact the store' },
+    'storeKey.write': {
+      summary: 'Rotate the key of the encrypted store; a new key opens its disk',
+      exposes: 'content',
+    },
+  },
+  words: { store: { task: 'storage', summary: 'Maintain the store of a node' } },
+  commands: async () => [
+    ...(await import('../../actors/admin/store/store.ts')).storeCli,
+    (await import('../../actors/admin/store/verify.ts')).verifyCli,
+    (await import('../../actors/admin/store/keygen.ts')).storeKeygenCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/store/store.ts')).storeAdmin,
+    ...(await import('../../actors/admin/store/verify.ts')).verifyAdmin,
+  ],
+} satisfies Feature;

@@ -1,0 +1,17 @@
+/** The addresses that get no mail, and the unsubscribe link. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/tracking/suppression/suppression.ts')).suppressionKind],
+  settings: async () => [(await import('../../actors/tracking/suppression/settings.ts')).suppressionSettings],
+  metrics: async () => [(await import('../../actors/tracking/suppression/metrics.ts')).suppressionMetrics],
+  permissions: {
+    'suppression.read': { summary: 'See and export suppressed addresses', roles: 'all' },
+    'suppression.write': { summary: 'Add, import and remove suppressed addresses', roles: ['support', 'domain-admin'] },
+  },
+  words: { suppression: { task: 'sending', summary: 'Manage the addresses that get no mail' } },
+  commands: async () => (await import('../../actors/admin/suppression/suppression-cli.ts')).suppressionCli,
+  endpoints: async () => (await import('../../actors/admin/suppression/suppression-admin.ts')).suppressionAdmin,
+  routes: async ({ core, bug }) =>
+    (await import('../../actors/edge/http/unsubscribe-app.ts')).unsubscribeApp(core, bug),
+} satisfies Feature;

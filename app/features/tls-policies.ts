@@ -1,0 +1,12 @@
+/** MTA-STS: the cached policies of other domains, and those that this server publishes. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [(await import('../../actors/delivery/sts-cache/sts-cache.ts')).stsCache],
+  settings: async () => [(await import('../../actors/delivery/own-sts-policy.ts')).ownStsSettings],
+  async routes({ node, bug }) {
+    const { mtaStsApp } = await import('../../actors/edge/http/mta-sts-app.ts');
+    const { dnsLookup } = await import('../../actors/admin/dns/dns-lookup.ts');
+    return mtaStsApp({ ...node, lookUp: (type, name) => dnsLookup(node.dnsServers)(type, name), bug });
+  },
+} satisfies Feature;

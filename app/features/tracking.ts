@@ -1,0 +1,45 @@
+/** The events of tracked mail, its senders and its schedule. */
+import type { Core } from '../../runtime/node/core.ts';
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/tracking/event-log/event-log.ts')).eventLogKind,
+    (await import('../../actors/tracking/senders/senders.ts')).sendersKind,
+    (await import('../../actors/delivery/scheduled-mail/scheduled-mail.ts')).scheduledMailKind,
+  ],
+  settings: async () => [
+    (await import('../../actors/tracking/event-log/settings.ts')).eventSettings,
+    (await import('../../actors/tracking/return-path/settings.ts')).returnPathSettings,
+  ],
+  metrics: async () => [
+    (await import('../../actors/tracking/return-path/metrics.ts')).returnPathMetrics,
+    (await import('../../actors/tracking/event-log/metrics.ts')).eventMetrics,
+    (await import('../../actors/tracking/senders/metrics.ts')).senderMetrics,
+  ],
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).senderAlerts,
+  words: {
+    scheduled: { task: 'sending', summary: 'Manage the messages that wait for their time' },
+    sender: { task: 'sending', summary: 'Manage the senders of tracked mail' },
+  },
+  commands: async () => [
+    ...(await import('../../actors/admin/scheduled/scheduled.ts')).scheduledCli,
+    ...(await import('../../actors/admin/sender/sender-cli.ts')).senderCli,
+  ],
+  endpoints: async () => [
+    ...(await import('../../actors/admin/sender/sender-admin.ts')).senderAdmin,
+    ...(await import('../../actors/admin/scheduled/scheduled.ts')).scheduledAdmin,
+  ],
+  async service() {
+    const { eventCounter } = await import('../../actors/tracking/event-log/metrics.ts');
+    const { senderReadings } = await import('../../actors/tracking/senders/metrics.ts');
+    let attached: Core;
+    return {
+      attach(core, counts) {
+        attached = core;
+        core.engine.watchEvents(eventCounter(counts as Parameters<typeof eventCounter>[0]));
+      },
+      readings: () => senderReadings(attached),
+    };
+  },
+} satisfies Feature;

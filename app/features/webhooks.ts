@@ -1,0 +1,34 @@
+/** Webhooks for mail events. */
+import type { Feature } from '../feature.ts';
+
+export default {
+  kinds: async () => [
+    (await import('../../actors/tracking/webhooks/registry.ts')).webhookRegistryKind,
+    (await import('../../actors/tracking/webhooks/progress.ts')).webhookProgressKind,
+  ],
+  hintedKinds: ['webhooks'],
+  metrics: async () => [(await import('../../actors/tracking/webhooks/metrics.ts')).webhookMetrics],
+  permissions: {
+    'webhook.read': { summary: 'See webhooks and their backlog, without secrets', roles: 'all' },
+    'webhook.write': {
+      summary: 'Manage webhooks; they receive subjects only if you have mail.read',
+      roles: ['domain-admin'],
+    },
+  },
+  alerts: async () => (await import('../../actors/operations/alerts/rules.ts')).webhookAlerts,
+  words: { webhook: { task: 'sending', summary: 'Manage the webhooks for mail events' } },
+  commands: async () => (await import('../../actors/admin/webhook/webhook-cli.ts')).webhookCli,
+  endpoints: async () => (await import('../../actors/admin/webhook/webhook-admin.ts')).webhookAdmin,
+  async topics() {
+    const { followedQuery } = await import('../topics.ts');
+    const { webhookRegistry, webhooksTopic } = await import('../../actors/tracking/webhooks/protocol.ts');
+    const { enabledCountOf } = await import('../../actors/tracking/webhooks/service.ts');
+    return { [webhooksTopic]: followedQuery(webhookRegistry, { kind: 'list' }, enabledCountOf) };
+  },
+  async service({ config, ...node }) {
+    const { WebhookService } = await import('../../actors/tracking/webhooks/service.ts');
+    const { dnsServersOf } = await import('../../runtime/config/host-ports.ts');
+    const worker = { node: config.node.id, dnsServers: dnsServersOf(config), logLevel: config.log.level };
+    return new WebhookService({ ...node, config: worker });
+  },
+} satisfies Feature;

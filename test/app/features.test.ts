@@ -1,0 +1,87 @@
+/** The descriptors against the code that they name, and the tables that are derived from them. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { permissionCatalogue } from '../../app/catalogues.ts';
+import { commandsFor } from '../../app/commands.ts';
+import { featureList, merged } from '../../app/features.ts';
+import { httpTables } from '../../app/http.ts';
+import { hintedKinds, kinds } from '../../app/kinds.ts';
+import { repositoryRoot } from '../../drill/harness/child.ts';
+import { systemIo } from '../../runtime/cli/io.ts';
+import { say } from '../actors/admin/admin-world.ts';
+import { commandTable } from '../support/command-table.ts';
+import { settingsTable } from '../support/tables.ts';
+
+const filesOf = (pattern: string) => globSync(join(repositoryRoot, pattern));
+const textsOf = (pattern: string) => filesOf(pattern).map((path) => readFileSync(path, 'utf8'));
+const rowsByWord = Map.groupBy(commandTable.rows, ({ name }) => name.split(' ')[0]!);
+
+void test('every descriptor is in the list', async () => {
+  const modules = await Promise.all(filesOf('app/features/*.ts').map((path) => import(path)));
+  assert.equal(featureList.length, modules.length);
+  assert.ok(modules.every((module) => featureList.includes(module.default)));
+});
+
+void test('every kind that a protocol defines belongs to a feature, and every hinted kind exists', () => {
+  const defined = textsOf('{actors,cluster}/**/protocol.ts').flatMap((text) =>
+    [...text.matchAll(/defineActor<[^(]*>\(\s*'([^']+)'/g)].map((match) => match[1]),
+  );
+  assert.deepEqual(new Set(kinds.keys()), new Set(defined));
+  for (const { kind, rowVersion } of kinds.values()) assert.ok(rowVersion >= 1 && rowVersion <= 255, kind);
+  for (const kind of hintedKinds) assert.ok(kinds.has(kind), kind);
+});
+
+void test('every permission and every alert setting that the code names is declared', () => {
+  const source = textsOf('actors/**/*.ts').join('\n');
+  const permissions = new Set(source.match(/(?<=(?:\{ permission: |holds\([\w.]+, )')\w+\.(?:read|write|run)(?=')/g));
+  const thresholds = new Set(source.match(/(?<=')alerts\.(?!write'|json')\w+(?=')/g));
+  assert.ok(permissions.has('reroute.write') && thresholds.has('alerts.queueAge'));
+  for (const { permission } of httpTables.rows) permissions.add(permission);
+  for (const name of permissions) assert.ok(permissionCatalogue.isKnown(name), name);
+  for (const key of thresholds) assert.ok(key in settingsTable, key);
+});
+
+void test('two features cannot declare the same name', () => {
+  assert.deepEqual(merged([{ a: 1 }, { b: 2 }]), { a: 1, b: 2 });
+  assert.throws(() => merged([{ a: 1 }, { a: 2 }]), /only one feature declares a/);
+});
+
+void test('the first word of a command line loads all commands under it', async () => {
+  assert.deepEqual([...rowsByWord.keys()], [...commandTable.headings!.keys()]);
+  for (const [word, expected] of rowsByWord) {
+    const { rows } = await commandsFor([word], { version: '0', program: 'ringpost', io: systemIo() });
+    for (const { name } of expected)
+      assert.ok(
+        rows.some((row) => row.name === name),
+        `${name}: add ${word} to extendsWords`,
+      );
+  }
+});
+
+void test('help starts with everyday tasks, and lists all subcommands of each word', async () => {
+  const text = (await say(['--help'])).text.replaceAll(/\n {6,}/g, ' ');
+  assert.match(text, /\n\nEveryday tasks:\n {2}status [^]*\n\nRun a cluster:\n/);
+  assert.doesNotMatch(text, /^Commands:/m);
+  for (const [word, rows] of rowsByWord) {
+    const verbs = rows.flatMap(({ name }) => name.split(' ').slice(1));
+    if (verbs.length > 0) assert.match(text, new RegExp(`^ {2}${word} +[A-Z][^:]+: ${verbs.join(', ')}$`, 'm'));
+  }
+});
+
+void test('the list of features loads no code of theirs, and a command none of other features', () => {
+  const script = `
+    const loaded = [];
+    (await import('node:module')).registerHooks({ load: (url, context, next) => (loaded.push(url), next(url, context)) });
+    await import('./app/features.ts');
+    const byList = loaded.splice(0);
+    await (await import('./app/commands.ts')).commandsFor(['queue', 'list'], {});
+    console.log(JSON.stringify([byList.join(' '), loaded.join(' ')]));`;
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd: repositoryRoot });
+  const [byList, byCommand] = JSON.parse(output.toString().replaceAll(repositoryRoot, '/'));
+  assert.doesNotMatch(byList, /\/(?:actors|cluster|node_modules)\//);
+  assert.match(byCommand, /admin\/queue\/queue-cli/);
+  assert.doesNotMatch(byCommand, /admin\/(?:backup|webhook|operator)\/|app\/(?:kinds|catalogues)/);
+});
