@@ -1,5 +1,6 @@
 /** Several processes that share the seeds. One that dies is a finding about its seed, and another takes its place. */
 import { type ChildProcess, fork } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SeedResult } from './run-seed.ts';
 import type { SeedOrder } from './seed-worker.ts';
@@ -11,8 +12,16 @@ interface Waiting {
 
 const worker = join(import.meta.dirname, 'seed-worker.ts');
 const planter = join(import.meta.dirname, 'mutants', 'plant.ts');
-/** Of real time: a seed that takes so long hangs. */
+/** A seed hangs if it uses this much CPU time, or none for this long. Waiting for a busy machine does not count. */
 const seedMsMax = 120_000;
+
+/** Returns 0 on a system without /proc. */
+function cpuMsOf({ pid }: ChildProcess): number {
+  const path = `/proc/${pid}/stat`;
+  if (!existsSync(path)) return 0;
+  const [userTicks, systemTicks] = readFileSync(path, 'utf8').split(') ')[1]!.split(' ').slice(11);
+  return 10 * (Number(userTicks) + Number(systemTicks));
+}
 
 export class SeedPool {
   readonly #mutant: string | null;
@@ -65,7 +74,7 @@ export class SeedPool {
     const child = this.#idle.shift()!;
     const { order, done } = this.#waiting.shift()!;
     const end = (result: SeedResult, isAlive: boolean): void => {
-      clearTimeout(timer);
+      clearInterval(timer);
       child.removeAllListeners('message');
       child.removeAllListeners('exit');
       if (isAlive) this.#idle.push(child);
@@ -76,8 +85,12 @@ export class SeedPool {
       done(result);
       this.#next();
     };
-    const timer = setTimeout(() => {
-      child.kill('SIGKILL');
+    const startMs = cpuMsOf(child);
+    let lastMs = startMs;
+    const timer = setInterval(() => {
+      const usedMs = cpuMsOf(child);
+      if (usedMs === lastMs || usedMs - startMs > seedMsMax) child.kill('SIGKILL');
+      lastMs = usedMs;
     }, seedMsMax);
     child.once('message', (result) => end(result as SeedResult, true));
     child.once('exit', () => {
