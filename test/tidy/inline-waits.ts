@@ -12,7 +12,6 @@ const forms: Readonly<Record<string, RegExp>> = {
 const exempt: readonly string[] = [
   'runtime/base/waiting.ts',
   'cluster/membership/liveness/',
-  'runtime/objects/s3/s3-store.ts',
   'actors/operations/object-storage/service.ts',
 ];
 

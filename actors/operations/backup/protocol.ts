@@ -3,6 +3,7 @@
  * There is one, with the key `cluster`. Nodes without the backup feature do not know it.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { StoredLease } from '../../../runtime/actor/lease.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
 
 export { parseKeepPolicy } from './keep-policy.ts';
@@ -43,12 +44,9 @@ export interface VerifyRecord {
   readonly finishedMs: number;
 }
 
-export interface Lease {
-  readonly id: string;
+export interface Lease extends StoredLease {
   readonly job: Job;
-  readonly node: string;
   readonly startedMs: number;
-  readonly expiresMs: number;
   readonly settingsHash: string;
 }
 

@@ -6,6 +6,7 @@
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type ErrorData, tryLater } from '../../../runtime/base/errors.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { isExpired, newLease, renewedLease } from '../../../runtime/actor/lease.ts';
 import {
   type BackupRecord,
   backupSchedule,
@@ -65,7 +66,7 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
       return null;
     }
     const { settingsHash } = plan;
-    const lease: Lease = { id: turn.newId(), job, node, startedMs: nowMs, expiresMs: nowMs + leaseMs, settingsHash };
+    const lease: Lease = { ...newLease(turn, node, leaseMs), job, startedMs: nowMs, settingsHash };
     turn.put(stateKey, { ...state, progress: { ...progress, lease } });
     return lease;
   },
@@ -74,7 +75,7 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
     const state = stateOf(turn);
     const { progress } = state;
     if (progress?.lease?.id !== id) return false;
-    const lease = { ...progress.lease, expiresMs: turn.nowMs + leaseMs };
+    const lease = renewedLease(progress.lease, turn.nowMs, leaseMs);
     turn.put(stateKey, { ...state, progress: { ...progress, lease } });
     return true;
   },
@@ -112,7 +113,7 @@ export const schedule: ActorKind<ScheduleProtocol> = {
 
 function withoutExpiredLease(state: ScheduleState, progress: Progress, nowMs: number): Progress {
   const { lease } = progress;
-  if (lease === null || lease.expiresMs > nowMs) return progress;
+  if (lease === null || !isExpired(lease, nowMs)) return progress;
   // The node may have died between the end of the job and its report.
   if (hasRecorded(state, progress, lease)) {
     return { ...progress, lease: null, isPruneDue: progress.isPruneDue || lease.job === 'create' };

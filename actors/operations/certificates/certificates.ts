@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { minuteMs } from '../../../runtime/base/durations.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { isExpired, newLease, renewedLease } from '../../../runtime/actor/lease.ts';
 import { acmeInterrupted, nodesOnly } from './codes.ts';
 import {
   type Account,
@@ -111,7 +112,7 @@ const commands: CommandTable<Turn, CertificatesCommand, CertificatesAnswers> = {
     if (head.lease !== null || dueMs(recordOf(turn, name), head.caFailure, plan) > nowMs) return null;
     const isNew = turn.get(keys.name(name)) === undefined;
     if (isNew && source === 'domain' && rowsOf(turn, 'name').length >= namesMax) return null;
-    const lease: Lease = { id: turn.newId(), name, node, plan, startedMs: nowMs, expiresMs: nowMs + leaseMs };
+    const lease: Lease = { ...newLease(turn, node, leaseMs), name, plan, startedMs: nowMs };
     changeHead(turn, { lease });
     changeRecord(turn, name, { attemptedMs: nowMs });
     const stored = turn.get<StoredOrder>(keys.order(name));
@@ -123,7 +124,7 @@ const commands: CommandTable<Turn, CertificatesCommand, CertificatesAnswers> = {
     const { lease } = headOf(turn);
     if (lease?.id !== id) return false;
     const { name, plan } = lease;
-    changeHead(turn, { lease: { ...lease, expiresMs: turn.nowMs + leaseMs } });
+    changeHead(turn, { lease: renewedLease(lease, turn.nowMs, leaseMs) });
     if (account !== undefined) turn.put(keys.account(plan.directory), account);
     if (order === null) turn.delete(keys.order(name));
     else if (order !== undefined) turn.put(keys.order(name), { ...order, directory: plan.directory });
@@ -194,7 +195,7 @@ const withoutWait = (failure: Failure | null, nowMs: number): Failure | null =>
 
 function endExpiredLease(turn: Turn): void {
   const { lease } = headOf(turn);
-  if (lease === null || lease.expiresMs > turn.nowMs) return;
+  if (lease === null || !isExpired(lease, turn.nowMs)) return;
   changeHead(turn, { lease: null });
   const outcome = { kind: 'failed', error: acmeInterrupted().data, scope: 'name', retryAfterMs: null } as const;
   const failure = nextFailure(recordOf(turn, lease.name).failure, lease, outcome, turn.nowMs);

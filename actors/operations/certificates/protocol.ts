@@ -6,6 +6,7 @@
  * Only a `node` principal can read private keys, or send a command other than `requestRenewal`.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { StoredLease } from '../../../runtime/actor/lease.ts';
 import type { ErrorData } from '../../../runtime/base/errors.ts';
 
 /** The setting that turns ACME on, with the value `true`. */
@@ -94,13 +95,10 @@ export interface NameRecord {
   readonly attemptedMs: number;
 }
 
-export interface Lease {
-  readonly id: string;
+export interface Lease extends StoredLease {
   readonly name: string;
-  readonly node: string;
   readonly plan: Plan;
   readonly startedMs: number;
-  readonly expiresMs: number;
 }
 
 export interface Account {

@@ -1,11 +1,13 @@
 /** Runs on every node while ACME is on: reports the node's listeners, claims a name that is due, and orders its certificate. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Actors, AskOptions } from '../../../runtime/actor/actor.ts';
+import { isExpired } from '../../../runtime/actor/lease.ts';
+import { type HeldLease, LeaseRunner, marginMs } from '../../../runtime/actor/lease-runner.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { errorData } from '../../../runtime/base/errors.ts';
+import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { OrderTask } from './acme/order.ts';
-import { HeldLease } from './held-lease.ts';
 import { challengesFor, planOf, readSituation, type Settings, type Situation, type WantedRecord } from './plan.ts';
 import {
   clusterCertificates,
@@ -14,6 +16,7 @@ import {
   namesMax,
   type NodeOffer,
   type OrderOutcome,
+  type OrderProgress,
 } from './protocol.ts';
 import { PublishedNames, type ResolveAddresses } from './published-names.ts';
 import { dueMs, withdrawn } from './timetable.ts';
@@ -41,46 +44,33 @@ export class Renewer {
   readonly #o: RenewerOptions;
   readonly #asking: AskOptions;
   readonly #published: PublishedNames;
-  readonly #ended: Promise<void>;
-  #isStopped = false;
-  #wasWoken = false;
-  #endSleep = (): void => undefined;
+  readonly #runner: LeaseRunner;
   #current: { readonly directory: string; readonly lease: HeldLease } | null = null;
 
   constructor(options: RenewerOptions) {
     this.#o = options;
     this.#asking = { principal: { kind: 'node', id: options.offer.node }, timeoutMs: leaseMs };
     this.#published = new PublishedNames(options.resolve, options.clock);
-    this.#ended = this.#loop();
+    this.#runner = new LeaseRunner({
+      ...options,
+      node: options.offer.node,
+      subject: 'the certificates',
+      leaseMs,
+      check: () => this.#check(),
+      retryMs: checkMs.afterError,
+    });
   }
 
   /** Checks for due names now. Call this when the settings have changed or a renewal was requested. */
   wake(): void {
     if (this.#current?.directory !== planOf(this.#o.settings()).directory) this.#current?.lease.end();
     this.#published.clear();
-    this.#wasWoken = true;
-    this.#endSleep();
+    this.#runner.wake();
   }
 
   async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#endSleep();
-    if (this.#current === null) return;
-    this.#current.lease.end();
-    await Promise.race([this.#ended, this.#sleep(stopMs)]);
-    this.#endSleep();
-  }
-
-  async #loop(): Promise<void> {
-    while (!this.#isStopped) {
-      this.#wasWoken = false;
-      const delayMs = await this.#check().catch((err: unknown) => {
-        const { transient, code } = errorData(err);
-        if (!transient || code === 'internal') this.#o.log.error({ err }, 'could not check the certificates');
-        return checkMs.afterError;
-      });
-      if (delayMs > 0 && !this.#isStopped && !this.#wasWoken) await this.#sleep(delayMs);
-    }
+    const ended = this.#runner.stop();
+    if (this.#current !== null) await waitAtMost(this.#o.clock, stopMs, ended);
   }
 
   /** Runs one order if a name is due. Returns the time until the next check. */
@@ -95,7 +85,9 @@ export class Renewer {
       return checkMs.min;
     }
     const until = (atMs: number): number => Math.min(Math.max(atMs - nowMs, checkMs.min), checkMs.max);
-    if (state.lease !== null && state.lease.expiresMs > nowMs) return until(state.lease.expiresMs);
+    const heldMs = this.#runner.observe(state.lease);
+    if (heldMs > 0) return heldMs;
+    if (state.lease !== null && !isExpired(state.lease, nowMs)) return until(state.lease.expiresMs);
     for (const record of situation.unwanted) await this.#withdraw(record, nowMs);
     if (offers.every(({ challenges }) => challenges.length === 0)) return checkMs.max;
 
@@ -136,34 +128,33 @@ export class Renewer {
 
   /** Returns false if the claim was refused. */
   async #claimAndOrder({ name, source, record }: WantedRecord, { plan, offers }: Situation): Promise<boolean> {
-    const { actors, clock, offer } = this.#o;
-    const isOutdated = (): boolean => this.#isStopped || !isDeepStrictEqual(plan, planOf(this.#o.settings()));
+    const { actors, offer } = this.#o;
+    const isOutdated = (): boolean => !isDeepStrictEqual(plan, planOf(this.#o.settings()));
     if (isOutdated()) return false;
-    const claimedMs = clock.monotonicMs();
     const claim = { kind: 'claim', node: offer.node, wanted: { name, source }, plan } as const;
-    const assignment = await actors.ask(clusterCertificates, claim, this.#asking);
-    if (assignment === null) return false;
-    const { id } = assignment.lease;
-    const lease = new HeldLease({ id, claimedMs, actors, principal: this.#asking.principal, clock });
-    this.#current = { directory: plan.directory, lease };
-    try {
-      if (isOutdated()) lease.end();
-      const outcome = await this.#order({
-        name,
-        plan,
-        account: assignment.account,
-        order: assignment.order,
-        challenges: challengesFor(record, offers),
-        signal: lease.signal,
-        save: (progress) => lease.save(progress),
-      });
-      lease.end();
-      const isStored = await actors.ask(clusterCertificates, { kind: 'finish', lease: id, outcome }, this.#asking);
-      this.#report(name, isStored ? outcome : { kind: 'stopped' });
-      return outcome.kind !== 'stopped';
-    } finally {
-      this.#current = null;
-    }
+    const extend = (id: string, progress: OrderProgress, timeoutMs: number): Promise<boolean> =>
+      actors.ask(clusterCertificates, { kind: 'extend', lease: id, progress }, { ...this.#asking, timeoutMs });
+    const ordering = this.#runner.hold({
+      claim: () => actors.ask(clusterCertificates, claim, this.#asking),
+      renew: ({ lease }, timeoutMs) => extend(lease.id, {}, timeoutMs),
+      work: async ({ lease: { id }, account, order }, lease) => {
+        this.#current = { directory: plan.directory, lease };
+        if (isOutdated()) lease.end();
+        const { signal } = lease;
+        const save = async (progress: OrderProgress): Promise<void> => {
+          if (!signal.aborted && (await lease.renew(() => extend(id, progress, leaseMs - marginMs))) !== true)
+            lease.end();
+          signal.throwIfAborted();
+        };
+        const challenges = challengesFor(record, offers);
+        const outcome = await this.#order({ name, plan, account, order, challenges, signal, save });
+        lease.end();
+        const isStored = await actors.ask(clusterCertificates, { kind: 'finish', lease: id, outcome }, this.#asking);
+        this.#report(name, isStored ? outcome : { kind: 'stopped' });
+        return outcome.kind !== 'stopped';
+      },
+    });
+    return (await ordering.finally(() => (this.#current = null))) === true;
   }
 
   /** Never rejects. */
@@ -190,15 +181,5 @@ export class Renewer {
     } else {
       log.info({ certificate: name }, 'certificate order was stopped; it continues under the next lease');
     }
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const cancel = this.#o.clock.after(delayMs, resolve);
-    this.#endSleep = () => {
-      cancel();
-      resolve();
-    };
-    return promise;
   }
 }

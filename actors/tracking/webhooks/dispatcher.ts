@@ -26,7 +26,7 @@ export interface DispatcherOptions {
   readonly principal: Principal;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Pick<Logger, 'info' | 'warn'>;
+  readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
   readonly webhook: WebhookWithSecrets;
   readonly poster: Poster;
   readonly progress: Progress;
@@ -135,7 +135,8 @@ export class Dispatcher {
     const { clock, retries, webhook } = this.#o;
     this.#retrying.add(keyOf(retry));
     const event = await this.#feed.reread(retry);
-    if (event === null || this.#state === 'closed') this.#rereadNotBeforeMs = clock.nowMs() + rereadPauseMs;
+    if (event === null || this.#state === 'closed' || !this.#o.maySend())
+      this.#rereadNotBeforeMs = clock.nowMs() + rereadPauseMs;
     else if (event !== 'gone' && isSelected(webhook, event)) await this.#send(event, false);
     else {
       retries.delete(retry);

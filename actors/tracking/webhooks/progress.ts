@@ -6,6 +6,7 @@
  */
 import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
+import { isExpired, newLease, renewedLease } from '../../../runtime/actor/lease.ts';
 import {
   type Cursors,
   type EventPosition,
@@ -52,8 +53,8 @@ const commands: CommandTable<Turn, ProgressCommand, ProgressAnswers> = {
     const progress = turn.get<StateRow>(stateKey)?.progress;
     if (progress === undefined) return null;
     const held = progress.lease;
-    if (held !== null && held.node !== node && held.expiresMs > turn.nowMs) return { isGranted: false, progress };
-    const lease = { id: turn.newId(), node, expiresMs: turn.nowMs + leaseMs, step: 0 };
+    if (held !== null && held.node !== node && !isExpired(held, turn.nowMs)) return { isGranted: false, progress };
+    const lease = { ...newLease(turn, node, leaseMs), step: 0 };
     return { isGranted: true, progress: change(turn, () => ({ lease }))! };
   },
 
@@ -74,7 +75,7 @@ const commands: CommandTable<Turn, ProgressCommand, ProgressAnswers> = {
       if (turn.get(key) !== undefined) retrying--;
       turn.delete(key);
     }
-    const lease = isLast ? null : { ...held, step, expiresMs: turn.nowMs + leaseMs };
+    const lease = isLast ? null : renewedLease({ ...held, step }, turn.nowMs, leaseMs);
     change(turn, () => ({ ...report, retrying, lease }));
     return true;
   },

@@ -6,6 +6,7 @@
  *   the node that sends.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
+import type { StoredLease } from '../../../runtime/actor/lease.ts';
 import type { EventType } from '../event-log/protocol.ts';
 
 export const webhookFormats = ['ringpost', 'ses'] as const;
@@ -147,12 +148,7 @@ export interface Report {
 
 export interface Progress extends Report {
   /** `step` is the number of the last report that was stored under this lease. */
-  readonly lease: {
-    readonly id: string;
-    readonly node: string;
-    readonly expiresMs: number;
-    readonly step: number;
-  } | null;
+  readonly lease: (StoredLease & { readonly step: number }) | null;
   readonly retrying: number;
   /** Events whose last attempt was before this time are due at once. */
   readonly retryBeforeMs: number;

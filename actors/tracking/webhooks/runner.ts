@@ -4,6 +4,8 @@
  * No request starts once the lease may have expired. Events that were sent after the last stored report are sent again by the next holder.
  */
 import type { ActorRef } from '../../../runtime/actor/actor.ts';
+import { type HeldLease, LeaseRunner, renewEveryMs } from '../../../runtime/actor/lease-runner.ts';
+import { Sleeper, waitAtMost } from '../../../runtime/base/waiting.ts';
 import { Dispatcher, type DispatcherOptions } from './dispatcher.ts';
 import type { Poster } from './http-post.ts';
 import { type LogWatch, nullIfUnavailable } from './log-watch.ts';
@@ -25,7 +27,6 @@ export interface RunnerOptions extends Pick<DispatcherOptions, 'core' | 'princip
 }
 
 const tickMs = 250;
-const renewMs = 3_000;
 const claimMs = 2_000;
 const callMsMax = 4_000;
 /** A stopping runner waits this long for its requests, and again for its last report. */
@@ -38,9 +39,9 @@ export class WebhookRunner {
   latest: Report | null = null;
   readonly #o: RunnerOptions;
   readonly #ref: ActorRef<ProgressProtocol>;
-  readonly #ended: Promise<void>;
-  #isStopped = false;
-  #endSleep = (): void => undefined;
+  readonly #runner: LeaseRunner;
+  readonly #sleeper: Sleeper;
+  readonly #previousEnded: Promise<void> | undefined;
 
   /** @param previous the runner of an earlier definition, which is stopped first */
   constructor(options: RunnerOptions, webhook: WebhookWithSecrets, previous?: WebhookRunner) {
@@ -48,72 +49,88 @@ export class WebhookRunner {
     this.webhook = webhook;
     this.latest = previous?.latest ?? null;
     this.#ref = webhookProgress.ref(webhook.id);
-    this.#ended = this.#run(previous?.stop());
+    this.#sleeper = new Sleeper(options.clock);
+    this.#previousEnded = previous?.stop();
+    this.#runner = new LeaseRunner({
+      ...options,
+      node: options.principal.id,
+      subject: `the webhook ${webhook.id}`,
+      leaseMs,
+      check: async () => (await this.#check().catch(nullIfUnavailable)) ?? tickMs,
+      retryMs: claimMs,
+    });
   }
 
   /** Settles when the lease has been given back, or that has failed. */
-  stop(): Promise<void> {
-    if (!this.#isStopped) this.#endSleep();
-    this.#isStopped = true;
-    return this.#ended;
+  async stop(): Promise<void> {
+    this.#sleeper.wake();
+    await Promise.all([this.#runner.stop(), this.#previousEnded]);
   }
 
-  async #run(previousEnded: Promise<void> | undefined): Promise<void> {
-    const { core, clock, principal } = this.#o;
-    await previousEnded;
-    while (!this.#isStopped) {
-      const askedMs = clock.monotonicMs();
-      const claim = { kind: 'claim', node: principal.id } as const;
-      const answer = await core.ask(this.#ref, claim, { principal, timeoutMs: callMsMax }).catch(nullIfUnavailable);
-      this.latest = answer?.progress ?? this.latest;
-      if (answer?.isGranted === true) await this.#hold(answer.progress, askedMs);
-      if (!this.#isStopped) await this.#sleep(answer?.isGranted === false ? claimMs : tickMs);
-    }
+  /** Sends for as long as this node can have the lease. Returns the time until the next check. */
+  async #check(): Promise<number> {
+    const { core, principal } = this.#o;
+    const options = { principal, timeoutMs: callMsMax };
+    await this.#previousEnded;
+    const stored = await core.query(this.#ref, { kind: 'progress' }, options);
+    if (stored === null) return tickMs;
+    this.latest = stored;
+    const heldMs = this.#runner.observe(stored.lease);
+    if (heldMs > 0) return heldMs;
+    const outcome = await this.#runner.hold({
+      claim: async () => {
+        const answer = await core.ask(this.#ref, { kind: 'claim', node: principal.id }, options);
+        return answer?.isGranted === true ? answer.progress : null;
+      },
+      work: (progress, lease) => this.#hold(progress, lease),
+    });
+    return outcome === null ? claimMs : tickMs;
   }
 
-  async #hold(progress: Progress, askedMs: number): Promise<void> {
+  async #hold(progress: Progress, lease: HeldLease): Promise<void> {
     const { core, clock, log, principal, posterOf, watch } = this.#o;
     const { webhook } = this;
-    const stored = await this.#storedRetries().catch(nullIfUnavailable);
-    if (stored === null) return;
-    const retries = new RetryTable(stored, progress.retryBeforeMs);
-    // The actor starts a lease period after the request was sent, so this node's period always ends first.
-    let renewedMs = askedMs;
-    const maySend = (): boolean => clock.monotonicMs() < renewedMs + leaseMs;
+    const retries = new RetryTable(await this.#storedRetries(), progress.retryBeforeMs);
+    let renewedMs = -Infinity;
+    const maySend = (): boolean => lease.isHeld;
     const poster = posterOf(webhook.destination);
     const dispatcher = new Dispatcher({ ...this.#o, webhook, progress, retries, poster, maySend });
     const stopListening = watch.listen((partition, bounds) => dispatcher.boundsChanged(partition, bounds));
     let step = 0;
     let reported = '';
     let { dropped } = progress;
-    /** Returns false if the lease is lost. */
-    const store = async (isLast: boolean): Promise<boolean> => {
+    /** Returns false if the lease is lost, and null if the actor is unavailable. */
+    const store = async (isLast: boolean): Promise<boolean | null> => {
       const report = dispatcher.report();
       const text = JSON.stringify(report);
       const sentMs = clock.monotonicMs();
-      if (!isLast && text === reported && retries.changeCount === 0 && sentMs < renewedMs + renewMs) return true;
+      if (!isLast && text === reported && retries.changeCount === 0 && sentMs < renewedMs + renewEveryMs) return true;
       const { confirm, ...changes } = retries.changes();
       const command = { kind: 'report', lease: progress.lease!.id, step: ++step, report, ...changes, isLast } as const;
       const options = { principal, timeoutMs: isLast ? stopMs : callMsMax };
-      const isHeld = await core.ask(this.#ref, command, options).catch(nullIfUnavailable);
-      if (isHeld !== true) return isHeld === null;
+      const isHeld = await lease.renew(() => core.ask(this.#ref, command, options));
+      if (isHeld !== true) return isHeld;
       confirm();
       if (report.dropped > dropped)
         log.warn({ webhook: webhook.id, count: report.dropped - dropped }, 'a webhook dropped events');
       [renewedMs, reported, dropped, this.latest] = [sentMs, text, report.dropped, report];
       return true;
     };
-    let isHeld = true;
-    while (isHeld && !this.#isStopped) {
-      dispatcher.dispatch();
-      await this.#sleep(tickMs);
-      if (!this.#isStopped) isHeld = await store(false);
+    let isStored: boolean | null = true;
+    try {
+      // The reports go on after the lease has ended, until the actor answers, so that an outage repeats no event.
+      while (!this.#runner.isStopped && (!lease.signal.aborted || isStored === null)) {
+        dispatcher.dispatch();
+        await this.#sleeper.sleep(tickMs);
+        if (!this.#runner.isStopped) isStored = await store(false);
+      }
+      if (isStored === false) return;
+      await waitAtMost(clock, stopMs, dispatcher.finish());
+    } finally {
+      stopListening();
+      dispatcher.close();
     }
-    stopListening();
-    if (isHeld) await Promise.race([dispatcher.finish(), this.#sleep(stopMs)]);
-    this.#endSleep();
-    dispatcher.close();
-    if (isHeld) await store(true);
+    await store(true);
   }
 
   async #storedRetries(): Promise<Retry[]> {
@@ -125,15 +142,5 @@ export class WebhookRunner {
       all.push(...page);
       if (page.length < retriesPerPage) return all;
     }
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const cancel = this.#o.clock.after(delayMs, resolve);
-      this.#endSleep = () => {
-        cancel();
-        resolve();
-      };
-    });
   }
 }

@@ -42,6 +42,20 @@ void test('a node that is cut off stops its job before another node repeats it',
   deepEqual(world.problems, []);
 });
 
+void test('steps of the wall clock neither stop a job nor start a second one', async () => {
+  const world = new ScheduleWorld();
+  world.jobMs = 600_000;
+  for (let step = 0; step < 90; step++) {
+    await world.pass(1_000);
+    world.clock.jump(60_000);
+    for (const runner of world.runners.values()) runner.planChanged();
+  }
+  deepEqual(
+    world.runs.map(({ outcome }) => outcome),
+    [null],
+  );
+});
+
 void test('a short failover does not disturb a running job', async () => {
   const world = new ScheduleWorld();
   world.jobMs = minuteMs;

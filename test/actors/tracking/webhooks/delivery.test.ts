@@ -9,7 +9,8 @@ import {
   retryWebhook,
   updateWebhook,
 } from '../../../../actors/tracking/webhooks/manage.ts';
-import { leaseMs, webhookProgress } from '../../../../actors/tracking/webhooks/protocol.ts';
+import { EventFeed } from '../../../../actors/tracking/webhooks/event-feed.ts';
+import { leaseMs, type Retry, webhookProgress } from '../../../../actors/tracking/webhooks/protocol.ts';
 import { addresses, refusedConnection, serverError, WebhookWorld } from './world.ts';
 
 async function started(...nodes: string[]) {
@@ -65,6 +66,22 @@ void test('a node that cannot renew its lease starts no request', async () => {
   world.cutOff.clear();
   await world.run(1_000);
   assert.equal(world.accepted.length, 20);
+});
+
+void test('a retry is not sent if the lease ran out while its event was read', async (t) => {
+  const { world } = await started('n1');
+  world.answer = () => serverError;
+  world.log(['a@far.example']);
+  await world.run(1_500);
+  const reread = t.mock.method(EventFeed.prototype, 'reread', async function (this: EventFeed, retry: Retry) {
+    reread.mock.restore();
+    const event = await this.reread(retry);
+    world.cutOff.add('n1');
+    world.clock.advance(leaseMs);
+    return event;
+  });
+  await world.run(30_000);
+  assert.deepEqual([world.cutOff.size, world.requests.length], [1, 1]);
 });
 
 void test('a stopping node hands over its lease and its progress', async () => {
