@@ -57,5 +57,5 @@ void test("strip types: a read-only package uses the user's cache, unless others
 void test('strip types: a syntax error names its file', async (t) => {
   const { code, errors } = await installedTree(t, { 'app/main.ts': 'const = ;' }).start();
   assert.equal(code, 1);
-  assert.match(errors, /Cannot load .*runtime\/main\.ts/);
+  assert.match(errors, /Cannot load .*app\/main\.ts/);
 });

@@ -331,9 +331,9 @@ const codeOf = (error: unknown): unknown => (error as { readonly code?: unknown 
 
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const lines = (error.stack ?? '').split('\n').filter((line) => /\/(runtime|actors|cluster)\//.test(line));
+  const lines = (error.stack ?? '').split('\n').filter((line) => /\/(app|runtime|actors|cluster)\//.test(line));
   const at = lines
     .slice(0, 5)
-    .map((line) => line.trim().replace(/^at (.*) \(?.*\/((runtime|actors|cluster)\/.*?)\)?$/, '$1 $2'));
+    .map((line) => line.trim().replace(/^at (.*) \(?.*\/((app|runtime|actors|cluster)\/.*?)\)?$/, '$1 $2'));
   return [error.message, ...at].join(' <- ');
 }
