@@ -16,10 +16,13 @@ const headings = new Map(
   ),
 );
 
-/** Returns the commands needed to run `words`. Only the first word counts: after an option, the user may be asking for help. */
-export function commandsFor([first = '']: readonly string[], facts: ProgramFacts): Promise<CommandTable> {
-  if (!headings.has(first)) return allCommands(facts);
-  return commandsOf(facts, ({ words = {}, extendsWords = [] }) => first in words || extendsWords.includes(first));
+/** Returns the commands that a command line needs. */
+export async function commandsFor([first = '', second]: readonly string[], facts: ProgramFacts): Promise<CommandTable> {
+  const own = await commandsOf(facts, ({ words = {}, extendsWords = [] }) =>
+    [...Object.keys(words), ...extendsWords].includes(first),
+  );
+  // Help and the suggestion for a mistyped command need all of them.
+  return own.rows.some(({ name }) => name === first || name === `${first} ${second}`) ? own : await allCommands(facts);
 }
 
 /** Returns all commands in the order in which help lists them. */

@@ -26,6 +26,8 @@ import type { TopicMaker } from './topics.ts';
 
 export interface Feature {
   readonly kinds?: () => Promise<readonly ActorKind[]>;
+  /** Row keys are not encrypted, so each of its kinds declares what they reveal. The reference prints this. */
+  readonly rowKeys?: Readonly<Record<string, RowKeyFacts>>;
   /** The kinds whose changes every node is told about, because its topics follow them. */
   readonly hintedKinds?: readonly string[];
   readonly settings?: () => Promise<readonly SettingTable[]>;
@@ -46,6 +48,14 @@ export interface Feature {
   readonly topics?: () => Promise<Readonly<Record<string, TopicMaker>>>;
   /** Creates its background work on the core thread. Returns null if the configuration turns it off. */
   readonly service?: (context: ServiceContext) => Promise<Service<SettingsAnswers['all']> | null>;
+}
+
+/** Empty for a kind whose keys hold only numbers and random ids. No key may hold message text or a secret. */
+export interface RowKeyFacts {
+  readonly text?: string;
+  readonly hashes?: string;
+  /** The text parameters of the functions that build its keys, sorted. A test asks for a new review when they change. */
+  readonly parameters?: string;
 }
 
 /** The headings of `ringpost --help`, in their order. */

@@ -14,14 +14,14 @@ export interface Setting {
   readonly byDefault: string;
   /** What it does, and the cost of raising or lowering it. */
   readonly does: string;
-  /** The permission needed to change it. */
-  readonly permission: string;
+  /** The permission needed to change it. `actors/admin/access/rules/cluster.ts` can require a further one for a key. */
+  readonly permission: typeof permission;
 }
 
 export type SettingTable = Readonly<Record<string, Setting>>;
 
 /** The permission that changes an ordinary setting. */
-export const permission = 'settings.write';
+export const permission = 'settings.write' as const;
 
 /** A setting that can be set for each destination domain. */
 export interface SettingPattern {

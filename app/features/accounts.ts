@@ -8,6 +8,12 @@ export default {
     (await import('../../actors/directory/login-failures/login-failures.ts')).loginFailuresKind,
     (await import('../../actors/directory/send-limit/send-limit.ts')).sendLimit,
   ],
+  rowKeys: {
+    account: { hashes: 'idempotency keys', parameters: 'id key' },
+    address: { text: 'addresses' },
+    'login-failures': { text: 'client addresses with recent failed logins', hashes: 'login names' },
+    'send-limit': {},
+  },
   hintedKinds: ['account', 'address'],
   settings: async () => [
     (await import('../../actors/directory/account/settings.ts')).accountSettings,

@@ -4,6 +4,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/operations/backup/schedule.ts')).schedule],
+  rowKeys: { 'backup-schedule': {} },
   settings: async () => [(await import('../../actors/operations/backup/settings.ts')).backupSettings],
   metrics: async () => [(await import('../../actors/operations/backup/metrics.ts')).backupMetrics],
   permissions: {

@@ -3,6 +3,9 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/operations/certificates/certificates.ts')).certificates],
+  rowKeys: {
+    certificates: { text: 'host names, node names, the URL of the ACME directory', parameters: 'directory name node' },
+  },
   hintedKinds: ['certificates'],
   settings: async () => [(await import('../../actors/operations/certificates/settings.ts')).acmeSettings],
   metrics: async () => [(await import('../../actors/operations/certificates/metrics.ts')).acmeMetrics],

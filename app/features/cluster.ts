@@ -3,6 +3,13 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../cluster/membership/metadata/cluster-actor.ts')).clusterActor],
+  rowKeys: {
+    cluster: {
+      text: 'node names',
+      hashes: 'CA keys, random secrets of join tokens',
+      parameters: 'authority node secretHash',
+    },
+  },
   settings: async () => [(await import('../../actors/base/settings/replication.ts')).replicationSettings],
   metrics: async () => [(await import('../../cluster/node/metrics.ts')).clusterMetrics],
   permissions: {

@@ -3,6 +3,12 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/directory/local-domain/local-domain.ts')).localDomain],
+  rowKeys: {
+    'local-domain': {
+      text: 'hosted domains, addresses, relay recipients, DKIM selectors',
+      parameters: 'address local selector',
+    },
+  },
   hintedKinds: ['local-domain'],
   permissions: {
     'domain.read': { summary: 'See domains and their DMARC and TLS reports', roles: 'all' },

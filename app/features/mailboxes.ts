@@ -3,6 +3,14 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/user-data/mailbox/mailbox.ts')).mailbox],
+  rowKeys: {
+    mailbox: {
+      text: 'its addresses, folder names, script names, the accounts that it is shared with',
+      hashes:
+        'messages, Message-IDs, delivery fingerprints (sender, recipient and message), vacation, redirect and `duplicate` records, the sources of a sync',
+      parameters: 'accountId address fingerprint foldedName idKey key link mailboxId name nameDigest',
+    },
+  },
   settings: async () => [(await import('../../actors/user-data/mailbox/settings.ts')).mailboxSettings],
   permissions: {
     'mail.read': { summary: 'Read messages, their subjects and folder names', exposes: 'content' },

@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/operations/object-storage/object-keys.ts')).objectKeysKind],
+  rowKeys: { 'object-keys': {} },
   settings: async () => [(await import('../../actors/operations/object-storage/settings.ts')).objectSettings],
   metrics: async () => [(await import('../../actors/operations/object-storage/metrics.ts')).objectMetrics],
   words: { objects: { task: 'storage', summary: 'Manage the mail in object storage' } },

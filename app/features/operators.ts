@@ -6,6 +6,10 @@ export default {
     (await import('../../actors/directory/operators/operators.ts')).operatorsKind,
     (await import('../../actors/operations/audit-log/audit-log.ts')).auditLogKind,
   ],
+  rowKeys: {
+    operators: { text: 'names of operators and roles', parameters: 'id name operatorId' },
+    'audit-log': { parameters: 'id' },
+  },
   settings: async () => [(await import('../../actors/operations/audit-log/settings.ts')).auditSettings],
   permissions: {
     'self.read': { summary: 'See your own name and rights; every operator has it' },

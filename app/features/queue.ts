@@ -3,6 +3,13 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/delivery/delivery-domain/delivery-domain.ts')).deliveryDomain],
+  rowKeys: {
+    'delivery-domain': {
+      text: 'remote domains, the account ids or client IP addresses of senders with due mail',
+      hashes: 'delivery fingerprints',
+      parameters: 'borrower dialogue entryId fingerprint reportId sender',
+    },
+  },
   settings: async () => [
     (await import('../../actors/delivery/courier/settings.ts')).relaySettings,
     (await import('../../actors/delivery/delivery-domain/settings.ts')).queueSettings,

@@ -7,6 +7,11 @@ export default {
     (await import('../../actors/inbound/greylist/greylist.ts')).greylist,
     (await import('../../actors/inbound/refusal-log/refusal-log.ts')).refusalLog,
   ],
+  rowKeys: {
+    spool: { hashes: 'delivery fingerprints' },
+    greylist: { hashes: 'client networks, senders and recipients' },
+    'refusal-log': {},
+  },
   settings: async () => [
     (await import('../../actors/edge/smtp/settings.ts')).smtpSettings,
     (await import('../../actors/inbound/inspect/settings.ts')).inspectionSettings,

@@ -6,6 +6,10 @@ export default {
     (await import('../../actors/delivery/report-archive/report-archive.ts')).reportArchive,
     (await import('../../actors/delivery/report-outbox/report-outbox.ts')).reportOutboxKind,
   ],
+  rowKeys: {
+    'report-archive': { text: 'hosted domains', hashes: 'report IDs', parameters: 'id' },
+    'report-outbox': { text: 'remote domains', hashes: 'report rows' },
+  },
   settings: async () => [(await import('../../actors/delivery/reports/settings.ts')).reportSettings],
   metrics: async () => [(await import('../../actors/delivery/reports/metrics.ts')).reportMetrics],
   permissions: {

@@ -3,6 +3,12 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/tracking/ses-resources/ses-resources.ts')).sesResourcesKind],
+  rowKeys: {
+    'ses-resources': {
+      text: 'names of templates and configuration sets, sending identities',
+      parameters: 'name prefix',
+    },
+  },
   metrics: async () => [(await import('../../actors/edge/http/ses/metrics.ts')).sesMetrics],
   endpoints: async () => [(await import('../../actors/admin/ses/ses-admin.ts')).sesResourceList],
   routes: async (context) => (await import('../../actors/edge/http/ses/routes.ts')).sesRoutes(context),

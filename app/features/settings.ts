@@ -16,6 +16,7 @@ export default {
     const { settingsKind } = await import('../../actors/base/settings/settings.ts');
     return [settingsKind((await import('../catalogues.ts')).settingCatalogue)];
   },
+  rowKeys: { settings: { text: 'names of settings, hosted domains', parameters: 'domain key' } },
   async commands() {
     const { settingsCli } = await import('../../actors/admin/settings/settings.ts');
     return settingsCli((await import('../catalogues.ts')).settingCatalogue);

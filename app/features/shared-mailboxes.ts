@@ -5,6 +5,7 @@ export default {
   kinds: async () => [
     (await import('../../actors/directory/shared-directory/shared-directory.ts')).sharedDirectoryKind,
   ],
+  rowKeys: { 'shared-directory': { parameters: 'accountId' } },
   words: { shared: { task: 'mailboxes', summary: 'Manage shared mailboxes and rights' } },
   commands: async () => (await import('../../actors/admin/shared/shared-cli.ts')).sharedCli,
   endpoints: async () => (await import('../../actors/admin/shared/shared-admin.ts')).sharedAdmin,

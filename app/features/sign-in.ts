@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/directory/sign-in/sign-in.ts')).signInKind],
+  rowKeys: { 'sign-in': { hashes: 'random secrets of sessions and links', parameters: 'linkHash secretHash' } },
   settings: async () => [
     (await import('../../actors/directory/sign-in/settings.ts')).signInSettings,
     (await import('../../actors/directory/oidc/settings.ts')).oidcSettings,

@@ -7,6 +7,11 @@ export default {
     (await import('../../actors/inbound/spam-model/spam-model.ts')).spamModelKind,
     (await import('../../actors/inbound/correspondents/correspondents.ts')).correspondentsKind,
   ],
+  rowKeys: {
+    'spam-lessons': { hashes: 'messages, the complete set of words of a sample', parameters: 'mailboxId' },
+    'spam-model': { hashes: 'messages, the complete set of words of a sample', parameters: 'digest teacher' },
+    correspondents: { hashes: 'addresses that a mailbox has written to', parameters: 'digest' },
+  },
   settings: async () => [(await import('../../actors/inbound/inspect/bayes/settings.ts')).bayesSettings],
   metrics: async () => [(await import('../../actors/inbound/inspect/learning/metrics.ts')).learningMetrics],
   permissions: {

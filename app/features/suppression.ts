@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/tracking/suppression/suppression.ts')).suppressionKind],
+  rowKeys: { suppression: { hashes: 'suppressed addresses', parameters: 'accountId address' } },
   settings: async () => [(await import('../../actors/tracking/suppression/settings.ts')).suppressionSettings],
   metrics: async () => [(await import('../../actors/tracking/suppression/metrics.ts')).suppressionMetrics],
   permissions: {

@@ -3,6 +3,7 @@ import type { Feature } from '../feature.ts';
 
 export default {
   kinds: async () => [(await import('../../actors/delivery/sts-cache/sts-cache.ts')).stsCache],
+  rowKeys: { 'sts-cache': { text: 'remote domains' } },
   settings: async () => [(await import('../../actors/delivery/own-sts-policy.ts')).ownStsSettings],
   async routes({ node, bug }) {
     const { mtaStsApp } = await import('../../actors/edge/http/mta-sts-app.ts');

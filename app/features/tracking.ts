@@ -8,6 +8,11 @@ export default {
     (await import('../../actors/tracking/senders/senders.ts')).sendersKind,
     (await import('../../actors/delivery/scheduled-mail/scheduled-mail.ts')).scheduledMailKind,
   ],
+  rowKeys: {
+    'event-log': { text: 'client addresses of senders without an account', parameters: 'mailId sender' },
+    senders: { text: 'client addresses of senders without an account', parameters: 'sender' },
+    'scheduled-mail': { hashes: 'delivery fingerprints', parameters: 'mailId spoolKey' },
+  },
   settings: async () => [
     (await import('../../actors/tracking/event-log/settings.ts')).eventSettings,
     (await import('../../actors/tracking/return-path/settings.ts')).returnPathSettings,

@@ -6,6 +6,7 @@ export default {
     (await import('../../actors/tracking/webhooks/registry.ts')).webhookRegistryKind,
     (await import('../../actors/tracking/webhooks/progress.ts')).webhookProgressKind,
   ],
+  rowKeys: { webhooks: { parameters: 'id' }, 'webhook-progress': {} },
   hintedKinds: ['webhooks'],
   metrics: async () => [(await import('../../actors/tracking/webhooks/metrics.ts')).webhookMetrics],
   permissions: {

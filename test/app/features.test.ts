@@ -52,13 +52,22 @@ void test('two features cannot declare the same name', () => {
 void test('the first word of a command line loads all commands under it', async () => {
   assert.deepEqual([...rowsByWord.keys()], [...commandTable.headings!.keys()]);
   for (const [word, expected] of rowsByWord) {
-    const { rows } = await commandsFor([word], { version: '0', program: 'ringpost', io: systemIo() });
+    const { rows } = await commandsFor(expected[0]!.name.split(' '), {
+      version: '0',
+      program: 'ringpost',
+      io: systemIo(),
+    });
     for (const { name } of expected)
       assert.ok(
         rows.some((row) => row.name === name),
         `${name}: add ${word} to extendsWords`,
       );
   }
+});
+
+void test('a mistyped command gets all commands, for the suggestion', async () => {
+  const { rows } = await commandsFor(['token', 'operator'], { version: '0', program: 'ringpost', io: systemIo() });
+  assert.equal(rows.length, commandTable.rows.length);
 });
 
 void test('help starts with everyday tasks, and lists all subcommands of each word', async () => {

@@ -9,11 +9,7 @@ const forms: Readonly<Record<string, RegExp>> = {
 };
 
 /** Elections and failure detection keep their own timing. */
-const exempt: readonly string[] = [
-  'runtime/base/waiting.ts',
-  'cluster/membership/liveness/',
-  'actors/operations/object-storage/service.ts',
-];
+const exempt: readonly string[] = ['runtime/base/waiting.ts', 'cluster/membership/liveness/'];
 
 export const inlineWaits: Rule = {
   claim: 'back-off, sleep and deadlines are not written inline',

@@ -14,6 +14,7 @@ import type { SettingsAnswers } from '../../base/settings/protocol.ts';
 import { objectsStarting } from './codes.ts';
 import type { NodeTier } from './node-tier.ts';
 import type { Service } from '../../../runtime/node/service.ts';
+import { withDeadline } from '../../../runtime/base/waiting.ts';
 
 export interface ObjectServiceOptions {
   readonly isWitness: boolean;
@@ -103,9 +104,7 @@ export class ObjectService implements Service<SettingsAnswers['all']> {
   }
 
   async #load(): Promise<NodeTier> {
-    const late = Promise.withResolvers<never>();
-    const cancel = this.#o.clock.after(startWaitMs, () => late.reject(objectsStarting()));
-    await Promise.race([this.#ready.promise, late.promise]).finally(cancel);
+    await withDeadline(this.#o.clock, startWaitMs, this.#ready.promise, objectsStarting);
     return await (this.#loading ??= this.#create());
   }
 
