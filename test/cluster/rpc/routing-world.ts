@@ -28,11 +28,6 @@ interface UnderWay {
 
 const ledElsewhere: Outcome = { ok: false, error: notLeader().data };
 
-export interface Taken {
-  readonly node: NodeId;
-  readonly request: CommandRequest;
-}
-
 export interface Asked {
   outcome: Outcome | undefined;
   settled: number;
