@@ -8,10 +8,11 @@ import { expectDone } from '../../drill/harness/process-command.ts';
 import { addAccount, untilListed } from '../../drill/harness/process-mailboxes.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { StoreStatus } from '../../runtime/store/conversion/store-status.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { readMailbox } from './contents.ts';
 import { createKey, filesOf, findCanaries, storeStatusOf, untilStore, useCurrent } from './encryption.ts';
-import { releases } from './releases.ts';
+import { type Release, releases } from './releases.ts';
 import { sendBySmtp, startSite, withImap } from './site.ts';
 
 const waitMsMax = 120_000;
@@ -104,8 +105,8 @@ async function rotateKey(node: ClusterNode, keyFile: string, message: Buffer): P
   assert.match(node.life.lastWords, /storeKeyWrong/);
 }
 
-async function convert(t: TestContext, commit: string): Promise<void> {
-  const node = (await startSite(t, commit, 1)).cluster.node('n1');
+async function convert(t: TestContext, { commit, dataFormat }: Release): Promise<void> {
+  const node = (await startSite(t, commit, 1, { sets: dataFormat === 2 ? [] : [uncompressed] })).cluster.node('n1');
   const canaries = await writeCanaries(node);
   const mailbox = await readMailbox(node, ann);
   await node.kill();
@@ -143,7 +144,10 @@ async function convert(t: TestContext, commit: string): Promise<void> {
   assert.deepEqual(findCanaries(node, canaries), []);
 }
 
-for (const commit of releases) {
-  void test(`data of ${commit.slice(0, 7)} is encrypted and re-keyed, and no clear text remains`, (t) =>
-    convert(t, commit));
+for (const release of releases) {
+  void test(
+    `data of ${release.commit.slice(0, 7)} is encrypted and re-keyed, and no clear text remains`,
+    onlyInLongRun,
+    (t) => convert(t, release),
+  );
 }

@@ -7,7 +7,8 @@ import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { until } from '../../drill/harness/wait.ts';
 import type { StoreStatus } from '../../runtime/store/conversion/store-status.ts';
-import { currentProgram, releasedProgram } from './releases.ts';
+import { dataFormatVersion } from '../../runtime/store/data-directory.ts';
+import { currentProgram, type Release, releasedProgram } from './releases.ts';
 
 const waitMsMax = 120_000;
 
@@ -22,9 +23,10 @@ export function useCurrent(node: ClusterNode, keyFile: string, ...sets: readonly
   node.moreSets = [`store.keyFile=${keyFile}`, ...sets];
 }
 
-export function useRelease(node: ClusterNode, commit: string): void {
+/** The node keeps its key if the release supports one. */
+export function useRelease(node: ClusterNode, { commit, dataFormat }: Release): void {
   node.program = releasedProgram(commit);
-  node.moreSets = [];
+  if (dataFormat === 2) node.moreSets = [];
 }
 
 export async function storeStatusOf(node: ClusterNode): Promise<StoreStatus> {
@@ -66,12 +68,13 @@ export function findCanaries(node: ClusterNode, canaries: Readonly<Record<string
 }
 
 /** The node must be stopped. */
-export async function assertReleaseRefuses(node: ClusterNode, commit: string): Promise<void> {
+export async function assertReleaseRefuses(node: ClusterNode, release: Release): Promise<void> {
   const before = filesOf(node).get('store.lmdb')!;
-  useRelease(node, commit);
+  useRelease(node, release);
   await node.spawn();
   await until('the release ends', () => node.life.exit !== undefined, waitMsMax);
   assert.notEqual(node.life.exit?.code, 0);
-  assert.match(node.life.lastWords, /newer .*format 3/);
+  if (release.dataFormat === dataFormatVersion) return assert.match(node.life.lastWords, /featureMissing/);
+  assert.match(node.life.lastWords, new RegExp(`newer .*format ${dataFormatVersion}`));
   assert.ok(filesOf(node).get('store.lmdb')!.equals(before), 'the release leaves the store as it is');
 }

@@ -5,8 +5,26 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../drill/harness/child.ts';
 
-/** Oldest first. Add the full hash of each release; never remove one. */
-export const releases: readonly string[] = ['2fa00c9099c299c746015a333eb08d37d734529f'];
+export interface Release {
+  readonly commit: string;
+  readonly version: string;
+  readonly dataFormat: number;
+  /** The folder of `offline-node.ts`. Null for the first release, which also has no backups and no list of public names. */
+  readonly appFolder: string | null;
+}
+
+/** Oldest first. Add each release with its full hash; never remove one. */
+export const releases: readonly Release[] = [
+  { commit: '2fa00c9099c299c746015a333eb08d37d734529f', version: '0.1.0', dataFormat: 2, appFolder: null },
+  {
+    commit: '5bc47f799dc33c4969d59c3f76c53dde6b81e3d5',
+    version: '0.1.0',
+    dataFormat: 3,
+    appFolder: 'runtime/composition',
+  },
+];
+
+export const isLatest = (commit: string): boolean => commit === releases.at(-1)?.commit;
 
 export const currentProgram: string = join(repositoryRoot, 'bin/ringpost.mjs');
 
@@ -18,11 +36,14 @@ const launcher = `const node = \`\${import.meta.dirname}/node_modules/node-\${pr
 process.execve(node, [node, \`\${import.meta.dirname}/bin/ringpost.mjs\`, ...process.argv.slice(2)], process.env);
 `;
 
-/** Returns the script that runs a release. The first call installs it, which needs the package registry. */
-export function releasedProgram(commit: string): string {
+/** Returns the script that runs a release. */
+export const releasedProgram = (commit: string): string => releasedPath(commit, 'launch.mjs');
+
+/** Returns the path of a file of a release. The first call installs it, which needs the package registry. */
+export function releasedPath(commit: string, path: string): string {
   const home = join(cacheDir, commit);
   if (!existsSync(home)) install(commit, home);
-  return join(home, 'launch.mjs');
+  return join(home, path);
 }
 
 function install(commit: string, home: string): void {

@@ -1,6 +1,6 @@
 /**
  * Three nodes of each release are upgraded one at a time, and get a store key. At each step every node, old or new, serves every
- * mailbox. The stores are converted only after the last upgrade, and until then a node can go back.
+ * mailbox. Until the last upgrade a node can go back, and stores of data format 2 are not converted.
  */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
@@ -12,6 +12,7 @@ import type { ProcessCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
 import { addAccount } from '../../drill/harness/process-mailboxes.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
 import { ann } from '../support/process-place.ts';
 import { readMailbox } from './contents.ts';
 import {
@@ -23,7 +24,7 @@ import {
   useCurrent,
   useRelease,
 } from './encryption.ts';
-import { currentProgram, releases } from './releases.ts';
+import { currentProgram, isLatest, type Release, releases } from './releases.ts';
 import {
   messageOf,
   relayedSubjects,
@@ -130,8 +131,7 @@ async function addLedAccounts(cluster: ProcessCluster): Promise<Map<string, Acco
 /** In the body of each message that came by SMTP. */
 const canaries = { body: 'of body-smtp-' };
 
-/** Takes an upgraded node back to the release and forward again, while another node still runs the release. */
-async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, commit: string): Promise<void> {
+async function assertNotConverted(cluster: ProcessCluster): Promise<void> {
   for (const node of cluster.nodes.slice(0, -1)) {
     const { dataFormat, encryption } = await storeStatusOf(node);
     assert.deepEqual([dataFormat, encryption], [2, 'waiting']);
@@ -139,7 +139,13 @@ async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, com
   }
   const node = cluster.node('n1');
   assert.match((await node.cli(['status'])).stdout.toString(), /warning: the store is not encrypted yet/);
-  useRelease(node, commit);
+}
+
+/** Takes an upgraded node back to the release and forward again, while another node still runs the release. */
+async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, release: Release): Promise<void> {
+  if (release.dataFormat === 2) await assertNotConverted(cluster);
+  const node = cluster.node('n1');
+  useRelease(node, release);
   await node.restart();
   await cluster.waitServed();
   await traffic.round('downgraded', [node]);
@@ -148,19 +154,19 @@ async function downgradeAndReturn(cluster: ProcessCluster, traffic: Traffic, com
   await cluster.waitServed({ isAtGoal: true });
 }
 
-async function assertConverted({ nodes }: ProcessCluster, traffic: Traffic, commit: string): Promise<void> {
+async function assertConverted({ nodes }: ProcessCluster, traffic: Traffic, release: Release): Promise<void> {
   for (const node of nodes) {
     await untilStore(node, 'the store is encrypted', ({ encryption }) => encryption === 'on');
     assert.deepEqual(findCanaries(node, canaries), []);
   }
   const [stopped, ...others] = nodes;
   await stopped!.terminate();
-  await assertReleaseRefuses(stopped!, commit);
+  await assertReleaseRefuses(stopped!, release);
   await traffic.round('converted', others.slice(0, 1));
 }
 
-async function upgrade(t: TestContext, commit: string): Promise<void> {
-  const site = await startSite(t, commit, 3);
+async function upgrade(t: TestContext, release: Release): Promise<void> {
+  const site = await startSite(t, release.commit, 3);
   const { cluster } = site;
   const { nodes } = cluster;
   await addAccount(cluster.node('n1').life, ann);
@@ -168,9 +174,13 @@ async function upgrade(t: TestContext, commit: string): Promise<void> {
   const users = Array.from(accounts.values(), ({ address }) => address);
   const { token } = await cluster.node('n1').ask<{ token: string }>(['token', 'create', ann, '--scope', 'api']);
   const traffic = new Traffic(site, users, token);
+  const enforcement = async (): Promise<string> =>
+    (await cluster.node('n1').ask<{ value: string }>(['get', 'inbound.enforce'])).value;
+  const hasInboundChecks = release !== releases[0];
+  const enforcedBefore = hasInboundChecks ? await enforcement() : 'false';
   await traffic.round('before', nodes);
   for (const node of nodes) {
-    if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, commit);
+    if (node === nodes.at(-1)) await downgradeAndReturn(cluster, traffic, release);
     const check = await runCommand(nodeProgram(), [currentProgram, 'upgrade', 'check', '--data', node.dir]);
     expectDone(check, `upgrade check on ${node.id}`);
     assert.equal((await node.terminate()).code, 0);
@@ -186,13 +196,16 @@ async function upgrade(t: TestContext, commit: string): Promise<void> {
       await until(`${id} leads its mailbox`, async () => (await leaderOf(cluster, mailboxId)) === id, waitMsMax, 250);
     }
     await traffic.round(`with-${node.id}`, nodes);
-    if (node === nodes[0]) assert.match((await node.cli(['set', 'inbound.enforce', 'true'])).stderr, /featureOff/);
+    if (node === nodes[0] && !hasInboundChecks)
+      assert.match((await node.cli(['set', 'inbound.enforce', 'true'])).stderr, /featureOff/);
   }
-  const { value } = await cluster.node('n1').ask<{ value: string }>(['get', 'inbound.enforce']);
-  assert.equal(value, 'false', 'an upgrade does not start to refuse mail');
-  await assertConverted(cluster, traffic, commit);
+  assert.equal(await enforcement(), enforcedBefore, 'an upgrade does not start to refuse mail');
+  await assertConverted(cluster, traffic, release);
 }
 
-for (const commit of releases) {
-  void test(`three nodes of ${commit.slice(0, 7)} are upgraded one at a time`, (t) => upgrade(t, commit));
+for (const release of releases) {
+  const options = isLatest(release.commit) ? {} : onlyInLongRun;
+  void test(`three nodes of ${release.commit.slice(0, 7)} are upgraded one at a time`, options, (t) =>
+    upgrade(t, release),
+  );
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { ImapFlow } from 'imapflow';
 import { type Remote, type RemoteScript, startRemote } from '../support/courier-remote.ts';
-import { type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';
+import { type ClusterSpec, type ProcessCluster, startCluster } from '../../drill/harness/process-cluster.ts';
 import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
 import { testPassword } from '../../drill/harness/process-mailboxes.ts';
 import { atEnd, tempDir } from '../support/process-place.ts';
@@ -21,13 +21,24 @@ export interface Site {
 }
 
 /** Starts `nodes` nodes of a release, with the domain example.org and a relay. */
-export async function startSite(t: TestContext, commit: string, nodes: number): Promise<Site> {
+export async function startSite(
+  t: TestContext,
+  commit: string,
+  nodes: number,
+  { sets = [], formed = nodes }: Pick<ClusterSpec, 'sets' | 'formed'> = {},
+): Promise<Site> {
   const cluster = await startCluster({
     nodes,
+    formed,
     directory: tempDir(t),
     proxies: false,
     listeners: ['imap'],
-    sets: ['imap.allowClearAuth=true', 'hostname=mx.example.org', `dns.servers=127.0.0.1:${await steadyPort()}`],
+    sets: [
+      'imap.allowClearAuth=true',
+      'hostname=mx.example.org',
+      `dns.servers=127.0.0.1:${await steadyPort()}`,
+      ...sets,
+    ],
     spec: { program: releasedProgram(commit) },
   });
   atEnd(t, () => cluster.close());

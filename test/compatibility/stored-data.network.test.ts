@@ -182,12 +182,11 @@ async function openStoredData(t: TestContext, commit: string, count: number, sto
   assert.deepEqual(await readMailbox(first, ann), mixed, 'data written by both versions opens too');
 }
 
-for (const commit of releases) {
+for (const { commit } of releases) {
   for (const nodes of [1, 3]) {
     for (const stop of ['a clean stop', 'kill -9'] as const) {
       const name = `data of ${commit.slice(0, 7)} opens: ${nodes === 1 ? 'one node' : 'three nodes'} after ${stop}`;
-      // The rolling upgrade also opens the data of three nodes after a clean stop.
-      const options = nodes === 3 && stop === 'a clean stop' ? onlyInLongRun : {};
+      const options = nodes === 1 && stop === 'kill -9' ? {} : onlyInLongRun;
       void test(name, options, (t) => openStoredData(t, commit, nodes, stop));
     }
   }

@@ -1,0 +1,229 @@
+/**
+ * A release stores data of every feature. The current program reads the same from its data directory and from its backup.
+ * `stored-data.network.test.ts` covers the features of the first release.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { CreateEmailTemplateCommand, GetEmailTemplateCommand } from '@aws-sdk/client-sesv2';
+import { nodeProgram, repositoryRoot } from '../../drill/harness/child.ts';
+import type { ClusterNode } from '../../drill/harness/process-cluster-node.ts';
+import { expectDone, runCommand } from '../../drill/harness/process-command.ts';
+import { addAccount, untilListed } from '../../drill/harness/process-mailboxes.ts';
+import { steadyPort } from '../../drill/harness/process-ports.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { type SesKeys, sesClient } from '../actors/edge/http/ses/ses-world.ts';
+import { AuthClient, tokenOfLink } from '../support/auth-client.ts';
+import { FakeS3 } from '../support/fake-s3.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
+import { ann } from '../support/process-place.ts';
+import { dmarcSample, tlsSample } from '../support/report-samples.ts';
+import { mboxAbout } from '../support/spam-samples.ts';
+import { assertIncludes, readMailbox } from './contents.ts';
+import type { OfflineResult } from './offline-actors.ts';
+import { currentProgram, isLatest, releasedPath, releasedProgram, releases } from './releases.ts';
+import { messageOf, sendByHttp, sendBySmtp, startSite, withImap } from './site.ts';
+import { runInProcess } from './surface/command-line.ts';
+import { compareNames, readListedNames } from './surface/names.ts';
+
+const cy = 'cy@example.org';
+const waitMsMax = 120_000;
+const tomorrowMs = Date.now() + 86_400_000;
+const sessionList = `session list --account ${ann}`;
+const template = { TemplateName: 'welcome', TemplateContent: { Subject: 'Hello {{name}}', Text: 'Welcome' } };
+
+const writes: readonly (readonly [line: string, input?: string])[] = [
+  ['role add helpdesk --permission account.read'],
+  ['operator add hal --role helpdesk --domain example.org'],
+  [`app-password create ${ann} phone`],
+  [`account set ${cy} --forward bob@example.net --keep --name Cy`],
+  [`account limit ${ann} --per-day 100`],
+  [`sieve put ${cy} -`, 'require "imap4flags"; addflag "Filtered";'],
+  ['shared create desk@example.org'],
+  [`shared grant desk@example.org ${cy} read --send-as`],
+  ['suppression add gone@example.net --note moved'],
+  [`sender pause ${cy}`],
+  ['pool set news --fallback wait'],
+  ['reports import -', dmarcSample()],
+  ['reports import -', tlsSample()],
+];
+
+/** Commands that read the data back, each with a text that shows that its output is not empty. */
+const listings: Readonly<Record<string, string>> = {
+  'role list': 'helpdesk',
+  'operator list': 'hal',
+  [`app-password list ${ann}`]: 'phone',
+  [sessionList]: 'link',
+  'audit --action app-password-create': 'phone',
+  'account list': 'Cy',
+  'address list': 'bob@example.net',
+  [`account limit ${ann}`]: '100',
+  'domain list': 'relay.example',
+  [`sieve get ${cy}`]: 'Filtered',
+  'shared show desk@example.org': cy,
+  'suppression list': 'moved',
+  'sender list': cy,
+  'pool list': 'wait',
+  'reports list --since all': 'dmarc',
+  'scheduled list': ann,
+  'webhook list': '/events',
+  'spam status': '"byOperator":5',
+  'certificate list': 'failed',
+  'objects verify': '"objects":1',
+  [`mailbox undelete ${ann} --dry-run`]: '"restored":1',
+};
+
+/** Fields that retries and restarts change. */
+const changing = new Set(['nextAttemptAt', 'lastFailureAt', 'lastError', 'failure', 'failed', 'node', 'addresses']);
+
+/** Runs a command with the version of the node, and returns its compact JSON. */
+async function run(node: ClusterNode, line: string, input = ''): Promise<string> {
+  const words = [...line.split(' '), '--json'];
+  const isCurrent = node.program === currentProgram;
+  const result = await (isCurrent ? runInProcess([...words, '--data', node.dir], input) : node.cli(words, input));
+  return JSON.stringify(JSON.parse(expectDone(result, line).toString()), (key, value: unknown) =>
+    changing.has(key) ? undefined : value,
+  );
+}
+
+/** Waits for background work, such as an upload to the bucket, and returns the output. */
+async function untilShown(node: ClusterNode, line: string, text: string): Promise<string> {
+  let output = '';
+  const isShown = async (): Promise<boolean> => (output = await run(node, line)).includes(text);
+  await until(`"${line}" shows ${text}`, isShown, waitMsMax, 500).catch((cause: unknown) => {
+    throw new Error(`The last output of "${line}" was ${output}`, { cause });
+  });
+  return output;
+}
+
+async function set(node: ClusterNode, settings: Readonly<Record<string, string>>): Promise<void> {
+  for (const [key, value] of Object.entries(settings)) await node.life.admin('settings-set', { key, value });
+}
+
+async function writeDirectory(node: ClusterNode, bucket: FakeS3): Promise<void> {
+  const closed = `127.0.0.1:${await steadyPort()}`;
+  await set(node, {
+    'mailbox.keepDeleted': '7d',
+    'acme.directory': `https://${closed}/directory`,
+    'acme.enabled': 'true',
+    'objects.endpoint': bucket.endpoint,
+    'objects.accessKeyId': 'test-key',
+    'objects.secretAccessKey': 'test-secret',
+    'objects.after': '0',
+    'objects.cacheBytes': '0',
+    'objects.url': 's3://bucket/tier',
+  });
+  for (const address of [ann, cy]) await addAccount(node.life, address);
+  for (const [line, input] of writes) await run(node, line, input);
+  await run(node, `domain add relay.example --relay-to ${closed}`);
+  await run(node, `webhook add http://${closed}/events`);
+  const link = await node.ask<{ url: string; path: string }>(['sign-in-link', '--account', ann]);
+  await new AuthClient(`http://127.0.0.1:${node.httpPort}`, 'account').ok('link', { token: tokenOfLink(link) });
+}
+
+async function writeMail(node: ClusterNode): Promise<void> {
+  await sendBySmtp(node, [ann], messageOf('in-the-bucket', 10_000));
+  for (const subject of ['spam', 'deleted']) await sendBySmtp(node, [ann], messageOf(subject));
+  await sendBySmtp(node, [ann, cy], messageOf('through-the-spool'));
+  await untilListed(node.life, ann, 4, waitMsMax);
+  await withImap(node, ann, async (imap) => {
+    await imap.mailboxOpen('INBOX');
+    assert.ok(await imap.messageMove('2', 'Junk', { uid: true }));
+    assert.ok(await imap.messageDelete('3', { uid: true }));
+  });
+  writeFileSync(`${node.dir}.mbox`, mboxAbout('pills', 5));
+  await node.ask(['spam', 'train', 'spam', `${node.dir}.mbox`]);
+  const { token } = await node.ask<{ token: string }>(['token', 'create', ann, '--scope', 'api']);
+  await sendByHttp(node, token, 'tracked');
+  await fetch(`http://127.0.0.1:${node.httpPort}/v1/messages`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', connection: 'close' },
+    body: JSON.stringify({ from: ann, to: cy, subject: 'later', text: 'Hello', sendAt: new Date(tomorrowMs) }),
+  });
+  await untilShown(node, 'objects status', '"objects":1');
+  await untilShown(node, 'spam status', '"stored":6');
+  await untilShown(node, 'spam status', '"waiting":0');
+  await untilShown(node, 'sender list', '"finished":1');
+  await untilShown(node, 'webhook list', '"retrying":2');
+  await untilShown(node, 'certificate list', 'failed');
+}
+
+async function readAll(node: ClusterNode, keys: SesKeys, lines: readonly string[]): Promise<Record<string, unknown>> {
+  const outputs: Record<string, unknown> = {};
+  for (const line of lines) outputs[line] = JSON.parse(await untilShown(node, line, listings[line]!));
+  const { TemplateContent } = await sesClient(node.httpPort, keys).send(new GetEmailTemplateCommand(template));
+  assert.deepEqual(TemplateContent, template.TemplateContent);
+  return outputs;
+}
+
+/** Stops the node first. */
+async function callOffline(node: ClusterNode, app: string, mode: 'write' | 'read'): Promise<OfflineResult> {
+  await node.terminate();
+  const words = [join(import.meta.dirname, 'offline-actors.ts'), app, node.dir, String(tomorrowMs), mode];
+  return JSON.parse(expectDone(await runCommand(nodeProgram(), words), 'offline-actors').toString()) as OfflineResult;
+}
+
+async function readEveryFeature(t: TestContext, commit: string, appFolder: string): Promise<void> {
+  const sets = ['courier.sources=news=127.0.0.9', `acme.listen=127.0.0.1:${await steadyPort()}`];
+  const node = (await startSite(t, commit, 1, { sets })).cluster.node('n1');
+  const backups = `${node.dir}.backups`;
+  await writeDirectory(node, await FakeS3.start(t));
+  await writeMail(node);
+  const keys = await node.ask<SesKeys>(['token', 'create', ann, '--scope', 'ses']);
+  await sesClient(node.httpPort, keys).send(new CreateEmailTemplateCommand(template));
+  await set(node, { 'backup.verifyEvery': 'none', 'backup.target': `${node.dir}.scheduled` });
+  await untilShown(node, 'status', '"lastBackup":{');
+
+  const { answers, actors } = await callOffline(node, releasedPath(commit, appFolder), 'write');
+  const withoutRows = Object.keys(actors).filter((kind) => actors[kind]?.length === 0);
+  // The cluster's actor is in the metadata shard, which is not listed. The refusal log stores only trace events.
+  await t.test('every actor kind of the release has rows', () =>
+    assert.deepEqual(withoutRows.sort(), ['cluster', 'refusal-log']),
+  );
+  await node.start();
+  const outputs = await readAll(node, keys, Object.keys(listings));
+  const mailbox = await readMailbox(node, ann);
+  await node.ask(['backup', 'create', '--to', backups]);
+
+  const assertSameData = async (expected: Record<string, unknown>): Promise<void> => {
+    assertIncludes(await readAll(node, keys, Object.keys(expected)), expected, 'output');
+    assertIncludes((await callOffline(node, join(repositoryRoot, 'app'), 'read')).answers, answers, 'answer');
+  };
+  node.program = currentProgram;
+  await node.restart();
+  await t.test('the release does not restore a newer backup', async () => {
+    await node.ask(['backup', 'create', '--to', `${backups}.newer`]);
+    const words = [releasedProgram(commit), 'restore', '--from', `${backups}.newer`, '--data', `${node.dir}.older`];
+    assert.match((await runCommand(nodeProgram(), words)).stderr, /lacks: level-/);
+  });
+  await t.test('the data directory opens', async () => {
+    assert.deepEqual(await readMailbox(node, ann), mailbox);
+    await assertSameData(outputs);
+  });
+  await t.test('the backup is restored', async () => {
+    await node.end();
+    rmSync(node.dir, { recursive: true });
+    await node.make(['restore', '--from', backups]);
+    await node.start();
+    const restored = await readMailbox(node, ann);
+    for (const [folder, { messages }] of Object.entries(mailbox))
+      assert.deepEqual(restored[folder]?.messages, messages);
+    // A restore ends all sessions.
+    const { [sessionList]: _sessions, ...kept } = outputs;
+    await assertSameData(kept);
+  });
+}
+
+for (const { commit, appFolder } of releases) {
+  if (appFolder === null) continue;
+  const name = commit.slice(0, 7);
+  void test(`data of every feature of ${name} is read back`, isLatest(commit) ? {} : onlyInLongRun, (t) =>
+    readEveryFeature(t, commit, appFolder),
+  );
+
+  void test(`every public name of ${name} is still listed`, () => {
+    const released = readFileSync(releasedPath(commit, 'test/compatibility/surface/public-names.txt'), 'utf8');
+    assert.deepEqual(compareNames(released.trimEnd().split('\n'), readListedNames()).removed, []);
+  });
+}

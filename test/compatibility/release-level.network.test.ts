@@ -1,0 +1,50 @@
+/** A released node that leads the metadata shard accepts the level of a new node. Once the level is on, the release is refused. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { isOn, ownFeatures } from '../../cluster/membership/metadata/features.ts';
+import type { ClusterMap } from '../../cluster/membership/metadata/protocol.ts';
+import { until } from '../../drill/harness/wait.ts';
+import { releaseLevels } from '../../runtime/node/feature-flags.ts';
+import { onlyInLongRun } from '../support/long-run.ts';
+import { currentProgram, isLatest, releasedProgram, releases } from './releases.ts';
+import { startSite } from './site.ts';
+
+const waitMsMax = 120_000;
+const level = releaseLevels.at(-1)!;
+
+async function raiseLevel(t: TestContext, commit: string): Promise<void> {
+  const { cluster } = await startSite(t, commit, 3, { formed: 1 });
+  const [founder, joiner, late] = [cluster.node('n1'), cluster.node('n2'), cluster.node('n3')];
+  const map = async (): Promise<ClusterMap | null> => (await founder.report())?.map ?? null;
+  const announced = async (): Promise<readonly string[] | undefined> =>
+    (await map())?.nodes.find(({ id }) => id === joiner.id)?.started?.features;
+
+  joiner.program = currentProgram;
+  await cluster.join(joiner, founder);
+  await until('the start of the new node is recorded', async () => (await announced()) !== undefined, waitMsMax);
+  assert.deepEqual(await announced(), ownFeatures.toSorted());
+  assert.equal(isOn(await map(), level), false);
+  const released = (await map())?.features ?? assert.fail('the release has no features');
+
+  founder.program = currentProgram;
+  await founder.restart();
+  await until('the level is on', async () => isOn(await map(), level), waitMsMax);
+  const on = (await map())?.features;
+  assert.deepEqual(
+    released.filter((name) => !name.startsWith('level-') && !on?.includes(name)),
+    [],
+  );
+  await cluster.waitServed({ through: [founder, joiner] });
+  await assert.rejects(cluster.join(late, founder), /lacks features .*level-/);
+
+  await founder.terminate();
+  founder.program = releasedProgram(commit);
+  await founder.spawn();
+  await until('the release ends', () => founder.life.exit !== undefined, waitMsMax);
+  assert.match(founder.life.lastWords, /featureMissing|dataTooNew/);
+}
+
+for (const { commit } of releases) {
+  const name = `${commit.slice(0, 7)} admits a new node, and is refused once the release level is on`;
+  void test(name, isLatest(commit) ? {} : onlyInLongRun, (t) => raiseLevel(t, commit));
+}
