@@ -25,7 +25,8 @@ const openOver = (tree: Store, directory: string, checkpointBytes: number): Prom
     checkpointBytes,
     transactionRows: 3,
     preparedBytes: 1_000_000,
-    clock: systemClock,
+    // No timer fires: a store that a test has abandoned would make a checkpoint after one idle second.
+    clock: { ...systemClock, after: () => () => undefined },
     random: systemRandom,
     fatal,
   });
