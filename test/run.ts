@@ -18,7 +18,7 @@ const root = join(import.meta.dirname, '..');
 const words = [
   ...['--import', './test/support/seeds.ts', '--test', '--test-reporter=spec'],
   // Real clusters that share two cores starve each other, and `unit` has only one.
-  `--test-concurrency=${suite === 'unit' ? 2 : 1}`,
+  `--test-concurrency=${suite === 'unit' ? 3 : 1}`,
   // A guard against hangs. The simulator may run at low priority.
   `--test-timeout=${suite === 'unit' ? 600_000 : 1_800_000}`,
   ...options.filter((option) => option !== `--${part}`),

@@ -2,7 +2,7 @@
  * One node that lives, dies and lives again on the same memory disk, beside the truth: the rows that were committed.
  *
  * The truth is learnt from what the engine appends and from which entries a life of the log counts as committed; the
- * code under test never writes it. Leaves to others: what is asked (`engine-model.test.ts`).
+ * code under test never writes it. Leaves to others: what is asked (`test/sim/sweeps/engine-model.test.ts`).
  */
 import assert from 'node:assert/strict';
 import { Engine } from '../../../runtime/actor/engine.ts';

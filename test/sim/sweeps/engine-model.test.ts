@@ -3,7 +3,7 @@
  * model. What it asks: each acknowledged command has its effect once, each other one at most once and once after it was
  * sent again; notices and timers come once; bodies are what they were; every read equals what was committed.
  *
- *     ENGINE_MODEL_SEED=7 ENGINE_MODEL_RUNS=1 node --test test/runtime/actor/engine-model.test.ts
+ *     ENGINE_MODEL_SEED=7 ENGINE_MODEL_RUNS=1 node --test test/sim/sweeps/engine-model.test.ts
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,9 +13,9 @@ import type { Outcome } from '../../../runtime/actor/request.ts';
 import { keyspace } from '../../../runtime/store/keys.ts';
 import { MemoryDisk } from '../../../runtime/store/memory-store.ts';
 import { CommandIds } from '../../../runtime/threads/command-ids.ts';
-import { contents, type Fate, hashes, type ModelCommand } from './model-actor.ts';
-import { Chance, keys, newCommand } from './model-chance.ts';
-import { Life, Truth } from './model-world.ts';
+import { contents, type Fate, hashes, type ModelCommand } from '../../runtime/actor/model-actor.ts';
+import { Chance, keys, newCommand } from '../../runtime/actor/model-chance.ts';
+import { Life, Truth } from '../../runtime/actor/model-world.ts';
 
 const runs = Number(process.env['ENGINE_MODEL_RUNS'] ?? 20);
 const firstSeed = Number(process.env['ENGINE_MODEL_SEED'] ?? 1);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { directoryMissing } from '../../../../runtime/objects/codes.ts';
-import type { ObjectStore } from '../../../../runtime/objects/object-store.ts';
-import { cluster, Data, intercepted, testKey, World, writeData } from './world.ts';
+import { directoryMissing } from '../../../runtime/objects/codes.ts';
+import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
+import { cluster, Data, intercepted, testKey, World, writeData } from '../../runtime/backup/repository/world.ts';
 
 /** Runs `work` on a copy of the world once for each of its store calls, with that call and all later ones failing. */
 async function interruptEverywhere(

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { directoryFailed } from '../../../../runtime/objects/codes.ts';
-import { rowKey } from '../../../../runtime/store/keys.ts';
-import { cluster, Data, dayMs, noise, testKey, World, writeData } from './world.ts';
+import { directoryFailed } from '../../../runtime/objects/codes.ts';
+import { rowKey } from '../../../runtime/store/keys.ts';
+import { cluster, Data, dayMs, noise, testKey, World, writeData } from '../../runtime/backup/repository/world.ts';
 
 const faults: Readonly<Record<string, (world: World, name: string) => unknown>> = {
   missing: (world, name) => world.store.objects.delete(name),
