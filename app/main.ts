@@ -17,8 +17,8 @@ const { version } = JSON.parse(readFileSync(new URL('../package.json', import.me
   version: string;
 };
 
-/** Only a system-wide or global install is on the PATH. */
-const program = isInstalledProgram || import.meta.url.includes('/lib/node_modules/') ? 'ringpost' : 'npx ringpost';
+/** The launcher sets this to the shell words with which the user started the program. */
+const program = process.env['_RINGPOST_PROGRAM'] ?? 'ringpost';
 
 const io = systemIo();
 const words = process.argv.slice(2);
@@ -27,6 +27,7 @@ process.exitCode = await runCli(words, {
   ...commands,
   configSchema,
   version,
+  program,
   io,
   clock: systemClock,
   random: systemRandom,

@@ -13,6 +13,7 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cLibraryProblem } from './c-library.mjs';
 import { cacheDirectory, isPackaged } from './cache-directory.mjs';
+import { programName } from './program-name.mjs';
 
 const nodeMajorMin = 24;
 /** Earlier releases of Node 24 ignore the zstd dictionary, so they cannot read compressed mail. */
@@ -62,7 +63,16 @@ const commandOfLink = new Map([
   ['newaliases', ['sendmail', '-bi']],
 ]);
 
-process.argv.splice(2, 0, ...(commandOfLink.get(basename(process.argv[1])) ?? []));
+const linkedCommand = commandOfLink.get(basename(process.argv[1]));
+process.argv.splice(2, 0, ...(linkedCommand ?? []));
+
+// The name for messages is kept in the environment, because the process may replace itself. Variables that begin with RINGPOST_ are
+// configuration keys.
+const wrapper = process.env._RINGPOST_WRAPPER;
+delete process.env._RINGPOST_WRAPPER;
+if (wrapper || !process.env._RINGPOST_PROGRAM)
+  process.env._RINGPOST_PROGRAM = programName(wrapper || (linkedCommand === undefined ? process.argv[1] : here));
+
 const words = process.argv.slice(2);
 const command = words.find((word) => !word.startsWith('-'));
 const flags = nodeCommands.includes(command) ? v8Flags : command === 'backup' ? backupFlags : [];

@@ -72,8 +72,10 @@ export interface Cli {
   print<Value>(value: Value, human: (value: Value) => string): Promise<void>;
   /** A list: with `--json` an array of `json(row)`, else a table, or `empty` when there is nothing. */
   printList<Row>(list: PrintedList<Row>): Promise<void>;
-  /** A line beside the result, on standard error. */
-  note(text: string): void;
+  /** A line beside the result, on standard error. `data` has the names or texts of users that it quotes. */
+  note(text: string, data?: unknown): void;
+  /** Makes the commands in a text runnable (`advice.ts`). The three methods above do so themselves, but `io` does not. */
+  advice(text: string): string;
 }
 
 export interface PrintedList<Row> {

@@ -128,8 +128,10 @@ export function nodeRows(commands: NodeCommands): readonly CliRow[] {
       options: [{ flags: '--json', summary: 'print JSON for scripts' }],
       examples: ['ringpost config describe', 'ringpost config describe --json'],
       needs: 'nothing',
-      run: (cli) =>
-        cli.io.out(`${(cli.isJson ? describeConfigJson : describeConfig)(cli.configSchema.keys()).trimEnd()}\n`),
+      run(cli) {
+        const keys = cli.configSchema.keys();
+        return cli.io.out(`${(cli.isJson ? describeConfigJson(keys) : cli.advice(describeConfig(keys))).trimEnd()}\n`);
+      },
     },
   ];
 }

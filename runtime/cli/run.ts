@@ -6,10 +6,11 @@
  * An error goes to standard error with its fix and code, as JSON with `--json`. Standard output carries only the result.
  */
 import type { Clock } from '../base/clock.ts';
-import { errorData, OperationError } from '../base/errors.ts';
+import { type ErrorData, errorData, OperationError, problemOf } from '../base/errors.ts';
 import type { Random } from '../base/random.ts';
 import { nearest } from '../base/suggest.ts';
 import { AdminClient } from './admin-client.ts';
+import { withProgram } from './advice.ts';
 import type { Cli, CliRow, PrintedList } from './cli-row.ts';
 import { exitStatus, exitStatusOf } from './codes.ts';
 import { explainFileError } from './file-errors.ts';
@@ -26,6 +27,8 @@ export interface CliSpec {
   readonly nouns: ReadonlyMap<string, string>;
   readonly headings?: ReadonlyMap<string, string>;
   readonly version: string;
+  /** The shell words that run this program. The default is `ringpost`. */
+  readonly program?: string;
   readonly configSchema: Cli['configSchema'];
   readonly io: CliIo;
   readonly clock: Clock;
@@ -34,36 +37,47 @@ export interface CliSpec {
   readonly installation?: () => Installation;
 }
 
+type Advise = (text: string, data?: unknown) => string;
+
 /** `words` without the program's own name. Never throws an `OperationError`; a bug it does throw. */
 export async function runCli(words: readonly string[], spec: CliSpec): Promise<number> {
   const opened: AdminClient[] = [];
   const notes: string[] = [];
+  const advise: Advise = (text, data) => withProgram(text, spec.program ?? 'ringpost', [words, data]);
+  const helpIo: CliIo = {
+    ...spec.io,
+    out: (text) => spec.io.out(advise(String(text))),
+    err: (text) => spec.io.err(advise(text)),
+  };
   const run = async (row: CliRow, typed: Input): Promise<void> => {
     const url = takesUrl(row) ? givenUrl(typed, spec.io.environment) : null;
-    if (url !== null) return await row.run(cliOf(spec, typed, opened, await remoteNodeOf(url, typed, spec.io)), typed);
+    if (url !== null)
+      return await row.run(cliOf(spec, advise, typed, opened, await remoteNodeOf(url, typed, spec.io)), typed);
     const { input, userNote } =
       spec.installation === undefined
         ? { input: typed, userNote: null }
         : directCommand(row, typed, spec.io.environment, spec.installation);
     if (userNote !== null) notes.push(userNote);
-    await row.run(cliOf(spec, input, opened, null), input);
+    await row.run(cliOf(spec, advise, input, opened, null), input);
   };
   const own = spec.rows.find(({ name, ownSyntax }) => ownSyntax !== undefined && name === words[0]);
   try {
     refuseUrlOfLocalCommand(words, spec.rows);
-    if (own === undefined || words[1] === '--help') await buildProgram({ ...spec, run }).parse(words);
+    if (own === undefined || words[1] === '--help') await buildProgram({ ...spec, io: helpIo, run }).parse(words);
     else {
       const input = new Input(new Map(), { words: words.slice(1) });
-      await own.run(cliOf(spec, input, opened, null), input);
+      await own.run(cliOf(spec, advise, input, opened, null), input);
     }
     return exitStatus.done;
   } catch (error) {
-    if (error instanceof CommandLineError) return endOfParse(error, words, spec);
+    if (error instanceof CommandLineError) return endOfParse(error, words, { ...spec, io: helpIo });
     const refusal = error instanceof OperationError ? error : explainFileError(error);
     if (refusal === null) throw error;
     const data = errorData(refusal);
     spec.io.err(
-      words.includes('--json') ? `${JSON.stringify({ error: data })}\n` : `ringpost: ${data.text} [${data.code}]\n`,
+      words.includes('--json')
+        ? `${JSON.stringify({ error: data })}\n`
+        : `ringpost: ${errorText(data, advise)} [${data.code}]\n`,
     );
     const isExplained = !words.includes('--json') && !data.transient && exitStatusOf(data) === exitStatus.refused;
     if (isExplained) for (const note of notes) spec.io.err(`(${note})\n`);
@@ -71,6 +85,12 @@ export async function runCli(words: readonly string[], spec: CliSpec): Promise<n
   } finally {
     for (const client of opened) client.close();
   }
+}
+
+/** The problem quotes the offending value, so an error that has a fix gives its advice only there. */
+function errorText(error: ErrorData, advise: Advise): string {
+  const problem = problemOf(error);
+  return problem === error.text ? advise(problem) : problem + advise(error.text.slice(problem.length));
 }
 
 const takesUrl = (row: CliRow): boolean => optionsOf(row).some(({ flags }) => flags.startsWith('--url '));
@@ -109,7 +129,7 @@ function dataDirectoryOf(input: Input, { io: { environment }, configSchema }: Cl
 
 const defaultDataDirectory = './data';
 
-function cliOf(spec: CliSpec, input: Input, opened: AdminClient[], remote: RemoteNode | null): Cli {
+function cliOf(spec: CliSpec, advise: Advise, input: Input, opened: AdminClient[], remote: RemoteNode | null): Cli {
   const { io, clock, random, configSchema, version } = spec;
   const isJson = input.flag('json');
   const dataDirectory = (): string => dataDirectoryOf(input, spec);
@@ -133,10 +153,11 @@ function cliOf(spec: CliSpec, input: Input, opened: AdminClient[], remote: Remot
       return client;
     },
     async print(value, human) {
-      await io.out(`${isJson ? JSON.stringify(value, null, 2) : human(value)}\n`);
+      await io.out(`${isJson ? JSON.stringify(value, null, 2) : advise(human(value), value)}\n`);
     },
-    printList: (list) => (isJson ? printArray(io, list) : printTable(io, list)),
-    note: (text) => io.err(`${text}\n`),
+    printList: (list) => (isJson ? printArray(io, list) : printTable(io, { ...list, empty: advise(list.empty) })),
+    note: (text, data) => io.err(`${advise(text, data)}\n`),
+    advice: advise,
   };
 }
 

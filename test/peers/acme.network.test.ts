@@ -118,7 +118,7 @@ void test('three nodes obtain and renew certificates from pebble', requiresTool(
   const metrics = async (): Promise<string> => await (await fetch(`http://127.0.0.1:${n3.httpPort}/metrics`)).text();
 
   await t.test('by HTTP-01, for the hostnames and the published optional names', async () => {
-    match((await n1.cli(['certificate', 'list'])).stderr, /ringpost set acme\.enabled true/);
+    match((await n1.cli(['certificate', 'list'])).stderr, /ringpost\.mjs set acme\.enabled true/);
     await n1.ask(['domain', 'add', 'example.org']);
     await n1.ask(['set', 'acme.directory', first.directoryUrl]);
     await n1.ask(['set', 'acme.contact', 'hostmaster@example.org']);

@@ -71,7 +71,7 @@ void test('members: 3 nodes become 4, one leaves, one is killed and removed, and
   assert.equal(n4.life.exit?.code, 0);
   await assert.rejects(n4.start(), /\[nodeLeft\]/);
 
-  assert.match((await say(n1, 'remove', 'n3')).stderr, /n3\b.*ringpost leave.*\[nodeLives\]/s);
+  assert.match((await say(n1, 'remove', 'n3')).stderr, /n3\b.*ringpost\.mjs leave.*\[nodeLives\]/s);
   await n3.kill();
   await cluster.waitFailedOver();
   const metrics = await (await fetch(`http://127.0.0.1:${n1.httpPort}/metrics`)).text();

@@ -26,5 +26,5 @@ void test('a new cluster enforces even if its first start failed, and status sug
   await run('set inbound.enforce --default');
   await node.stop();
   node = ownedBy(t, await RingpostNode.start({ dataDir }));
-  assert.match(await run('status'), /· healthy\n[^]*suggestion: .*\n.*ringpost set inbound\.enforce true/);
+  assert.match(await run('status'), /· healthy\n[^]*suggestion: .*\n.*ringpost\.mjs set inbound\.enforce true/);
 });

@@ -25,7 +25,7 @@ export const accountImportCli: readonly CliRow[] = [
       'Reads a Dovecot passwd file, CSV with a header row (address, password, name, quota, enabled), or one JSON object per\n' +
       'line: {"address": "ann@example.org", "password": "…", "name": "Ann", "quota": "2GB"}. Only the address is required.\n' +
       '"passwordHash" takes a hash instead of a password: SHA512-CRYPT, SHA256-CRYPT, bcrypt, SSHA, SSHA256, SSHA512 or Argon2.\n' +
-      'The first login replaces it with an argon2id hash. With neither, the account cannot log in until ringpost account passwd.\n' +
+      'The first login replaces it with an argon2id hash. With neither, the account cannot log in until "ringpost account passwd".\n' +
       'Existing accounts are not changed, so the command can be repeated.',
     args: [{ name: '<file>', summary: 'passwd, CSV or JSON Lines file; - for standard input' }],
     options: [

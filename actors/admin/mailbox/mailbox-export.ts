@@ -56,7 +56,7 @@ export const mailboxExportCli: readonly CliRow[] = [
       );
       await target.end();
       progress.end();
-      for (const line of unread) cli.note(line);
+      for (const line of unread) cli.note(line, line);
       await cli.print(
         { written, unreadable: unread.length, path },
         () => `${formatPlural(written, 'message')} written to ${path}.`,

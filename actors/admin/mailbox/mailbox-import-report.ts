@@ -39,7 +39,8 @@ export class ImportReport {
   async print(cli: Cli): Promise<void> {
     const skipped = [...this.#skipped.values()].sort((a, b) => Number(b.isMail) - Number(a.isMail));
     if (!cli.isJson) {
-      for (const { path, reason } of skipped.slice(0, linesShownMax)) cli.note(safeText(`Skipped ${path}: ${reason}`));
+      for (const { path, reason } of skipped.slice(0, linesShownMax))
+        cli.note(safeText(`Skipped ${path}: ${reason}`), path);
       const more = skipped.length - linesShownMax;
       if (more > 0) cli.note(`Skipped ${formatCount(more)} more. Repeat the command with --json for the full list.`);
     }

@@ -144,7 +144,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
       const answer = await cli.node.call(settingsGet, { key: input.argument('key') });
       const text = catalogue.formatSetting(answer.key, answer.value);
       await cli.print(answer, ({ value }) => value);
-      if (!cli.isJson && text !== answer.value) cli.note(`(${text})`);
+      if (!cli.isJson && text !== answer.value) cli.note(`(${text})`, text);
     },
   },
   {
@@ -181,7 +181,7 @@ export const settingsCli = (catalogue: SettingCatalogue): readonly CliRow[] => [
       if (cli.isJson) return;
       const patterns = await cli.node.call(settingsPatterns, {});
       const width = Math.max(...patterns.map(({ name }) => name.length));
-      const lines = patterns.map(({ name, does }) => `  ${name.padEnd(width)}  ${does}`);
+      const lines = patterns.map(({ name, does }) => `  ${name.padEnd(width)}  ${cli.advice(does)}`);
       await cli.io.out(`\nPer-domain settings (listed above when set):\n${lines.join('\n')}\n`);
     },
   },

@@ -30,7 +30,7 @@ export async function* fileBatches(cli: Cli, path: string): AsyncIterable<FileBa
   let isFound = false;
   for await (const item of readMail(path, null)) {
     if (item.kind === 'skipped' && item.skipped.isMail) {
-      cli.note(`Skipped ${item.skipped.path}: ${item.skipped.reason}`);
+      cli.note(`Skipped ${item.skipped.path}: ${item.skipped.reason}`, item.skipped);
       batch.unreadable++;
     }
     if (item.kind !== 'message' || item.message.isExpunged === true) continue;

@@ -5,6 +5,7 @@
 import { resolve } from 'node:path';
 import { systemClock } from '../../../runtime/base/clock.ts';
 import { OperationError, problemOf } from '../../../runtime/base/errors.ts';
+import { withProgram } from '../../../runtime/cli/advice.ts';
 import type { CliIo } from '../../../runtime/cli/io.ts';
 import type { NodeCommands } from '../../../runtime/cli/node-rows.ts';
 import { dropFirstSettings, readFirstSettings } from '../../../runtime/config/first-settings.ts';
@@ -51,16 +52,16 @@ async function start<Config extends MailConfig>(options: StartOptions<Config>, s
   const { version, io, runNode, settingCatalogue } = options;
   let loaded = loadKeys(options, sources);
   let hasNode = await holdsNode(loaded.config.data);
-  if (!hasNode && (await options.joinAtFirstStart(nodeSources(options, sources), noticesTo(io)))) {
+  if (!hasNode && (await options.joinAtFirstStart(nodeSources(options, sources), noticesTo(options)))) {
     hasNode = true;
     // The join has saved the name of the node, and perhaps its listeners.
     loaded = loadKeys(options, sources);
   }
   const { data, smtp } = loaded.config;
-  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], hasNode, noticesTo(io));
+  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], hasNode, noticesTo(options));
   if (!hasNode) {
     await io.out(
-      `${data} has no node yet, so this creates a new cluster. To add a node to an existing cluster, use "ringpost join".\n`,
+      `${data} has no node yet, so this creates a new cluster. To add a node to an existing cluster, use "${options.program} join".\n`,
     );
   }
   const addresses = smtp.listen.map(({ host, port }) => `${host}:${port}`).join(', ');
@@ -86,7 +87,7 @@ async function quickstart<Config extends MailConfig>(
   if (address !== null) parseAddress(address);
   const { data } = loaded.config;
   const isNew = !(await holdsNode(data));
-  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], !isNew, noticesTo(io));
+  const sets = splitSetsOfNode(settingCatalogue, sources.sets ?? [], !isNew, noticesTo(options));
   await io.out(`Data directory: ${resolve(data)}\n`);
   // Saved before the node is created, as `init` does. Keys that are given again replace those that failed the first time.
   const saved = isNew ? [...quickstartAddresses(loaded), ...sets.node] : sets.node;
@@ -124,19 +125,19 @@ async function applyInitialSettings(
   core: CoreApi,
   dataDirectory: string,
   sets: SplitSets,
-  { io, settingCatalogue }: ProgramFacts & Catalogues,
+  { settingCatalogue, ...facts }: ProgramFacts & Catalogues,
 ): Promise<void> {
   const saved = splitSets(settingCatalogue, readFirstSettings(dataDirectory)).cluster;
   const byKey = new Map([...saved, ...sets.cluster].map((setting) => [setting.key, setting]));
   await seedSettings(settingCatalogue, core, [...byKey.values()], {
     clock: systemClock,
-    tell: noticesTo(io),
+    tell: noticesTo(facts),
     given: () => dropFirstSettings(dataDirectory),
   });
 }
 
-function noticesTo(io: CliIo): (text: string) => void {
-  return (text) => io.err(`ringpost: ${text}\n`);
+function noticesTo({ io, program }: ProgramFacts): (text: string) => void {
+  return (text) => io.err(`ringpost: ${withProgram(text, program)}\n`);
 }
 
 /** Imports the store lazily, because every command loads this file and most do not read the data directory. */

@@ -41,8 +41,8 @@ function refresh({ read }: TopOptions, size: Size): Promise<Outcome> {
 async function printFrames(cli: Cli, options: TopOptions, first: StatsReport): Promise<void> {
   const text = (outcome: Outcome): string => {
     if (outcome instanceof OperationError)
-      return cli.isJson ? JSON.stringify({ error: outcome.data }) : `! ${outcome.message}`;
-    return cli.isJson ? JSON.stringify(outcome) : topFrame(outcome, plainSize).join('\n');
+      return cli.isJson ? JSON.stringify({ error: outcome.data }) : cli.advice(`! ${outcome.message}`);
+    return cli.isJson ? JSON.stringify(outcome) : cli.advice(topFrame(outcome, plainSize).join('\n'));
   };
   await cli.io.out(`${text(first)}\n`);
   for (let shown = 1; shown < (options.times ?? 1); shown++) {
@@ -57,7 +57,9 @@ async function showScreen(cli: Cli, terminal: Terminal, options: TopOptions, fir
   let isOpen = true;
   let cancel: (() => void) | undefined;
   const frame = (hint: string): string[] =>
-    outcome instanceof OperationError ? awayFrame(outcome, terminal.size()) : topFrame(outcome, terminal.size(), hint);
+    outcome instanceof OperationError
+      ? awayFrame(cli.advice(outcome.message), terminal.size())
+      : topFrame(outcome, terminal.size(), hint).map((line) => cli.advice(line));
   const redraw = (): void => screen.draw(frame('q: quit'));
   const screen = terminal.open({ redraw, quit: ended.resolve });
   const show = (next: Outcome, shown: number): void => {
@@ -84,7 +86,7 @@ async function showScreen(cli: Cli, terminal: Terminal, options: TopOptions, fir
 }
 
 /** Old figures are not shown, because they would look current. */
-function awayFrame({ message }: OperationError, size: Size): string[] {
+function awayFrame(message: string, size: Size): string[] {
   const lines =
     `! ${message}`.match(new RegExp(`\\S.{0,${size.columns - 1}}(?=\\s|$)|\\S{1,${size.columns}}`, 'g')) ?? [];
   return clipped([...lines, '', 'Waiting for the node. Press q to quit.'], size);

@@ -33,7 +33,7 @@ export async function importSuppressions(cli: Cli, input: Input, { sender, reaso
     if ('entry' in row) {
       valid++;
       senders.add(senderOf(row));
-    } else if (failed++ < problemsShownMax) cli.note(safeText(`line ${row.lineNumber}: ${row.problem}`));
+    } else if (failed++ < problemsShownMax) cli.note(safeText(`line ${row.lineNumber}: ${row.problem}`), row.problem);
   }
   if (failed > problemsShownMax) cli.note(`${formatCount(failed - problemsShownMax)} more lines were refused.`);
   if (valid + failed === 0) {

@@ -57,7 +57,7 @@ export const promoteRow: CliRow = {
     }
     if (input.flag('dry-run')) return cli.print(plan, () => `${planScreen(plan)}\n${positionsOf(plan)}`);
     const isShown = plan.refusal === null || isRefusedOverLoss(plan, wish.lacking ?? 0);
-    if (isShown && !cli.isJson) await cli.io.out(`${planScreen({ ...plan, refusal: null })}\n`);
+    if (isShown && !cli.isJson) await cli.io.out(`${cli.advice(planScreen({ ...plan, refusal: null }))}\n`);
     if (plan.refusal !== null) throw new OperationError({ ...plan.refusal, transient: false });
     await requireConsent(cli, plan, input.flag('yes'));
     const ordered = await cli.node.call(clusterPromote, { isDryRun: false, fellows: [...plan.fellows], ...wish });

@@ -27,10 +27,10 @@ async function frame(cli: Cli, read: () => Promise<ClusterReport>): Promise<stri
   const before = cli.io.isErrTerminal && !cli.isJson ? redraw : '';
   try {
     const report = await read();
-    return cli.isJson ? `${JSON.stringify(statusJson(report))}\n` : `${before}${statusScreen(report)}\n`;
+    return cli.isJson ? `${JSON.stringify(statusJson(report))}\n` : `${before}${cli.advice(statusScreen(report))}\n`;
   } catch (error) {
     // The next second it may be there again.
     if (!(error instanceof OperationError) || !awayCodes.has(error.code)) throw error;
-    return cli.isJson ? `${JSON.stringify({ error: error.data })}\n` : `${before}! ${error.message}\n`;
+    return cli.isJson ? `${JSON.stringify({ error: error.data })}\n` : `${before}! ${cli.advice(error.message)}\n`;
   }
 }

@@ -79,7 +79,8 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
     if (!isDryRun) live = await readLiveMailbox(cli, address);
   }
   // Printed now, because a repetition after an interruption would not report it again.
-  if (!cli.isJson) for (const line of describeAccount(account, outcome, isDryRun)) await cli.io.out(`${line}\n`);
+  if (!cli.isJson)
+    for (const line of describeAccount(account, outcome, isDryRun)) await cli.io.out(`${cli.advice(line)}\n`);
 
   const current = pairFolders(backedUp, live, state);
   const missing = missingMessages(

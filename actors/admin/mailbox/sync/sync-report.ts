@@ -76,7 +76,7 @@ function printNotes(cli: Cli, { address, notes, folders, error }: AccountReport,
   if (notes.length > notesShownMax) lines.push(`${notes.length - notesShownMax} more notes are shown with --json.`);
   for (const one of folders) if (one.error !== null) lines.push(`${one.source}: ${one.error.text} [${one.error.code}]`);
   if (error !== null && showsError) lines.push(`${error.text} [${error.code}]`);
-  for (const line of lines) cli.note(safeText(`${address}: ${line}`));
+  for (const line of lines) cli.note(safeText(`${address}: ${line}`), [notes, folders.map(({ source }) => source)]);
 }
 
 /** One row per folder for a single account, and one per account otherwise. */

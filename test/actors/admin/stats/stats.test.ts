@@ -112,7 +112,7 @@ function session(options: Partial<TopOptions>, hasTerminal = true) {
     out: async (text: string) => void (seen.printed += text),
     terminal: () => (hasTerminal ? terminal : null),
   };
-  const cli = { clock, io, isJson: false } as unknown as Cli;
+  const cli = { clock, io, isJson: false, advice: String } as unknown as Cli;
   const ended = top(cli, { read: async () => report, intervalMs: 2_000, times: null, ...options });
   const refresh = async (): Promise<void> => {
     await loopTurns(1);
