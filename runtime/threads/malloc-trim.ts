@@ -2,7 +2,7 @@
  * Returns the free pages of the C heap to the system with malloc_trim(3).
  *
  * Message buffers are allocated there between long-lived blocks, and glibc on its own releases only the free end of the heap.
- * Node has no API for the call. docs/evaluate/performance.md has the saving.
+ * Node has no API for the call. README.md has the saving.
  *
  * If koffi or the function is unavailable, trimming does nothing and an idle node keeps more memory.
  */

@@ -1,5 +1,6 @@
 /** Checks of the documentation that need no running node: links, paths, the syntax of commands, and the README. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { test } from 'node:test';
 import { readRepository, type SourceFile } from '../tidy/repository.ts';
@@ -13,6 +14,8 @@ const markdownFiles = repository.files.filter(({ path }) => path.endsWith('.md')
 const fileAt = (path: string): SourceFile | undefined => repository.files.find((file) => file.path === path);
 const exists = (path: string): boolean =>
   repository.files.some((file) => file.path === path || file.path.startsWith(path.replace(/\/?$/, '/')));
+
+const isPointer = ({ text }: SourceFile): boolean => /^This page is at \[.+\]\(.+\)\.\n$/.test(text);
 
 function isBrokenLink(page: SourceFile, link: string): boolean {
   const [path = '', anchor] = link.split('#');
@@ -29,6 +32,33 @@ void test('docs: relative links lead to a file and a heading that exist', () => 
       .map(({ line, text }) => `${page.path}:${line}: ${text}`),
   );
   assert.deepEqual(broken, []);
+});
+
+void test('docs: the pages and headings that releases cite exist, and no other page is a pointer', () => {
+  const cited = readFileSync(new URL('released-links.txt', import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
+  assert.deepEqual(
+    cited.filter((link) => isBrokenLink(fileAt('README.md')!, link)),
+    [],
+  );
+  assert.deepEqual(
+    pages.filter((page) => isPointer(page) && !cited.includes(page.path)),
+    [],
+  );
+});
+
+void test('docs: sources, packaged files and links lead to a page, not to a pointer', () => {
+  const real = new Set(pages.filter((page) => !isPointer(page)).map(({ path }) => path));
+  const stale = repository.files
+    .filter(({ path }) => !path.startsWith('test/'))
+    .flatMap((file) => {
+      const links = file.path.endsWith('.md') ? relativeLinksOf(file) : [];
+      const texts = [file.text, ...links.map(({ text }) => posix.join(posix.dirname(file.path), text))];
+      const cited = texts.join('\n').match(/(?<!test\/)\bdocs\/[\w/-]+\.md/g) ?? [];
+      return cited.filter((path) => !real.has(path)).map((path) => `${file.path}: ${path}`);
+    });
+  assert.deepEqual(stale, []);
 });
 
 void test('docs: repository paths in backticks exist', () => {
@@ -72,7 +102,7 @@ void test('docs: the README is under 7,000 bytes, and the manual links to every 
   const contents = fileAt('docs/README.md')!;
   const linked = new Set([contents.path, ...relativeLinksOf(contents).map(({ text }) => posix.join('docs', text))]);
   assert.deepEqual(
-    pages.map(({ path }) => path).filter((path) => !linked.has(path)),
+    pages.filter((page) => !linked.has(page.path) && !isPointer(page)).map(({ path }) => path),
     [],
   );
 });

@@ -13,8 +13,9 @@ export const addressCli: readonly CliRow[] = [
     summary: addressAdd.summary,
     details:
       '--to with one account adds an address to that account; with several targets it creates an alias. --forward forwards\n' +
-      'mail, and --keep also stores a copy in a local mailbox. Targets can be local or remote. Forwarded mail keeps its\n' +
-      'envelope sender, who receives any bounces, so it may fail SPF checks at the destination.',
+      'mail, and --keep also stores a copy in a local mailbox. Targets can be local or remote. Mail from outside that is\n' +
+      'forwarded to another server gets a rewritten envelope sender (SRS), so that it passes SPF there, unless forward.srs\n' +
+      'is false. Bounces go back to the original sender.',
     args: [{ name: '<address>', summary: 'the new address' }],
     options: [
       { flags: '--to <targets...>', summary: 'deliver to these addresses', isRepeatable: true },

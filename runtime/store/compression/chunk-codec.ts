@@ -8,7 +8,7 @@ import { constants, zstdCompress, zstdCompressSync, zstdDecompressSync } from 'n
 import { chunkBytesMax } from '../body-rows.ts';
 import { chunkDictionary as dictionary } from './chunk-dictionary.ts';
 
-/** docs/evaluate/performance.md has the disk space and CPU that other levels cost. */
+/** docs/internals/storage.md has the disk space and CPU that other levels cost. */
 const level = 3;
 /** Shorter chunks save less than zstd's own header and setup cost. */
 const chunkBytesMin = 128;
