@@ -49,23 +49,22 @@ void test('advice: all help names the program in each command, and nowhere else'
 
 void test('advice: errors and hints name the program, but JSON and typed values stay', async () => {
   assert.match(await run('add', 'account'), /Did you mean \.\/rp account add\?/);
-  assert.match(await run('status', '--data', 'nowhere'), /^ringpost: .*"\.\/rp /);
-  assert.match(await run('status', '--data', 'nowhere', '--json'), /^(?!.*\.\/rp).*"ringpost /);
+  assert.match(await run('sendmail', '--url', 'x'), /^ringpost: .*Fix: use "\.\/rp send /);
+  assert.match(await run('sendmail', '--url', 'x', '--json'), /^(?!.*\.\/rp).*"ringpost /);
   assert.match(await run('alerts', 'silence', 'x', '--for', 'ringpost status'), /not "ringpost status"/);
 });
 
 void test('advice: results name the program, and show the data of users unchanged', async (t) => {
   const world = await adminWorld();
-  t.after(() => world.close());
+  t.after(() => world.stop());
   const ask = (...words: string[]): Promise<string> => run(...words, '--data', world.directory);
   assert.match(await ask('domain', 'list'), /Next: \.\/rp domain add/);
   assert.match(await ask('domain', 'add', 'example.org'), /publish: \.\/rp dns example\.org/);
   assert.match(await ask('dns', 'example.org'), /see "\.\/rp reports summary"/);
   assert.match(await ask('dns', 'example.org', '--json'), /see \\"ringpost reports summary/);
-  assert.match(await ask('account', 'list', '--json'), /^\[\]/);
   await ask('account', 'add', 'ann@example.org');
-  await ask('account', 'set', 'ann@example.org', '--name', 'Try: ringpost status');
-  assert.match(await ask('account', 'set', 'ann@example.org', '--forward', 'none'), /Try: ringpost status/);
+  await ask('account', 'vacation', 'ann@example.org', '--text', 'Try: ringpost status');
+  assert.match(await ask('account', 'vacation', 'ann@example.org'), /Try: ringpost status/);
 });
 
 void test('advice: a quoted value never changes, even if it is shortened, and the advice beside it does', () => {
