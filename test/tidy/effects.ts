@@ -70,6 +70,7 @@ export interface Allowance {
 export const allowances: readonly Allowance[] = [
   { place: 'runtime/base/clock.ts', effects: ['time'], because: 'it is the clock' },
   { place: 'runtime/base/random.ts', effects: ['randomness'], because: 'it is the source of randomness' },
+  { place: 'bin/program-name.mjs', effects: ['files'], because: 'it looks for the program on the PATH' },
   {
     place: 'runtime/store/data-directory.ts',
     effects: ['files'],
