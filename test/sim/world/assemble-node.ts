@@ -10,7 +10,6 @@ import { addresses } from '../../../actors/directory/address/protocol.ts';
 import { localDomains } from '../../../actors/directory/local-domain/protocol.ts';
 import { clusterSettings } from '../../../actors/base/settings/protocol.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
-import type { ActorKind } from '../../../runtime/actor/actor.ts';
 import { Engine } from '../../../runtime/actor/engine.ts';
 import type { LogParts } from '../../../runtime/actor/log.ts';
 import { coreTarget } from '../../../runtime/node/core-target.ts';
