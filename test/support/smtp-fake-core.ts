@@ -9,6 +9,8 @@ import type { DomainPolicy } from '../../actors/directory/local-domain/protocol.
 import type { IncomingMessage, Recipient } from '../../actors/mail/message.ts';
 import type { OutgoingMessage, RemoteRecipient } from '../../actors/mail/outgoing.ts';
 import type { RemoteShare } from '../../actors/delivery/spool/protocol.ts';
+import { settingDefaults } from '../../actors/base/settings/protocol.ts';
+import { defaultSettings } from './tables.ts';
 
 export interface StoredMail {
   readonly message: IncomingMessage;
@@ -163,7 +165,7 @@ export class FakeCore implements CoreApi {
 
   async inspect(topic: string, argument?: unknown): Promise<unknown> {
     if (topic === 'requireFeature' && !this.features.has(argument)) throw refused('featureOff', 'The feature is off.');
-    return null;
+    return topic === settingDefaults.name ? defaultSettings : null;
   }
 
   count(): void {}
