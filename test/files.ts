@@ -1,7 +1,6 @@
 /** The test suites. The folder of a test file decides its suite: the longest matching path wins. */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isAlone } from './support/together.ts';
 
 /** Each suite's paths under `test/`. `npm test` runs `unit`, and `npm run test:NAME` runs the others. */
 export const suites: Readonly<Record<string, readonly string[]>> = {
@@ -36,6 +35,9 @@ const slowFiles = find([
 ]);
 
 export const sourceOf = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8');
+
+/** Returns whether the file at an absolute path needs a process of its own. */
+export const isAlone = (path: string): boolean => /^\/\/ Alone: /m.test(readFileSync(path, 'utf8'));
 
 export function suiteOf(file: string): string | undefined {
   return Object.entries(suites)

@@ -5,24 +5,19 @@
  * Leaves to others: files that cannot share. They say `// Alone:` and why: they await at their top, or look at the memory of their
  * process. `../files.ts` lists them beside the rooms that share.
  */
-import { globSync, readFileSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe } from 'node:test';
 import { repositoryRoot } from '../../drill/harness/child.ts';
+import { isAlone } from '../files.ts';
 // These await at their top. A test file that had to wait for one would register its tests in the suite of another file.
 import '../../app/http.ts';
 import '../../app/kinds.ts';
 import '../../app/metrics.ts';
 import './command-table.ts';
 
-const aloneMark = /^\/\/ Alone: /m;
-
-export function isAlone(path: string): boolean {
-  return aloneMark.test(readFileSync(path, 'utf8'));
-}
-
 /** Of a folder and all folders in it. @returns absolute paths, in order */
-export function testFiles(directory: string): string[] {
+function testFiles(directory: string): string[] {
   return globSync('**/*.test.ts', { cwd: directory })
     .sort()
     .map((path) => join(directory, path));

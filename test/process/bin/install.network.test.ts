@@ -10,6 +10,7 @@ import { steadyPort } from '../../../drill/harness/process-ports.ts';
 import { requiresTool } from '../../../drill/harness/tools.ts';
 import { root } from './launch.ts';
 import { assertRoundTrip, expectSuccess, type Installed, run } from './round-trip.ts';
+import { isLongRun, onlyInLongRun } from '../../support/long-run.ts';
 
 const unprivilegedId = 65_534;
 const isRoot = process.getuid?.() === 0;
@@ -102,7 +103,9 @@ async function checkInstalledPackage(t: TestContext, user: User, installed: Inst
   const home = join(String(installed.options.cwd), 'lib/node_modules/ringpost');
   const needsEmulator = process.arch === 'x64' ? requiresTool('qemu-x86_64') : { skip: 'needs an x64 CPU' };
   await t.test('the drill passes', () => assertDrillPasses(installed));
-  await t.test('it runs on a CPU without SSE4.1', needsEmulator, () => assertRoundTrip(onCore2(user, home)));
+  await t.test('it runs on a CPU without SSE4.1', isLongRun ? needsEmulator : onlyInLongRun, () =>
+    assertRoundTrip(onCore2(user, home)),
+  );
   await t.test('it runs where the user can write neither to the package nor to a home directory', async () => {
     const cacheParent = join(home, 'node_modules/.cache');
     rmSync(cacheParent, { recursive: true });
@@ -120,13 +123,17 @@ void test('install routes', async (t) => {
   t.diagnostic(`the machine's Node is ${(await user.run(clone, 'node', '--version')).trim()}`);
   const tarball = join(clone, (await user.run(clone, 'npm', 'pack', '--silent')).trim());
   for (const flag of ['--no-ignore-scripts', '--ignore-scripts']) {
-    await t.test(`npm install ${flag} git+file://…`, async () =>
+    await t.test(`npm install ${flag} git+file://…`, onlyInLongRun, async () =>
       assertRoundTrip(await installFromGit(user, clone, flag)),
     );
-    await t.test(`npm install --global ${flag} TARBALL`, async (step) => {
-      const installed = await installTarball(user, tarball, flag);
-      await assertRoundTrip(installed);
-      if (flag === '--ignore-scripts') await checkInstalledPackage(step, user, installed);
-    });
+    await t.test(
+      `npm install --global ${flag} TARBALL`,
+      flag === '--ignore-scripts' ? {} : onlyInLongRun,
+      async (step) => {
+        const installed = await installTarball(user, tarball, flag);
+        await assertRoundTrip(installed);
+        if (flag === '--ignore-scripts') await checkInstalledPackage(step, user, installed);
+      },
+    );
   }
 });
