@@ -1,7 +1,9 @@
-/** `npm run sim:mutants [-- name …]`: each planted bug must be caught within so many seeds. */
+/** `npm run sim:mutants [-- name …]`: each planted bug must be caught within so many seeds, or by its test file. */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { SeedPool } from '../seed-pool.ts';
 import type { Given } from '../plan.ts';
-import { type Mutant, mutants } from './mutants.ts';
+import { type Mutant, mutants, type TestedMutant } from './mutants.ts';
 
 const seedsMax = 500;
 const workers = 2;
@@ -48,6 +50,26 @@ async function hunt({ name, given, seenAs }: Mutant, clean: SeedPool): Promise<b
   return true;
 }
 
+/** Returns whether the test file fails in the expected way with the mutant, and passes without it. */
+function huntByTest({ name, testFile, seenAs }: TestedMutant): boolean {
+  const args = ['--import', './test/sim/mutants/plant.ts', '--import', './test/support/seeds.ts', testFile];
+  const run = (planted: string): { readonly status: number | null; readonly stdout: string } =>
+    spawnSync(process.execPath, args, {
+      cwd: join(import.meta.dirname, '..', '..', '..'),
+      env: { ...process.env, SIM_MUTANT: planted },
+      stdio: ['ignore', 'pipe', 'inherit'],
+      encoding: 'utf8',
+      maxBuffer: Infinity,
+    });
+  const { status, stdout } = run(name);
+  let problem: string | null = null;
+  if (status === 0) problem = 'passes';
+  else if (!seenAs.test(stdout)) problem = 'fails in another way';
+  else if (run('').status !== 0) problem = 'also fails without it';
+  print(problem === null ? `${name} caught by ${testFile}` : `${name} SURVIVED: ${testFile} ${problem}`);
+  return problem === null;
+}
+
 /** What the seeds have in common that was not drawn. */
 function mixOf({ nodes, profile, forming }: Given): string {
   const mix = profile === undefined ? '' : `, only the mix "${profile}"`;
@@ -60,7 +82,8 @@ const clean = new SeedPool(workers, null);
 let survivors = 0;
 for (const mutant of mutants) {
   if (wanted.length > 0 && !wanted.some((word) => mutant.name.includes(word))) continue;
-  if (!(await hunt(mutant, clean))) survivors++;
+  const isCaught = 'testFile' in mutant ? huntByTest(mutant) : await hunt(mutant, clean);
+  if (!isCaught) survivors++;
 }
 clean.close();
 process.exitCode = survivors === 0 ? 0 : 1;

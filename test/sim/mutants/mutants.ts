@@ -26,6 +26,16 @@ export interface Mutant {
   readonly edits: readonly Edit[];
 }
 
+/** A bug that a test file must find instead of the simulator. The test must run the edited code in its own process. */
+export interface TestedMutant {
+  readonly name: string;
+  /** Relative to the repository. */
+  readonly testFile: string;
+  /** Must match the output of the failing run. */
+  readonly seenAs: RegExp;
+  readonly edits: readonly Edit[];
+}
+
 const lone: Given = { nodes: 1 };
 const three: Given = { nodes: 3 };
 /** Who votes is changed by hand; of three one is a witness. */
@@ -40,7 +50,7 @@ const lostAnswer =
 const committedTwice = /begins to serve at|is committed already/;
 const either = (...of: readonly RegExp[]): RegExp => new RegExp(of.map(({ source }) => source).join('|'));
 
-export const mutants: readonly Mutant[] = [
+export const mutants: readonly (Mutant | TestedMutant)[] = [
   {
     name: 'dedup skipped',
     given: lone,
