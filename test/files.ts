@@ -1,13 +1,45 @@
-/** The test suites. The folder of a test file decides its suite: the longest matching path wins. */
+/** The test suites. The path of a test file decides its suite: the longest matching path wins. */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
+const find = (patterns: string[]): string[] => globSync(patterns, { cwd: import.meta.dirname }).sort();
+
 /** Each suite's paths under `test/`. `npm test` runs `unit`, and `npm run test:NAME` runs the others. */
 export const suites: Readonly<Record<string, readonly string[]>> = {
-  unit: ['actors/', 'app/', 'cluster/', 'runtime/', 'smoke/', 'support/', 'tidy/', 'docs/', 'compatibility/surface/'],
+  unit: [
+    'actors/',
+    'app/',
+    'cluster/',
+    'runtime/',
+    'smoke/',
+    'support/',
+    'tidy/',
+    'docs/',
+    'compatibility/surface/version',
+  ],
+  // One-process tests that take several seconds each.
+  heavy: find([
+    'actors/admin/{accounts,account-changes,account-import,queue,sync/sync,mail-files/mail-source}.test.ts',
+    'actors/admin/{access/content,access/domain-isolation,operator/operators}.test.ts',
+    'actors/delivery/{courier/{courier,dialogue,hostile,on-engine},routing/relay-{delivery,verification}}.test.ts',
+    'actors/directory/account/authenticate.test.ts',
+    'actors/edge/http/v1/{changes,send}.test.ts',
+    'actors/edge/imap/{large-folders,search/{message-text,search,search-cache},sharing/{cross-copy,rights}}.test.ts',
+    'cluster/identity/{authority-keeper,join,join-fitness,join-refusals}.test.ts',
+    'cluster/{admin/repair/scrub,mesh/{hostile,killed,links,refusals},rpc/scatter-gather}.test.ts',
+    'runtime/{backup/repository/locks,store/{conversion/store-converter,journaled-store-faults}}.test.ts',
+  ]),
   process: ['process/'],
   install: ['process/bin/install.network.test.ts'],
-  sim: ['sim/'],
+  sim: [
+    'sim/',
+    // Long runs in virtual time.
+    ...find([
+      'actors/delivery/delivery-domain/{limits,model}.test.ts',
+      'cluster/{raft/random,replication/{bodies,copies,long-copies,random,reclaimer,replica-purger}}.test.ts',
+      'runtime/{actor/replicas-model,store/layer}.test.ts',
+    ]),
+  ],
   tools: ['tools/'],
   peers: ['peers/'],
   browser: ['peers/browser/'],
@@ -18,8 +50,6 @@ export const suites: Readonly<Record<string, readonly string[]>> = {
 
 /** `quick` is the part of a suite that `.ci/run` runs, and `long` is the part that `--long` adds. */
 export type Part = 'all' | 'quick' | 'long';
-
-const find = (patterns: string[]): string[] => globSync(patterns, { cwd: import.meta.dirname }).sort();
 
 /** Relative to `test/`, like all paths here. */
 export const allTestFiles: readonly string[] = find(['**/*.test.ts', 'docs/examples.ts']);

@@ -18,17 +18,18 @@ const root = join(import.meta.dirname, '..');
 const words = [
   ...['--import', './test/support/seeds.ts', '--test', '--test-reporter=spec'],
   // Real clusters that share two cores starve each other, and `unit` has only one.
-  `--test-concurrency=${suite === 'unit' ? 3 : 1}`,
+  `--test-concurrency=${['unit', 'heavy'].includes(suite) ? 3 : 1}`,
   // A guard against hangs. The simulator may run at low priority.
   `--test-timeout=${suite === 'unit' ? 600_000 : 1_800_000}`,
   ...options.filter((option) => option !== `--${part}`),
   ...files.map((file) => join('test', file)),
 ];
 // The other suites start programs as other users, or test an installed package with its own cache.
-const sharesCache = ['unit', 'process', 'sim', 'tools'].includes(suite);
+const sharesCache = ['unit', 'heavy', 'process', 'sim', 'tools'].includes(suite);
 const env = {
   ...(sharesCache ? { NODE_COMPILE_CACHE: join(root, 'node_modules/.cache/ringpost') } : {}),
   ...process.env,
+  RINGPOST_TEST_SUITE: suite,
   ...(part === 'long' ? { RINGPOST_TEST_LONG: '1' } : {}),
 };
 const runner = spawn(process.execPath, words, { cwd: root, env, stdio: 'inherit' });

@@ -173,10 +173,13 @@ export async function say(
     environment,
   };
   const node = nodeRows({ start: () => Promise.resolve(), quickstart: () => Promise.resolve() });
+  // As in the program, only the commands with the first word are loaded.
+  const rows = commandsWith(node);
+  const named = rows.filter(({ name }) => name.split(' ')[0] === words[0]);
   const status = await runCli(words, {
     configSchema,
     ...commandTable,
-    rows: commandsWith(node),
+    rows: named.length > 0 && words[0] !== 'completion' ? named : rows,
     version: '1.2.3',
     io,
     clock: systemClock,
