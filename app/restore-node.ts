@@ -16,7 +16,11 @@ import { restoreMailStore } from './restore-store.ts';
 import { settingCatalogue } from './catalogues.ts';
 
 export const nodeRestorer: NodeRestorer = {
-  check: (order) => requireEmpty(configOf(formingOf(order)).data),
+  check(order) {
+    const { data, store } = configOf(formingOf(order));
+    requireEmpty(data);
+    return { isStoreEncrypted: [store.keyFile, store.keyCredential, store.keyCommand].some((source) => source !== '') };
+  },
   restore,
 };
 

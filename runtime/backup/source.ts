@@ -18,6 +18,8 @@ export interface ClusterFacts {
   readonly replicas: number;
   /** The features that are on. A program that lacks one cannot restore the backup. */
   readonly features: readonly string[];
+  /** True if the node that made the backup has a store key. Absent in the backups of version 0.1.0. */
+  readonly isStoreEncrypted?: boolean;
 }
 
 export interface RowPage {

@@ -16,22 +16,33 @@ import { openTarget } from './target-options.ts';
 interface Outcome extends RestoredNode {
   readonly backup: BackupSummary;
   readonly target: string;
+  readonly isStoreEncrypted: boolean;
 }
+
+const dropsEncryption =
+  'the restored node will store all mail unencrypted. To avoid that, run "ringpost store keygen FILE", and restore ' +
+  'into an empty directory with --set store.keyFile=FILE.';
 
 export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
   if (input.option('from') === null) throw wrongUsage('Specify the backup target with --from TARGET.');
   const { clock, random } = cli;
   const order = { sources: sourcesOf(input, cli.io.environment), node: input.option('node'), clock, random };
-  restorer.check(order);
+  const { isStoreEncrypted } = restorer.check(order);
   const { repository, location: target } = await openTarget(cli, input, 'from', { usesNode: false });
   const knownGenerations = (await repository.list()).backups.map(({ cluster }) => cluster.generation);
   const outcome = await interruptible(cli, 'restore', async (signal): Promise<Outcome> => {
     const reader = await repository.read(input.option('backup'));
     try {
+      const original = reader.summary.cluster.isStoreEncrypted;
+      // Printed before any mail is written. An older backup does not describe its node, so its own encryption is the hint.
+      if (!isStoreEncrypted && (original ?? repository.isEncrypted))
+        cli.note(
+          `warning: The ${original === true ? 'original node was' : 'backup is'} encrypted, but ${dropsEncryption}`,
+        );
       const restored = await withProgress({ cli, input, signal }, 'restored', (progress) =>
         restorer.restore({ ...order, reader, knownGenerations, progress, signal }),
       );
-      return { ...restored, backup: reader.summary, target };
+      return { ...restored, backup: reader.summary, target, isStoreEncrypted };
     } finally {
       await reader.close();
     }
@@ -49,7 +60,7 @@ function warningsOf({ backup, dataDirectory }: Outcome, nowMs: number): string[]
   if (nowMs >= backup.startedMs) return warnings;
   return [
     ...warnings,
-    'The clock of this machine is behind the time of the backup. Correct it before you start the node.',
+    'The backup is dated in the future. If the clock of this machine is behind, correct it before you start the node.',
   ];
 }
 
@@ -66,6 +77,7 @@ function describe(outcome: Outcome, place: string): string {
     ...damageLines(outcome.damaged, outcome.lost),
     `${node} is the first node of generation ${generation} of cluster ${clusterId}.`,
     `Data directory: ${dataDirectory}`,
+    `Encryption at rest: ${outcome.isStoreEncrypted ? 'on' : 'off (--set store.keyFile=FILE turns it on)'}`,
     ...(nodeFile === null ? [] : [`Configuration: ${nodeFile}`]),
     `Mesh address: ${meshAddress ?? 'off (other nodes cannot connect)'}`,
     `Start it with: ${isInstalledData(dataDirectory) ? startCommandFor(dataDirectory) : `ringpost start ${place}`}`,

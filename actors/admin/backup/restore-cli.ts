@@ -43,7 +43,7 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         'Use it when the whole cluster is lost. The directory must be empty. Other nodes then join with empty directories, ' +
         'and the nodes of the lost cluster are rejected. The outbound queue is held until you release it. A damaged backup ' +
         'restores all that is intact, lists the rest, and exits with status 1. Configuration keys given with --set are saved ' +
-        'in DIR/ringpost.toml.',
+        'in DIR/ringpost.toml. The new store is encrypted only with a store key, such as --set store.keyFile=FILE.',
       options: [
         ...commonOptions,
         { flags: '--data <dir>', summary: 'empty data directory of the node; created if missing (RINGPOST_DATA)' },

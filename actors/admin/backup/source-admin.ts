@@ -5,11 +5,12 @@
  * `node-source.ts` is their client.
  */
 import { z } from 'zod';
-import type { BackupSource } from '../../../runtime/backup/source.ts';
+import type { BackupSource, ClusterFacts } from '../../../runtime/backup/source.ts';
 import { type ErrorData, OperationError } from '../../../runtime/base/errors.ts';
 import { pack } from '../../../runtime/codec/codec.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { encodeFrameHead } from '../mailbox/message-frames.ts';
+import { storeApi } from '../../../runtime/node/store-api.ts';
 
 export const backupPermission = 'backup.run';
 
@@ -36,7 +37,10 @@ export const backupFacts = adminRow({
   permission: backupPermission,
   summary: 'Describe the cluster for a backup',
   args: z.strictObject({}),
-  run: async (context) => (await sourceOf(context)).facts(),
+  async run(context): Promise<ClusterFacts> {
+    const facts = await (await sourceOf(context)).facts();
+    return { ...facts, isStoreEncrypted: (await storeApi.status.call(context.core)).encryption !== 'off' };
+  },
 });
 
 export const backupBegin = adminRow({

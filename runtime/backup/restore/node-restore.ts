@@ -41,7 +41,7 @@ export interface RestoredNode extends RestoredStore {
 
 export interface NodeRestorer {
   /** Refuses an invalid configuration and a directory that is not empty. Changes nothing. @throws {OperationError} */
-  check(order: NodeOrder): void;
+  check(order: NodeOrder): { readonly isStoreEncrypted: boolean };
   /** @throws {OperationError} */
   restore(restore: NodeRestore): Promise<RestoredNode>;
 }

@@ -65,7 +65,7 @@ async function newTarget(changes?: Changes): Promise<string> {
 
 async function run(...words: string[]) {
   const { status, stdout, stderr } = await runInProcess(words);
-  return { status, text: stdout.toString(), code: /\[(\w+)]\n$/.exec(stderr)?.[1] };
+  return { status, text: stdout.toString(), stderr, code: /\[(\w+)]\n$/.exec(stderr)?.[1] };
 }
 
 const restore = (target: string, data: string, ...more: string[]) =>
@@ -114,6 +114,17 @@ void test('restore with a store key writes no clear mail, and without the key fi
     chunks.map(({ value }) => keyIdOf(value)),
     [1, 1, 1, 1, 1],
   );
+});
+
+void test('restore warns when it drops the encryption of the original node, and names the option that keeps it', async () => {
+  const [target, key] = [await newTarget({ cluster: { isStoreEncrypted: true } }), newPath()];
+  const dropped = await restore(target, newPath());
+  assert.match(dropped.stderr, /original node was encrypted.*unencrypted.*--set store\.keyFile=FILE/);
+  assert.match(dropped.text, /Encryption at rest: off/);
+  await run('store', 'keygen', key);
+  const kept = await restore(target, newPath(), '--set', `store.keyFile=${key}`);
+  assert.match(kept.text, /Encryption at rest: on/);
+  assert.doesNotMatch(kept.stderr + (await restore(intact, newPath())).stderr, /unencrypted/);
 });
 
 void test('an older backup is restored in a generation above all at the target', async () => {
