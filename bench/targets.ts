@@ -49,6 +49,8 @@ export const targets = {
   campaign: { delayMsMax: 2000 },
   /** logins: the median time to `250` while clients log in, over that without them. */
   loginSlowdownMax: 2,
+  /** standby: the median time of a login or a submission with a standby, over that without one. */
+  standbySlowdownMax: 1.5,
   /** The load generator must not be what is measured: its own CPU for a mail of 10 KiB on an open connection. */
   loadCpuUsPerMailMax: 90,
   /** smtp-in: share of all cores that other work may take before the numbers are worth nothing. */

@@ -25,6 +25,7 @@ import { smtpChecks } from './smtp-checks.ts';
 import { smtpIn } from './smtp-in.ts';
 import { smtpOut } from './smtp-out.ts';
 import { storageCpu, storageDisk } from './storage.ts';
+import { standby } from './standby.ts';
 
 export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['smtp-in', smtpIn],
@@ -49,6 +50,7 @@ export const scenarios: ReadonlyMap<string, Scenario> = new Map([
   ['cluster-idle', clusterIdle],
   ['message-work', messageWork],
   ['round-trips', roundTrips],
+  ['standby', standby],
   ['rebalance', rebalance],
   ['backup', backup],
   ['object-storage', objectStorage],

@@ -208,9 +208,7 @@ export class HostParts {
 
   #read(group: HostedGroup, token: number): void {
     const { refused } = this.stepping.step(group, { kind: 'read', token });
-    if (refused === null) return;
-    this.reads.refused(token);
-    this.#calls.wake();
+    if (refused !== null) this.reads.refused(token);
   }
 
   #time(due: readonly HostedGroup[]): void {

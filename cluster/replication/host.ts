@@ -175,6 +175,8 @@ export class GroupHost implements ShardLog {
     if (this.#isStopped) return;
     reads.flush();
     stepping.flush();
+    // A sole voter confirms a round in the step above, and no answer of a peer follows that would report it.
+    if (reads.hasSettled) this.#wake();
     if (!gathering.hasWork && !writer.isWriting) outgoing.durable(gathering.order);
     // Send before the local write, so that followers write in parallel [R §10.2.1].
     outgoing.flush();

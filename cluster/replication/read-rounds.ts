@@ -33,6 +33,11 @@ export class ReadRounds {
     return this.#gathered.size + this.#rounds.size;
   }
 
+  /** True if results wait for `tell`. */
+  get hasSettled(): boolean {
+    return this.#settled.length > 0;
+  }
+
   confirm(group: HostedGroup, done: Done): void {
     const gathered = this.#gathered.get(group);
     if (gathered === undefined) this.#gathered.set(group, [done]);

@@ -68,6 +68,9 @@ export function configuring({ plan }: SimWorld, machine: Machine): ((shard: Shar
 export const isWitness = ({ plan, machines }: SimWorld, machine: Machine): boolean =>
   plan.forming !== 'mapless' && plan.witness !== null && machines.indexOf(machine) === plan.witness;
 
+export const isStandby = ({ plan, machines }: SimWorld, machine: Machine): boolean =>
+  machines.indexOf(machine) >= machines.length - plan.standbys;
+
 /** Of the first machine, as long as it has its name. */
 export function foundingOf(
   world: SimWorld,
@@ -158,8 +161,9 @@ function recordOf(world: SimWorld, machine: Machine, name: Machine['id']) {
   const { address, region, zone, host } = aboutOf(world, machine);
   const label = region === undefined ? {} : { region };
   const role = isWitness(world, machine) ? ({ role: 'witness' } as const) : {};
+  const standby = isStandby(world, machine) ? { isStandby: true } : {};
   const keyHash = sha256(`key of ${machine.id}`);
-  return { id: name, ...role, address, ...label, zone, host, keyHash, certificate: `of ${machine.id}` };
+  return { id: name, ...role, ...standby, address, ...label, zone, host, keyHash, certificate: `of ${machine.id}` };
 }
 
 /** Looks now and then, for 12 s at most. @returns whether it came to be so */

@@ -99,7 +99,10 @@ function canSpare({ machines, plan }: SimWorld, machine: Machine): boolean {
   const isHere = (id: NodeId): boolean =>
     machines.some((other) => other.id === id && other.hasJoined && !other.isLeaving);
   const members = map.nodes.filter(({ id, state, started }) => state === 'member' && started !== null && isHere(id));
-  return members.length > 3 && members.some(({ id }) => id === machine.id);
+  const own = members.find(({ id }) => id === machine.id);
+  return (
+    own !== undefined && (own.isStandby === true || members.filter(({ isStandby }) => isStandby !== true).length > 3)
+  );
 }
 
 const isAnyLeaving = ({ machines }: SimWorld): boolean =>

@@ -14,6 +14,7 @@ const addedProfiles = [
   ['tiering', 20],
   ['regions', 20],
   ['regionLoss', 20],
+  ['standby', 20],
 ] as const;
 const progressMs = 5_000;
 

@@ -85,7 +85,7 @@ export interface Mix {
 /**
  * Some seeds are of one kind, for bugs that need much of the same: of `quiet` ones little is asked, and nodes are back before
  * anybody misses them; in `elections` leaders and voters fall one after another; `long` ones show that shards come back while
- * faults go on. The other mixes are never drawn, and have their own folders; `regionLoss` is a `promotion` with regions.
+ * faults go on. The other mixes are never drawn, and have their own files; `regionLoss` is a `promotion` with regions.
  */
 export const profiles = [
   'usual',
@@ -98,6 +98,7 @@ export const profiles = [
   'tiering',
   'regions',
   'regionLoss',
+  'standby',
 ] as const;
 export type Profile = (typeof profiles)[number];
 
@@ -135,6 +136,8 @@ export interface Plan {
   readonly isUpgraded: boolean;
   /** Index of the machine that holds no mail: by the map where there is one, else in the groups that begin with it. */
   readonly witness: number | null;
+  /** The number of standbys, which are the last machines. */
+  readonly standbys: number;
   readonly shardCount: number;
   /** Group commits that a log keeps behind the newest; few, so that a follower soon needs a copy of the state. */
   readonly batchesKept: number;
@@ -162,6 +165,10 @@ const kibibyte = 1024;
 const nodeCounts = [1, 1, 1, 1, 2, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /** Only of four or five can several be left that are no majority. */
 const promotedNodeCounts = [2, 3, 3, 4, 4, 4, 5, 5, 5];
+const nodeCountsOf: Partial<Record<Profile, readonly number[]>> = {
+  regions: regionNodeCounts,
+  standby: [2, 2, 3, 4, 5],
+};
 const votersMax = 5;
 const checkpointRows: readonly CheckpointRows[] = [
   { layer: 30, slice: 4 },
@@ -183,19 +190,20 @@ export function drawPlan(seed: number, given: Given): Plan {
   const drawn = dice.split('cluster');
   const profile = given.profile ?? drawProfile(dice.split('profile'));
   const isPromoted = isPromotion(profile);
-  const count =
-    given.nodes ?? drawn.pick(profile === 'regions' ? regionNodeCounts : isPromoted ? promotedNodeCounts : nodeCounts);
+  const count = given.nodes ?? drawn.pick(isPromoted ? promotedNodeCounts : (nodeCountsOf[profile] ?? nodeCounts));
+  const standbys = profile === 'standby' ? dice.split('standbys').whole(1, Math.min(2, count - 1)) : 0;
   const layout = hasRegions(profile) ? drawRegions(dice.split('regions'), count, isPromoted) : null;
   const activeMs = Math.round(dice.spread(2_000, 7_000) * (lengths[profile] ?? 1) * (count > 3 ? manyNodesShare : 1));
   const forming =
-    count === 1 || isPromoted || layout !== null
+    count === 1 || isPromoted || layout !== null || standbys > 0
       ? 'founded'
       : (given.forming ?? drawForming(dice.split('forming'), count, profile));
-  const witness = layout !== null ? layout.witness : hasWitness(dice.split('witness'), forming, count) ? 2 : null;
+  const witness =
+    layout !== null ? layout.witness : hasWitness(dice.split('witness'), forming, count - standbys) ? 2 : null;
   // Nobody is let in as a witness before all can bear it.
   const mayUpgrade =
     forming !== 'mapless' && ofProfile[profile] === null && witness === null && profile !== 'sieve' && layout === null;
-  const isUpgraded = mayUpgrade && dice.split('versions').chance(upgradedPart);
+  const isUpgraded = mayUpgrade && standbys === 0 && dice.split('versions').chance(upgradedPart);
   const faults = drawFaults(dice.split('faults'), { profile, forming, nodes: count, activeMs, isUpgraded });
   const skews = faults.some(({ kind }) => kind === 'skew');
   const isMapless = forming === 'mapless';
@@ -215,6 +223,7 @@ export function drawPlan(seed: number, given: Given): Plan {
     regions: layout?.regions ?? null,
     voters: first.slice(0, votersMax),
     witness,
+    standbys,
     shardCount: dice.pick([1, 2, 4, 8]),
     batchesKept: drawn.pick([4, 30, 256]),
     awayTimes: dice.split('away').pick([1, 8]),
@@ -291,6 +300,7 @@ const slowdown: Readonly<Record<Profile, number>> = {
   tiering: 2,
   regions: 1,
   regionLoss: 1,
+  standby: 2,
 };
 
 /** What there is in a seed of one kind, and how often at most; null: some of everything. */
@@ -301,6 +311,7 @@ const ofProfile: Readonly<Record<Profile, Partial<Record<FaultKind, number>> | n
   sieve: null,
   tiering: null,
   regions: null,
+  standby: null,
   regionLoss: { kill: 2, powerLoss: 1 },
   quiet: { blink: 6 },
   elections: { lostVote: 4, nap: 3, powerLoss: 3, kill: 3, partial: 3, pause: 2 },

@@ -30,6 +30,7 @@ import { SieveRun } from './sieve/sieve-run.ts';
 import { TieringRun } from './tiering/tiering-run.ts';
 import type { Machine } from './world/machine.ts';
 import { SimWorld } from './world/sim-world.ts';
+import { checkIdleCluster } from './idle-check.ts';
 
 export interface SeedResult {
   readonly seed: number;
@@ -130,6 +131,7 @@ class SeedRun {
     await this.#phase('the last check', checkAtTheEnd(world, this.#newEdge('check')), checkMsMax);
     if (this.#sieve !== null)
       await this.#phase('the check of scripts', this.#sieve.check(this.#newEdge('sieve check')), checkMsMax);
+    if (plan.standbys > 0) await this.#phase('the idle check', checkIdleCluster(world), checkMsMax);
     await this.#backups?.check();
   }
 

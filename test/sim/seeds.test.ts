@@ -1,4 +1,4 @@
-/** The seeds of `npm run test:sim`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage and 4 with regions. `FRESH_SEEDS=1` adds 20 random seeds. */
+/** The seeds of `npm run test:sim`: 100 fixed seeds, 12 promotions, 8 backups, 4 with Sieve scripts, 2 with object storage, 4 with regions and 2 with standbys. `FRESH_SEEDS=1` adds 20 random seeds. */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
@@ -91,5 +91,14 @@ void test('with durability regions, accepted mail is in two regions and survives
     await batch.run(range(1, regionSeeds));
     assert.equal(await stories(batch), '');
     assert.ok(batch.summary.lines().join('\n').includes(what), `in none of these seeds: ${what}`);
+  }
+});
+
+void test('standbys catch up after faults, and idle voters never wait for them', async () => {
+  for (const nodes of [2, 4]) {
+    const batch = new Batch(pool, { nodes, profile: 'standby' });
+    await batch.run([1]);
+    assert.equal(await stories(batch), '');
+    assert.ok(batch.summary.lines().join('\n').includes('idle answers'));
   }
 });

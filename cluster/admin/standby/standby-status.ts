@@ -82,13 +82,17 @@ export function standbyStatusOf(report: ClusterReport): StandbyStatus {
 export function standbyProblems(report: ClusterReport): Problem[] {
   return standbysOf(report).flatMap((id): Problem[] => {
     const own = reportOf(report, id);
-    if (own === null || own.shards === 0) return [];
+    const fix = `wait for it to catch up; if "ringpost standby status" shows no progress, check the log and the free space of ${id}`;
+    if (own === null || own.shards === 0) {
+      return awaitsShards(report, id)
+        ? [nodeProblem('standbyIncomplete', id, `standby ${id} has no shards yet`, fix)]
+        : [];
+    }
     if (own.recoveryPointMs === null) {
       const text =
         own.missingShards > 0
           ? `standby ${id} lacks ${formatCount(own.missingShards)} of its ${formatPlural(own.shards, 'shard')}`
           : `standby ${id} has no recovery point yet`;
-      const fix = `wait for it to catch up; if "ringpost standby status" shows no progress, check the log and the free space of ${id}`;
       return [nodeProblem('standbyIncomplete', id, text, fix)];
     }
     const lagMs = lagOf(own, own.recoveryPointMs);
@@ -96,6 +100,12 @@ export function standbyProblems(report: ClusterReport): Problem[] {
     const text = `standby ${id} is ${formatSpan(lagMs)} behind: promoting it may lose mail accepted since ${formatTime(own.recoveryPointMs)}`;
     return [{ ...nodeProblem('standbyLagging', id, text, lagFix(id, own)), lagMs }];
   });
+}
+
+/** A new standby answers, but reports no shards until it has the cluster map that assigns them. One that leaves gets none. */
+function awaitsShards({ self, map, surveys }: ClusterReport, id: NodeId): boolean {
+  const hasAnswered = id === self.id || surveys?.some((survey) => survey.node === id && survey.hasAnswered) === true;
+  return hasAnswered && map?.nodes.find((node) => node.id === id)?.state === 'member';
 }
 
 const lagFix = (id: NodeId, { shardsWithNotices, lagEntries }: StandbyReport): string =>

@@ -136,9 +136,16 @@ void test('status combines the standbys, and reports one that lags or lacks shar
     const counts = { shards: 2, missingShards: 0, shardsWithoutPoint: 0, lagEntries: 3, shardsWithNotices: 0 };
     return { nowMs: 100_000, points, recoveryPointMs: null, ...counts, ...more };
   };
-  const reportWith = (other: StandbyReport): ClusterReport => {
+  const reportWith = (other?: StandbyReport): ClusterReport => {
     const report = sample({ nodes: 's1 s2 n1', dead: 'n1', shards: 2 });
-    const health = { problems: [], unfit: null, mesh: null, damagedShards: [], unreachable: [], standby: other };
+    const health = {
+      problems: [],
+      unfit: null,
+      mesh: null,
+      damagedShards: [],
+      unreachable: [],
+      ...(other && { standby: other }),
+    };
     const surveys = [{ node: nodeId('s2'), hasAnswered: true, health, deadLetters: 0, deadLetterShards: [] }];
     const standby = own([98_000, null, 98_000], { recoveryPointMs: 98_000 });
     return { ...report, map: withStandbys(report.map!), surveys, standby };
@@ -156,4 +163,11 @@ void test('status combines the standbys, and reports one that lags or lacks shar
     standbyProblems(copying).map(({ text }) => text),
     ['standby s2 lacks 1 of its 2 shards'],
   );
+  for (const empty of [reportWith(), reportWith(own([null, null, null], { shards: 0 }))]) {
+    assert.deepEqual(
+      standbyProblems(empty).map(({ code, text }) => [code, text]),
+      [['standbyIncomplete', 'standby s2 has no shards yet']],
+    );
+    assert.deepEqual(standbyProblems({ ...empty, surveys: [] }), []);
+  }
 });

@@ -399,6 +399,12 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
       },
     ],
   },
+  {
+    name: 'standby: confirmed read waits for the next event',
+    given: { nodes: 2, profile: 'standby' },
+    seenAs: /idle cluster, standbys .* got no answer/,
+    edits: [{ file: 'cluster/replication/host.ts', find: 'if (reads.hasSettled) this.#wake();', put: '' }],
+  },
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,
