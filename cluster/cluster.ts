@@ -194,6 +194,7 @@ export class Cluster implements CoreCluster {
       parts,
       calls: this.calls,
       leaders: this.#leaders,
+      isStandby: (node) => this.membership.map?.nodes.find(({ id }) => id === node)?.isStandby === true,
       slackMs: this.#slackMs,
       rebuild: {
         self,

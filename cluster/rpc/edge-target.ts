@@ -24,13 +24,14 @@ export interface EdgeTargetParts {
   readonly host: GroupHost;
   readonly liveness: Liveness;
   readonly router: ShardRouter;
+  readonly isStandby: (node: NodeId) => boolean;
   /** Further topics that peers may ask this node for. */
   readonly peerTopics: readonly string[];
 }
 
 export function wholeTarget(
   local: CoreTarget,
-  { parts, calls, leaders, host, liveness, router, peerTopics }: EdgeTargetParts,
+  { parts, calls, leaders, host, liveness, router, isStandby, peerTopics }: EdgeTargetParts,
 ): { readonly target: CoreTarget; readonly gathering: ScatterGather; readonly bodies: RemoteBodies } {
   const { self, clock, shardCount, store } = parts;
   const isAlive = (node: NodeId): boolean => liveness.isAlive(node);
@@ -49,6 +50,7 @@ export function wholeTarget(
     calls,
     shardCount,
     isAlive,
+    isStandby,
     members,
     serves: (shard) => host.serves(shard),
     leaderOf: (shard) => leaders.of(shard),

@@ -1,7 +1,7 @@
 /**
  * Cluster-wide lists of actors, events and dead letters: each node reports on the shards that it serves.
  *
- *     inspect(topic) --> every node that is alive or still leads --> merged, each shard from one node
+ *     inspect(topic) --> every live node but the standbys, and any that still leads --> merged, each shard from one node
  *
  * Guarantees: lists that must be complete (`actors`, dead letters) fail with a transient error if a shard is missing. `events`
  * and `findEvents` return a partial result unless `isWhole` is set. "Not found" is reported only when all shards have answered.
@@ -30,6 +30,8 @@ export interface ScatterGatherOptions {
   readonly serves: (shard: ShardId) => boolean;
   readonly leaderOf: (shard: ShardId) => NodeId | null;
   readonly isAlive: (node: NodeId) => boolean;
+  /** A standby has nothing to report once it leads no shard, and may be far away. Default: there is none. */
+  readonly isStandby?: (node: NodeId) => boolean;
   /** All others that are in the cluster. */
   readonly members: () => readonly NodeId[];
   /** Of this node alone. */
@@ -95,7 +97,8 @@ export class ScatterGather {
 
   async #gather(topic: string, argument: unknown, how: Gathered): Promise<unknown> {
     const { self, members, isAlive, calls, shardCount, leaderOf } = this.#o;
-    const asked = members().filter((member) => calls.isLinked(member) && (isAlive(member) || this.#leadsAny(member)));
+    const mayLead = (node: NodeId): boolean => isAlive(node) && this.#o.isStandby?.(node) !== true;
+    const asked = members().filter((member) => calls.isLinked(member) && (mayLead(member) || this.#leadsAny(member)));
     const failures: OperationError[] = [];
     const here = this.#share(topic, argument).then(
       (told): Share => ({ node: self, ...told }),
