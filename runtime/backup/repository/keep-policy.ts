@@ -10,20 +10,29 @@ const periods: Readonly<Record<keyof KeepPolicy, (ms: number) => number | string
   monthly: (ms) => new Date(ms).toISOString().slice(0, 7),
 };
 
-/** Only periods that have a backup count, so a pause in the backups never makes the remaining ones expire. */
+/**
+ * Keeps the last backup of a period until enough later periods have one, so a pause in the backups never makes the others expire.
+ *
+ * IDs give the true order, but dates may come from a wrong clock. A later backup therefore counts against an earlier one only if
+ * it is dated between that one and the present. A backup that is dated in the future ages by the backups that follow it.
+ */
 export function selectKept(
   backups: readonly { readonly id: string; readonly startedMs: number }[],
   keep: KeepPolicy,
+  nowMs: number,
 ): Set<string> {
-  const newestFirst = backups.toSorted((a, b) => (a.id < b.id ? 1 : -1));
-  const kept = new Set(newestFirst.slice(0, 1).map(({ id }) => id));
+  const oldestFirst = backups.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const kept = new Set(oldestFirst.slice(-1).map(({ id }) => id));
   for (const rule of ['daily', 'weekly', 'monthly'] as const) {
-    const seen = new Set<number | string>();
-    for (const { id, startedMs } of newestFirst) {
-      const period = periods[rule](startedMs);
-      if (seen.has(period) || seen.size >= keep[rule]) continue;
-      seen.add(period);
-      kept.add(id);
+    const lasts = oldestFirst
+      .map((backup) => ({ ...backup, period: periods[rule](backup.startedMs) }))
+      .filter(({ period }, at, all) => period !== all[at + 1]?.period);
+    for (const [at, { id, startedMs, period }] of lasts.entries()) {
+      const fromMs = startedMs > nowMs ? -Infinity : startedMs;
+      const later = lasts
+        .slice(at + 1)
+        .filter((other) => other.period !== period && fromMs <= other.startedMs && other.startedMs <= nowMs);
+      if (new Set(later.map((other) => other.period)).size < keep[rule]) kept.add(id);
     }
   }
   return kept;

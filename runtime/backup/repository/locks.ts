@@ -146,7 +146,11 @@ async function findLocks(
   const objects = [...(await listFolder(target.store, 'locks')).values()];
   const times = new Map(objects.map(({ name, modifiedMs }) => [name, modifiedMs]));
   const nowMs = times.get(own ?? '') ?? target.clock.nowMs();
-  const isOld = (name: string): boolean => nowMs - (times.get(name) ?? -Infinity) > lockStaleAfterMs;
+  function isOld(name: string): boolean {
+    const atMs = times.get(name) ?? -Infinity;
+    // A running holder soon rewrites a heartbeat that was dated while the clock was ahead.
+    return atMs < nowMs - lockStaleAfterMs || atMs > Math.max(nowMs, target.clock.nowMs()) + lockStaleAfterMs;
+  }
   const locks: FoundLock[] = [];
   for (const { name } of objects) {
     if (name === own || name.startsWith(heartbeatPrefix)) continue;

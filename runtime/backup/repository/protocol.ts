@@ -17,7 +17,7 @@ export interface BackupFacts {
 }
 
 export interface BackupSummary extends BackupFacts {
-  /** Sorts by start time. */
+  /** Sorts in the order in which the backups were made, even if a clock was wrong. */
   readonly id: string;
   readonly finishedMs: number;
   readonly bodies: number;

@@ -47,10 +47,10 @@ export async function selectBackups(target: Target, keep: KeepPolicy): Promise<B
     else if (target.clock.nowMs() - backupIdMs(id) > cancellationKeptMs) oldCancellations.push(id);
   }
   const all = [...readable, ...damaged];
-  const keptIfIntact = selectKept(all, keep);
+  const keptIfIntact = selectKept(all, keep, target.clock.nowMs());
   const blocking = damaged.find(({ id }) => keptIfIntact.has(id));
   if (blocking !== undefined) refuseUnreadable(target, blocking.id);
-  const kept = selectKept(readable, keep);
+  const kept = selectKept(readable, keep, target.clock.nowMs());
   const keptRowPacks = new Set(readable.flatMap(({ id, rowPacks }) => (kept.has(id) ? rowPacks : [])));
   const rowPacks = new Set(readable.flatMap((backup) => backup.rowPacks));
   const ids = all.map(({ id }) => id).sort();

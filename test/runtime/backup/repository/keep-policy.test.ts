@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { selectKept } from '../../../../runtime/backup/repository/keep-policy.ts';
 import type { KeepPolicy } from '../../../../runtime/backup/repository/protocol.ts';
 import { dayMs, onlyNewest } from './world.ts';
 
+type Backup = Parameters<typeof selectKept>[0][number];
+
 function kept(times: readonly string[], keep: Partial<KeepPolicy>): string[] {
   const backups = times.map((id) => ({ id, startedMs: Date.parse(`${id}Z`) }));
-  return [...selectKept(backups, { ...onlyNewest, ...keep })].sort();
+  return [...selectKept(backups, { ...onlyNewest, ...keep }, Date.UTC(2030, 0))].sort();
 }
 
 void test('the newest backup is always kept', () => {
@@ -34,5 +37,40 @@ void test('pruning after every backup keeps the same backups as pruning once', (
   assert.deepEqual(
     times.reduce<string[]>((remaining, time) => kept([...remaining, time], keep), []),
     expected,
+  );
+});
+
+void test('backups with wrong dates displace no other backup, and expire too', () => {
+  const keep = { daily: 5, weekly: 3, monthly: 3 };
+  const dayOf = (day: number): number => Date.UTC(2026, 0) + day * dayMs;
+  // A backup that is dated in the period of its predecessor replaces that one, as a second backup in the period would.
+  const errors = fc.oneof(
+    fc.integer({ min: -90, max: -40 }),
+    fc.integer({ min: 1, max: 60 }),
+    fc.constantFrom(-4_000, 4_000),
+  );
+  fc.assert(
+    fc.property(errors, fc.integer({ min: 1, max: 8 }), fc.integer({ min: 70, max: 100 }), (errorDays, days, from) => {
+      let [actual, ideal]: [Backup[], Backup[]] = [[], []];
+      const isWrong = (id: string): boolean => Number(id) >= from && Number(id) < from + days;
+      function pruned(backups: Backup[], day: number): Backup[] {
+        const ids = selectKept(backups, keep, dayOf(day));
+        return backups.filter(({ id }) => ids.has(id));
+      }
+      for (let day = 0; day < 280; day++) {
+        const id = String(day).padStart(3, '0');
+        const shown = isWrong(id) ? day + errorDays : day;
+        ideal = pruned([...ideal, { id, startedMs: dayOf(day) }], day);
+        actual.push({ id, startedMs: dayOf(shown) });
+        // While the clock is ahead, the dates look like a pause in the backups.
+        if (shown <= day) actual = pruned(actual, shown);
+        assert.deepEqual(
+          ideal.filter((good) => !isWrong(good.id) && !actual.some((each) => each.id === good.id)),
+          [],
+        );
+      }
+      assert.deepEqual(actual, ideal);
+    }),
+    { numRuns: 10 },
   );
 });

@@ -175,3 +175,16 @@ void test('a check without write access does not report the work of a prune as d
   });
   await assert.rejects((await world.open({ store })).check(), { code: 'backupTargetChanged' });
 });
+
+void test('after the clock was ahead, an abandoned lock is stale, and the last backup is the newest', async () => {
+  const world = new World();
+  const first = await world.backUp(data);
+  world.clock.jump(400 * dayMs);
+  await world.backUp(data);
+  await (await world.open()).write(cluster);
+  world.clock.jump(-399 * dayMs);
+  const newer = Data.of(0, 6);
+  await world.backUp(newer);
+  assert.ok((await world.prune({ ...onlyNewest, daily: 2 })).kept.includes(first.id));
+  await world.assertRestores(null, newer);
+});
