@@ -236,6 +236,25 @@ groups:
           summary: The scheduled backup job "{{ $labels.task }}" has failed {{ $value }} times in a row.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#backupfailing
 
+      - alert: RingpostSecondBackupOverdue
+        expr: max by (job, cluster, task) (ringpost_backup_second_overdue) == 1
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The second target's backup job "{{ $labels.task }}" is overdue.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#secondbackupoverdue
+
+      - alert: RingpostSecondBackupFailing
+        expr: max by (job, cluster, task) (ringpost_backup_second_failures) > 2
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The second target's backup job "{{ $labels.task }}" has failed {{ $value }} times in a row.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#secondbackupfailing
+
       - alert: RingpostDeadLetters
         expr: sum by (job, cluster) (ringpost_dead_letters_stored) > 0
         for: 5m

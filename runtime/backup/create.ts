@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
-import { sleep } from '../base/waiting.ts';
+import { sleep, backoffMs } from '../base/waiting.ts';
 import { type CopyProgress, CutCopier } from './cut-copier.ts';
 import { type RetryPolicy, retrying, Throttle } from './pacing.ts';
 import type { BackupSummary, BackupWriter, Inventory, Repository } from './repository/protocol.ts';
@@ -20,6 +20,8 @@ export interface BackupJob {
   readonly programVersion: string;
   /** The limit on what is read from the cluster. 0 for none. */
   readonly bytesPerSecond: number;
+  /** Waits while another backup reads the cluster, instead of failing with `cutInUse`. */
+  readonly waits?: boolean;
   /** Stops the job, which then throws the reason. */
   readonly signal: AbortSignal;
   onProgress(progress: CopyProgress): void;
@@ -28,6 +30,7 @@ export interface BackupJob {
 
 export type BackupEvent =
   | { readonly kind: 'resuming'; readonly backupId: string }
+  | { readonly kind: 'waiting'; readonly error: OperationError }
   | { readonly kind: 'retrying'; readonly error: OperationError }
   | { readonly kind: 'cutNotEnded'; readonly error: OperationError };
 
@@ -36,6 +39,9 @@ export const retryTimeoutMs = 120_000;
 /** A cut that cannot be ended expires, so the operator need not wait for it. */
 const endTimeoutMs = 3_000;
 const renewAgainMs = 2_000;
+const waitMs = { first: 1_000, max: 60_000 };
+/** A cluster has one cut at a time, so a target that hangs must not keep it from the backups to other targets. */
+export const stalledAfterMs = 30 * 60_000;
 
 /** A backup whose `omitted` is not empty exists, but lacks what the cluster could not supply. */
 export async function createBackup(job: BackupJob): Promise<BackupSummary> {
@@ -50,8 +56,7 @@ export async function createBackup(job: BackupJob): Promise<BackupSummary> {
   const writer = await job.repository.write(cluster);
   try {
     if (writer.replaces !== null) job.onEvent({ kind: 'resuming', backupId: writer.replaces });
-    const startedMs = job.clock.nowMs();
-    const omitted = await copyCut(job, cluster, writer, retry);
+    const { startedMs, omitted } = await copyCut(job, cluster, writer, retry);
     const { programVersion, inventory } = job;
     return await writer.commit({ cluster, programVersion, startedMs, inventory: inventory.finish(), omitted });
   } catch (error) {
@@ -69,31 +74,53 @@ async function copyCut(job: BackupJob, cluster: ClusterFacts, writer: BackupWrit
   const cutId = writer.id;
   const finished = new AbortController();
   try {
-    await retrying(retry, () => source.begin(cutId, writer.replaces ?? undefined));
-    void keepRenewed(job, cutId, finished.signal);
-    return await new CutCopier({
+    const startedMs = await beginCut(job, writer, retry);
+    const throttle = new Throttle(clock, job.bytesPerSecond);
+    void keepRenewed(job, cutId, throttle, finished.signal);
+    const omitted = await new CutCopier({
       source,
       writer,
       cutId,
       shardCount: cluster.shardCount,
-      throttle: new Throttle(clock, job.bytesPerSecond),
+      throttle,
       retry,
       onRows: (rows) => job.inventory.add(rows),
       onProgress: (progress) => job.onProgress(progress),
     }).run();
+    return { startedMs, omitted };
   } finally {
     finished.abort();
     await endCut(job, cutId);
   }
 }
 
+/** Returns the time before which everything is in the cut. */
+async function beginCut(job: BackupJob, { id, replaces }: BackupWriter, retry: RetryPolicy): Promise<number> {
+  for (let waits = 0; ; waits++) {
+    const startedMs = job.clock.nowMs();
+    try {
+      await retrying(retry, () => job.source.begin(id, replaces ?? undefined));
+      return startedMs;
+    } catch (error) {
+      if (job.waits !== true || !(error instanceof OperationError) || error.code !== 'cutInUse') throw error;
+      if (waits === 0) job.onEvent({ kind: 'waiting', error });
+    }
+    await sleep(job.clock, backoffMs(waitMs.first, waits, waitMs.max), job.signal);
+  }
+}
+
 /** Does not report failures: if the cut expires, the next read fails and names the cause. */
-async function keepRenewed({ source, clock }: BackupJob, cutId: string, finished: AbortSignal): Promise<void> {
+async function keepRenewed(
+  { source, clock }: BackupJob,
+  cutId: string,
+  throttle: Throttle,
+  finished: AbortSignal,
+): Promise<void> {
   let delayMs = renewEveryMs / 2;
   while (!finished.aborted) {
     try {
       await sleep(clock, delayMs, finished);
-      await source.renew(cutId);
+      if (throttle.idleMs < stalledAfterMs) await source.renew(cutId);
       delayMs = renewEveryMs / 2;
     } catch {
       delayMs = renewAgainMs;

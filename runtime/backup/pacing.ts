@@ -22,11 +22,16 @@ export class Throttle {
     this.#paidMs = clock.monotonicMs();
   }
 
+  /** The time for which no caller has taken bytes or waited for them. */
+  get idleMs(): number {
+    return this.#clock.monotonicMs() - this.#paidMs;
+  }
+
   async take(bytes: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    if (this.#bytesPerSecond === 0) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#paidMs = Math.max(this.#paidMs, nowMs - creditMsMax) + (bytes * 1000) / this.#bytesPerSecond;
+    const costMs = this.#bytesPerSecond === 0 ? 0 : (bytes * 1000) / this.#bytesPerSecond;
+    this.#paidMs = Math.max(this.#paidMs, nowMs - creditMsMax) + costMs;
     if (this.#paidMs - nowMs >= delayMsMin) await sleep(this.#clock, this.#paidMs - nowMs, signal);
   }
 }

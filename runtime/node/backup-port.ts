@@ -22,12 +22,14 @@ interface JobMoment extends Moment {
   readonly node: string;
 }
 
-/** The `backup` field of `status --json` and `cluster status --json`. */
+/** The `backup` and `secondBackup` fields of `status --json` and `cluster status --json`. */
 export interface BackupOverview {
   readonly isScheduled: boolean;
   /** The scheduled target, or else the one that was used last. */
   readonly target: string | null;
-  /** Its time is the start of the backup, since later mail may not be in it. */
+  /** As the last backup found the target, whatever the settings say now. Null if that is not known. */
+  readonly isEncrypted: boolean | null;
+  /** Its time is the start of the backup, since later mail may not be in it. A time from a clock that was ahead is shown as 1970. */
   readonly lastBackup: (Moment & { readonly id: string }) | null;
   readonly lastVerify: (Moment & { readonly id: string }) | null;
   readonly nextBackupAt: string | null;
@@ -38,10 +40,16 @@ export interface BackupOverview {
   readonly failures: readonly (JobMoment & { readonly count: number; readonly error: ErrorData })[];
 }
 
-export interface BackupStatus {
+export interface TargetStatus {
   /** Null while it is not known. */
   readonly summary: BackupOverview | null;
   readonly line: string;
+}
+
+/** The problems and warnings cover both targets. */
+export interface BackupStatus extends TargetStatus {
+  /** Absent without `backup.second.target`. */
+  readonly second?: TargetStatus;
   readonly problems: readonly ClusterProblem[];
   readonly warnings: readonly ClusterProblem[];
 }

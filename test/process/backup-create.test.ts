@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { benchAddress } from '../../bench/load/recipients.ts';
@@ -11,6 +12,7 @@ import { programPath, RingpostNode } from '../../drill/harness/process-node.ts';
 import { until } from '../../drill/harness/wait.ts';
 import { say } from '../actors/admin/admin-world.ts';
 import { atEnd, ownedBy, tempDir } from '../support/process-place.ts';
+import { FakeS3 } from '../support/fake-s3.ts';
 
 const mailBytes = 10e6;
 
@@ -78,4 +80,49 @@ void test('a backup survives SIGTERM and kill -9, excludes a second one, and add
   deepEqual(await ids(), [full.id, second.id]);
   await json('backup', 'prune', ...from, '--keep', 'daily=1');
   deepEqual(await ids(), [second.id]);
+});
+
+void test('a second target is scheduled with its own credentials and retention while the first one fails', async (t) => {
+  const [directory, s3] = [tempDir(t), await FakeS3.start(t)];
+  const [dataDir, disk, keyFile] = [join(directory, 'node'), join(directory, 'unmounted'), join(directory, 'key')];
+  const node = ownedBy(t, await RingpostNode.quickstart(benchAddress(0), { dataDir }));
+  const text = async (...words: string[]) => (await say([...words, '--data', dataDir])).text;
+  const status = async () => JSON.parse(await text('status', '--json'));
+  await say(['backup', 'keygen', keyFile]);
+  const settings = {
+    keyFile,
+    verifyEvery: 'none',
+    keep: 'all',
+    's3.accessKey': 'near',
+    's3.secretKey': 'near',
+    target: join(disk, 'backups'),
+    'second.s3.endpoint': s3.endpoint,
+    'second.s3.accessKey': 'far',
+    'second.s3.secretKey': 'far',
+    'second.target': 's3://bucket/mail',
+  };
+  const set = (name: string, value: string) => node.admin('settings-set', { key: `backup.${name}`, value });
+  for (const [name, value] of Object.entries(settings)) await set(name, value);
+  await until(
+    'both jobs have ended',
+    async () => {
+      const { backup, secondBackup } = await status();
+      return backup.failures.length > 0 && secondBackup?.lastBackup != null && secondBackup.running === null;
+    },
+    120_000,
+    200,
+  );
+  match(await text('status'), /1 problem[^]*backup +none yet.*\n +backup 2 +last .* · encrypted\n/);
+  ok(s3.requests.every(({ headers }) => headers.authorization?.includes('Credential=far/')));
+
+  await set('every', 'none');
+  await set('second.keep', 'daily=0');
+  mkdirSync(disk);
+  const create = async (...words: string[]) =>
+    JSON.parse(await text('backup', 'create', '--wait', '--json', ...words)).id;
+  const ids = await Promise.all([create(), create('--to', 's3://bucket/mail')]);
+  const { backup, secondBackup } = await status();
+  deepEqual([backup.lastBackup.id, secondBackup.lastBackup.id], ids);
+  match(await text('backup', 'prune', '--second'), /Removed 1 backup, kept 1/);
+  match(await text('backup', 'prune'), /keeps all backups/);
 });

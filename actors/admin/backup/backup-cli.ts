@@ -1,7 +1,7 @@
 /** The `ringpost backup` commands. Each loads its implementation when it runs. */
 import type { CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { backupPermission } from './source-admin.ts';
-import { fromOptions, toOptions } from './target-options.ts';
+import { fromOptions, toOptions, secondOption } from './target-options.ts';
 
 const progressOption: OptionSpec = { flags: '--progress', summary: 'report progress even when not in a terminal' };
 
@@ -16,6 +16,8 @@ export const backupCli: readonly CliRow[] = [
       'read the target can read all mail, DKIM keys and password hashes.',
     options: [
       ...toOptions,
+      secondOption,
+      { flags: '--wait', summary: 'wait while a backup to another target is running' },
       { flags: '--rate <size>', summary: 'most data to read per second, or none (backup.rate)' },
       progressOption,
     ],
@@ -44,7 +46,7 @@ export const backupCli: readonly CliRow[] = [
     permission: backupPermission,
     summary: 'List the backups at a target, oldest first',
     details: 'With --from, no node is needed.',
-    options: fromOptions,
+    options: [...fromOptions, secondOption],
     examples: ['ringpost backup list', 'ringpost backup list --from /mnt/backup/ringpost --key-file backup.key'],
     needs: 'node',
     run: async (cli, input) => (await import('./backup-list.ts')).runList(cli, input),
@@ -58,6 +60,7 @@ export const backupCli: readonly CliRow[] = [
       'With --from and --keep, no node is needed.',
     options: [
       ...fromOptions,
+      secondOption,
       { flags: '--keep <policy>', summary: 'what to keep, such as daily=7,weekly=4,monthly=12 (backup.keep)' },
       { flags: '--dry-run', summary: 'show what would be removed, and change nothing' },
       progressOption,

@@ -25,7 +25,7 @@ const retryNoteEveryMs = 15_000;
 
 export async function runCreate(cli: Cli, input: Input): Promise<void> {
   const rate = rateOption(cli, input);
-  const { repository, location, settings } = await openTarget(cli, input, 'to');
+  const { repository, location, settings, isSecond } = await openTarget(cli, input, 'to');
   const { isEncrypted } = repository;
   if (!isEncrypted) cli.note(notEncrypted);
   const progress = startProgress(cli.io, cli.clock, 'MiB read', input.flag('progress'));
@@ -37,6 +37,7 @@ export async function runCreate(cli: Cli, input: Input): Promise<void> {
       clock: cli.clock,
       programVersion: cli.version,
       bytesPerSecond: rate ?? Number(settings['backup.rate']),
+      waits: input.flag('wait'),
       signal,
       onProgress: ({ readBytes, shardsDone, shardCount }) =>
         progress.report(Math.round(readBytes / 2 ** 20), shardsDone / shardCount),
@@ -46,7 +47,7 @@ export async function runCreate(cli: Cli, input: Input): Promise<void> {
   const { id, startedMs, finishedMs } = summary;
   const isComplete = summary.omitted.length === 0;
   // An incomplete backup must not clear the alert about an overdue one.
-  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs });
+  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs, isEncrypted }, isSecond);
   await cli.print({ ...summary, target: location, isEncrypted }, describe);
   if (!isComplete) throw incomplete(id);
 }
@@ -64,6 +65,7 @@ function eventReporter(cli: Cli): (event: BackupEvent) => void {
   return (event) => {
     if (event.kind === 'resuming') return note(`Resuming after the interrupted backup ${event.backupId}.`);
     const problem = problemOf(event.error.data);
+    if (event.kind === 'waiting') return note(`Waiting: ${problem}`);
     if (event.kind === 'cutNotEnded') {
       return note(
         `warning: The cluster could not be told that the backup has ended, and will notice by itself. ${problem}`,

@@ -1,8 +1,8 @@
 /** The endpoint behind the backup page of the console: the state of the schedule, and the latest runs. */
 import { z } from 'zod';
-import { backupPort } from '../../../runtime/node/backup-port.ts';
+import { backupPort, type TargetStatus } from '../../../runtime/node/backup-port.ts';
 import { clusterWide } from '../access/access.ts';
-import { backupSchedule } from '../../operations/backup/protocol.ts';
+import { backupSchedules, type Run, type TargetName } from '../../operations/backup/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ifUnknown, query } from '../directory.ts';
 
@@ -15,7 +15,8 @@ export const backupStatus = adminRow({
   async run(context) {
     const status = (await backupPort.status.call(context.core).catch(ifUnknown)) ?? null;
     // Without a summary the schedule is unreachable, or some node does not know its actor.
-    const runs = status?.summary == null ? [] : (await query(context, backupSchedule, { kind: 'state' })).runs;
-    return { status, runs: runs ?? [] };
+    const runsOf = async (which: TargetName, target: TargetStatus | null): Promise<readonly Run[]> =>
+      target?.summary == null ? [] : ((await query(context, backupSchedules[which], { kind: 'state' })).runs ?? []);
+    return { status, runs: await runsOf('first', status), secondRuns: await runsOf('second', status?.second ?? null) };
   },
 });

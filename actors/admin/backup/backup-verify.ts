@@ -35,7 +35,7 @@ interface Findings {
 }
 
 export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer): Promise<void> {
-  const { repository, location: target } = await openTarget(cli, input, 'from');
+  const { repository, location: target, isSecond } = await openTarget(cli, input, 'from');
   const findings = await interruptible(cli, 'verification', async (signal): Promise<Findings> => {
     const run = { cli, input, signal };
     const reader = await repository.read(input.option('backup'));
@@ -53,7 +53,7 @@ export async function runVerify(cli: Cli, input: Input, restorer: NodeRestorer):
   });
   const { backup, damaged, lost, differences } = findings;
   const isVerified = damaged.length + lost.length + differences.length === 0;
-  if (isVerified) await recordVerify(cli, { target, id: backup.id });
+  if (isVerified) await recordVerify(cli, { target, id: backup.id }, isSecond);
   await cli.print({ isVerified, target, ...findings }, () => describe(findings, isVerified));
   if (!isVerified) throw verifyFailed(backup.id, target);
 }

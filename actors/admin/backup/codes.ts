@@ -2,11 +2,11 @@
 import { type OperationError, refused, tryLater } from '../../../runtime/base/errors.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 
-export const noTarget = (flag: string, hasNode: boolean): OperationError =>
+export const noTarget = (flag: string, setting: string, hasNode: boolean): OperationError =>
   wrongUsage({
     problem: hasNode
-      ? 'No backup target is given, and the setting backup.target is empty.'
-      : 'No backup target is given, and there is no running node to read backup.target from.',
+      ? `No backup target is given, and the setting ${setting} is empty.`
+      : `No backup target is given, and there is no running node to read ${setting} from.`,
     fix: `add --${flag} DIRECTORY or --${flag} s3://bucket/prefix.`,
   });
 

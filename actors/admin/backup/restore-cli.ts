@@ -3,7 +3,7 @@ import type { NodeRestorer } from '../../../runtime/backup/restore/node-restore.
 import type { CliRow, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import { configOptions } from '../../../runtime/cli/node-rows.ts';
 import { backupPermission } from './source-admin.ts';
-import { fromOptions } from './target-options.ts';
+import { fromOptions, secondOption } from './target-options.ts';
 
 const commonOptions: readonly OptionSpec[] = [
   ...fromOptions,
@@ -23,6 +23,7 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         'With --from, no node is needed. The exit status is 1 if anything is damaged.',
       options: [
         ...commonOptions,
+        secondOption,
         {
           flags: '--scratch <dir>',
           summary: 'where to restore; needs space for all mail (default: TMPDIR or /var/tmp)',

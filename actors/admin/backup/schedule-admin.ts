@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
-import { type BackupRecord, backupSchedule, type VerifyRecord } from '../../operations/backup/protocol.ts';
+import { type BackupRecord, backupSchedules, type VerifyRecord } from '../../operations/backup/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 
 const permission = 'backup.run';
@@ -11,15 +11,20 @@ const recordFields = {
   target: z.string().min(1).max(4_096),
   id: z.string().max(200),
   finishedMs: z.number().nonnegative(),
+  isSecond: z.boolean().optional(),
 };
 
 const backupRecord = adminRow({
   name: 'backup-record',
   permission,
   summary: 'Record a complete backup',
-  args: z.strictObject({ ...recordFields, startedMs: z.number().nonnegative() }),
-  async run({ core, principal }, backup) {
-    await core.ask(backupSchedule, { kind: 'recordBackup', backup }, { principal, timeoutMs });
+  args: z.strictObject({ ...recordFields, startedMs: z.number().nonnegative(), isEncrypted: z.boolean().optional() }),
+  async run({ core, principal }, { isSecond, ...backup }) {
+    await core.ask(
+      backupSchedules[isSecond === true ? 'second' : 'first'],
+      { kind: 'recordBackup', backup },
+      { principal, timeoutMs },
+    );
     return {};
   },
 });
@@ -29,20 +34,30 @@ const verifyRecord = adminRow({
   permission,
   summary: 'Record a verified restore',
   args: z.strictObject(recordFields),
-  async run({ core, principal }, verify) {
-    await core.ask(backupSchedule, { kind: 'recordVerify', verify }, { principal, timeoutMs });
+  async run({ core, principal }, { isSecond, ...verify }) {
+    await core.ask(
+      backupSchedules[isSecond === true ? 'second' : 'first'],
+      { kind: 'recordVerify', verify },
+      { principal, timeoutMs },
+    );
     return {};
   },
 });
 
 export const scheduleAdmin = [backupRecord, verifyRecord];
 
-export function recordBackup(cli: Cli, { target, id, startedMs, finishedMs }: BackupRecord): Promise<void> {
-  return withoutFailing(cli, () => cli.node.call(backupRecord, { target, id, startedMs, finishedMs }));
+export function recordBackup(cli: Cli, backup: BackupRecord, isSecond: boolean): Promise<void> {
+  return withoutFailing(cli, () => cli.node.call(backupRecord, { ...backup, isSecond }));
 }
 
-export function recordVerify(cli: Cli, { target, id }: Omit<VerifyRecord, 'finishedMs'>): Promise<void> {
-  return withoutFailing(cli, () => cli.node.call(verifyRecord, { target, id, finishedMs: cli.clock.nowMs() }));
+export function recordVerify(
+  cli: Cli,
+  { target, id }: Omit<VerifyRecord, 'finishedMs'>,
+  isSecond: boolean,
+): Promise<void> {
+  return withoutFailing(cli, () =>
+    cli.node.call(verifyRecord, { target, id, finishedMs: cli.clock.nowMs(), isSecond }),
+  );
 }
 
 /** The work itself has succeeded, and a test restore needs no running node. */

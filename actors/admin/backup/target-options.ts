@@ -5,6 +5,7 @@ import type { Cli, OptionSpec } from '../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../runtime/cli/input.ts';
 import { type BackupSettings, backupSettings } from './backup-admin.ts';
 import { noTarget } from './codes.ts';
+import { settingPrefixes, type TargetName, targetSetting } from '../../operations/backup/protocol.ts';
 
 const accessOptions: readonly OptionSpec[] = [
   { flags: '--key-file <file>', summary: 'encryption key from "ringpost backup keygen", or none (backup.keyFile)' },
@@ -26,12 +27,17 @@ export const fromOptions: readonly OptionSpec[] = [
 ];
 export const toOptions: readonly OptionSpec[] = [{ flags: '--to <target>', summary: targetSummary }, ...accessOptions];
 
+export const secondOption: OptionSpec = {
+  flags: '--second',
+  summary: 'use the second target and its settings (backup.second.*)',
+};
+
 export interface OpenedTarget {
   readonly repository: Repository;
   readonly location: string;
-  /** The target is the one in `backup.target`. */
-  readonly isConfigured: boolean;
-  /** The `backup.*` settings, with secrets. Empty when no node answered. */
+  /** The target is the one in `backup.second.target`. */
+  readonly isSecond: boolean;
+  /** The settings of this target with their secrets, under the keys of the first. Empty when no node answered. */
   readonly settings: BackupSettings;
 }
 
@@ -43,14 +49,31 @@ export async function openTarget(
   { usesNode = true }: { readonly usesNode?: boolean } = {},
 ): Promise<OpenedTarget> {
   const given = input.option(flag);
-  const settings = usesNode ? await readSettings(cli, flag, given !== null) : null;
-  const text = given ?? (settings?.['backup.target'] || null);
-  if (text === null) throw noTarget(flag, settings !== null);
+  const all = usesNode ? await readSettings(cli, flag, given !== null) : null;
+  const which = input.flag('second') || (await namesSecond(given, all ?? {})) ? 'second' : 'first';
+  const settings = settingsOf(which, all ?? {});
+  const key = `${settingPrefixes[which]}target`;
+  const text = given ?? (settings['backup.target'] || null);
+  if (text === null) throw noTarget(flag, key, all !== null);
   if (cli.remoteUrl !== null && given === null && !text.startsWith('s3://')) {
     const fix = `name a target that this machine can reach with --${flag}, or run the command on a node.`;
-    throw refused('localOnly', { problem: `backup.target (${text}) is a directory on the nodes.`, fix });
+    throw refused('localOnly', { problem: `${key} (${text}) is a directory on the nodes.`, fix });
   }
-  return await open(cli, input, text, settings ?? {});
+  return await open(cli, input, text, settings, which);
+}
+
+/** Both targets can have the same location on different servers. It then means the first. */
+async function namesSecond(given: string | null, all: BackupSettings): Promise<boolean> {
+  if (given === null) return false;
+  const { location } = (await import('../../../runtime/objects/target.ts')).parseTarget(given);
+  return location === all['backup.second.target'] && location !== all['backup.target'];
+}
+
+function settingsOf(which: TargetName, all: BackupSettings): BackupSettings {
+  const keys = Object.keys(all).filter((key) => !key.startsWith(settingPrefixes.second));
+  return Object.fromEntries(
+    keys.map((key) => [key, targetSetting((each) => all[each], which, key.slice(settingPrefixes.first.length))]),
+  );
 }
 
 /** A cluster without quorum must not delay the reading of its backups for long. */
@@ -70,7 +93,13 @@ async function readSettings(cli: Cli, flag: 'from' | 'to', hasTarget: boolean): 
   }
 }
 
-async function open(cli: Cli, input: Input, text: string, settings: BackupSettings): Promise<OpenedTarget> {
+async function open(
+  cli: Cli,
+  input: Input,
+  text: string,
+  settings: BackupSettings,
+  which: TargetName,
+): Promise<OpenedTarget> {
   const [{ openRepository }, { openObjectStore }, { parseTarget }, { s3OptionsOf, useNodeProxy }, { readKeyFile }] =
     await Promise.all([
       import('../../../runtime/backup/repository/repository.ts'),
@@ -87,5 +116,5 @@ async function open(cli: Cli, input: Input, text: string, settings: BackupSettin
   if (kind === 's3') useNodeProxy(cli, input);
   const store = openObjectStore(text, kind === 's3' ? await s3OptionsOf(input, cli.io, settings, isConfigured) : {});
   const repository = await openRepository(store, { key, clock: cli.clock, random: cli.random });
-  return { repository, location, isConfigured, settings };
+  return { repository, location, isSecond: isConfigured && which === 'second', settings };
 }

@@ -30,6 +30,7 @@ export const settingsSet = adminRow({
       await requireFeature(context, 'inboundChecks');
     }
     if (key.trim().startsWith('objects.') && value !== null) await requireFeature(context, 'objectStorage');
+    if (/^backup\.(?:at$|second\.)/.test(name) && value !== null) await requireFeature(context, '0.2.0');
     const answer = await ask(context, clusterSettings, { kind: 'set', key, value });
     // Also when the value is unchanged, so that repeating an interrupted command finishes it.
     if (answer.key === keepDeletedKey) await applyRetention(context);

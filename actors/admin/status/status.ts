@@ -150,6 +150,8 @@ export const nodeStatus = adminRow({
       queue,
       backup: backup?.summary ?? null,
       backupLine: backup?.line ?? null,
+      secondBackup: backup?.second?.summary ?? null,
+      secondBackupLine: backup?.second?.line ?? null,
       acme: acme?.summary ?? null,
       acmeLine: acme?.line ?? null,
       objects,
@@ -168,6 +170,7 @@ export interface StatusScreen extends NodeStatus {
   readonly queue: QueueNumbers | null;
   /** Null while the node is starting, and absent in the first release. */
   readonly backupLine?: string | null;
+  readonly secondBackupLine?: string | null;
   /** Null while object storage is off, and absent in earlier releases. */
   readonly objects?: ObjectsSummary | null;
   /** Null while ACME is off, and absent in the first release. */
@@ -203,6 +206,7 @@ export function formatStatus(status: StatusScreen): string {
     ],
     ...(objects === null ? [] : [['objects', safeText(objectsLine(objects))] as [string, string]]),
     ...(backupLine === null ? [] : [['backup', safeText(backupLine)] as [string, string]]),
+    ...(status.secondBackupLine ? [['backup 2', safeText(status.secondBackupLine)] as [string, string]] : []),
     ...certificateFacts(status.certificate ?? null),
     ...(acmeLine === null ? [] : [['acme', acmeLine] as [string, string]]),
     ...(status.logShipping ?? []).map((each, i): [string, string] => [
@@ -264,7 +268,7 @@ export const statusCli: readonly CliRow[] = [
     async run(cli) {
       const status = await cli.node.call(nodeStatus, {});
       if (!cli.isJson) return cli.print(status, formatStatus);
-      const { startedAtMs, nowMs, backupLine: _line, acmeLine: _acmeLine, ...rest } = status;
+      const { startedAtMs, nowMs, backupLine: _line, secondBackupLine: _second, acmeLine: _acmeLine, ...rest } = status;
       await cli.print({ ...rest, startedAt: formatTime(startedAtMs), upMs: nowMs - startedAtMs }, () => '');
     },
   },

@@ -308,4 +308,18 @@ export const backupAlerts: RuleTable = {
     find: (facts) => findingsOf(withCode(facts, 'backupOverdue', 'backupVerifyOverdue', 'backupNodeUnknown')),
     isKnown: areLeadersSurveyed,
   },
+  SecondBackupOverdue: {
+    severity: 'warning',
+    find: (facts) =>
+      findingsOf(
+        withCode(
+          facts,
+          'secondBackupOverdue',
+          'secondBackupVerifyOverdue',
+          'secondBackupNodeUnknown',
+          'secondBackupTargetsEqual',
+        ),
+      ),
+    isKnown: areLeadersSurveyed,
+  },
 };

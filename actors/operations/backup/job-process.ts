@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { type ErrorData, explained, problemOf, refused } from '../../../runtime/base/errors.ts';
 import { proxyVariables } from '../../../runtime/http/proxy.ts';
-import type { Job, JobOutcome } from './protocol.ts';
+import type { Job, JobOutcome, TargetName } from './protocol.ts';
 import type { RunningJob } from './runner.ts';
 
 const launcher = fileURLToPath(new URL('../../../bin/scheduled-job.mjs', import.meta.url));
@@ -14,14 +14,21 @@ const outputCharactersMax = 256 * 1024;
 /** An error is stored in the cluster and shown in the status. */
 const errorCharactersMax = 1_000;
 
-export function startJobProcess(job: Job, dataDirectory: string, clock: Clock, script = launcher): RunningJob {
+export function startJobProcess(
+  job: Job,
+  which: TargetName,
+  dataDirectory: string,
+  clock: Clock,
+  script = launcher,
+): RunningJob {
   let child: ChildProcessWithoutNullStreams | undefined;
   let cancelKill: (() => void) | undefined;
   let hasEnded = false;
   const run = new Promise<JobOutcome>((resolve, reject) => {
     const env = { ...process.env, ...proxyVariables() };
+    const flags = [...(which === 'second' ? ['--second'] : []), ...(job === 'create' ? ['--wait'] : [])];
     // The launcher stops when its standard input closes, so a killed node leaves no job behind.
-    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json'], { env });
+    child = spawn(process.execPath, [script, 'backup', job, '--data', dataDirectory, '--json', ...flags], { env });
     child.on('error', reject);
     if (child.pid === undefined) return;
     lowerPriority(child.pid);

@@ -1,8 +1,8 @@
 /** Metrics of backups. They describe the cluster, so every node reports the same values. */
-import type { BackupOverview } from '../../../runtime/node/backup-port.ts';
-import type { MetricTable, ReadingsOf } from '../../../runtime/observe/metric-table.ts';
+import type { BackupOverview, BackupStatus } from '../../../runtime/node/backup-port.ts';
+import type { MetricTable, ReadingsOf, GaugeSpec, Readings } from '../../../runtime/observe/metric-table.ts';
 
-export const backupMetrics = {
+const firstTarget = {
   counters: {},
   histograms: {},
   gauges: {
@@ -27,7 +27,26 @@ export const backupMetrics = {
   },
 } as const satisfies MetricTable;
 
-export function backupReadings(summary: BackupOverview): ReadingsOf<typeof backupMetrics> {
+const secondName = (name: string): string => name.replace('_backup_', '_backup_second_');
+
+/** The second target has names of its own, because a new label would change the series that dashboards and alerts use. */
+export const backupMetrics: MetricTable = {
+  ...firstTarget,
+  gauges: Object.fromEntries(
+    Object.entries<GaugeSpec>(firstTarget.gauges).flatMap(([name, spec]) => [
+      [name, spec],
+      [secondName(name), { ...spec, help: `Like ${name}, for backup.second.target. Absent without that target.` }],
+    ]),
+  ),
+};
+
+export function backupReadings({ summary, second }: BackupStatus): Readings {
+  const ofSecond = Object.entries(readingsOf(second?.summary ?? null));
+  return { ...readingsOf(summary), ...Object.fromEntries(ofSecond.map(([name, value]) => [secondName(name), value])) };
+}
+
+function readingsOf(summary: BackupOverview | null): ReadingsOf<typeof firstTarget> {
+  if (summary === null) return {};
   const { lastBackup, lastVerify, overdue, failures, isScheduled } = summary;
   const ages = {
     ringpost_backup_scheduled: Number(isScheduled),

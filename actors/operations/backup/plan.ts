@@ -1,29 +1,44 @@
 /** Reads the backup schedule from the cluster-wide settings. */
 import { hash } from 'node:crypto';
 import type { SettingsAnswers } from '../../base/settings/protocol.ts';
-import type { Plan } from './protocol.ts';
+import { type Plan, type TargetName, targetSetting } from './protocol.ts';
 
 export type Settings = SettingsAnswers['all'];
 
 /** The value of `backup.node` that says that all nodes see the same target directory. */
 export const anyNode = 'any';
 
-export const backupSetting = (settings: Settings, name: string): string => settings[`backup.${name}`]?.value ?? '';
+export const backupSetting = (settings: Settings, which: TargetName, name: string): string =>
+  targetSetting((key) => settings[key]?.value, which, name);
+
+/** True if both targets are one place, where each retention policy would remove what the other keeps. */
+export function areTargetsEqual(settings: Settings): boolean {
+  const both = (name: string): string[] => [
+    backupSetting(settings, 'first', name),
+    backupSetting(settings, 'second', name),
+  ];
+  const isEqual = (name: string): boolean => new Set(both(name)).size === 1;
+  if (!isEqual('target')) return false;
+  if (backupSetting(settings, 'first', 'target').startsWith('s3://')) return isEqual('s3.endpoint');
+  return isEqual('node') || both('node').some((node) => node === '' || node === anyNode);
+}
 
 /** Returns null if no schedule is set. */
-export function planOf(settings: Settings, generation: number): Plan | null {
-  const target = backupSetting(settings, 'target');
-  const everyMs = Number(backupSetting(settings, 'every'));
-  if (target === '' || everyMs === 0) return null;
-  const node = backupSetting(settings, 'node');
+export function planOf(settings: Settings, generation: number, which: TargetName = 'first'): Plan | null {
+  const target = backupSetting(settings, which, 'target');
+  const everyMs = Number(backupSetting(settings, which, 'every'));
+  if (target === '' || everyMs === 0 || (which === 'second' && areTargetsEqual(settings))) return null;
+  const at = backupSetting(settings, which, 'at');
+  const node = backupSetting(settings, which, 'node');
   const values = Object.entries(settings)
     .filter(([key]) => key.startsWith('backup.'))
     .map(([key, { value }]) => `${key}=${value}`);
   return {
     target,
     everyMs,
-    verifyEveryMs: Number(backupSetting(settings, 'verifyEvery')),
-    prunes: backupSetting(settings, 'keep') !== 'all',
+    ...(at === '' ? {} : { at }),
+    verifyEveryMs: Number(backupSetting(settings, which, 'verifyEvery')),
+    prunes: backupSetting(settings, which, 'keep') !== 'all',
     node: node === '' || node === anyNode ? null : node,
     generation,
     settingsHash: hash('sha256', values.sort().join('\n'), 'base64url').slice(0, 16),

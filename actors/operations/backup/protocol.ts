@@ -1,6 +1,6 @@
 /**
  * The backup schedule actor: it decides when a job is due, leases it to one node, and records the latest backup and verified restore.
- * There is one, with the key `cluster`. Nodes without the backup feature do not know it.
+ * There is one for each of the two targets. Nodes without the backup feature do not know it.
  */
 import { type ActorRef, defineActor } from '../../../runtime/actor/actor.ts';
 import type { StoredLease } from '../../../runtime/actor/lease.ts';
@@ -14,10 +14,26 @@ export const leaseMs = 30_000;
 /** The `ringpost backup` command that a job runs. */
 export type Job = 'create' | 'verify' | 'prune';
 
+/** The first target has the settings `backup.*`, and the second has `backup.second.*`. */
+export type TargetName = 'first' | 'second';
+
+export const settingPrefixes = { first: 'backup.', second: 'backup.second.' } as const;
+
+/** The settings of the second target that follow the first while their value is `same`. Locations and credentials never do. */
+export const inheritedSettings: readonly string[] = ['every', 'at', 'verifyEvery', 'keep', 'keyFile', 'rate'];
+
+/** Returns the value that applies to a target. @param name a key without its prefix */
+export function targetSetting(valueOf: (key: string) => string | undefined, which: TargetName, name: string): string {
+  const own = valueOf(settingPrefixes[which] + name);
+  return (own === 'same' && inheritedSettings.includes(name) ? valueOf(settingPrefixes.first + name) : own) ?? '';
+}
+
 /** The schedule, as a node reads it from the settings and the cluster map. */
 export interface Plan {
   readonly target: string;
   readonly everyMs: number;
+  /** The value of `backup.at`, if it is set. */
+  readonly at?: string;
   /** 0 means never. */
   readonly verifyEveryMs: number;
   readonly prunes: boolean;
@@ -32,8 +48,11 @@ export interface BackupRecord {
   /** The `location` of the object store. */
   readonly target: string;
   readonly id: string;
+  /** A time is 0 once it was found to be in the future. */
   readonly startedMs: number;
   readonly finishedMs: number;
+  /** Absent if the command did not report it, as in version 0.1.0. */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 export interface VerifyRecord {
@@ -128,5 +147,9 @@ export interface ScheduleProtocol {
   answers: ScheduleAnswers;
 }
 
-export const backupSchedule: ActorRef<ScheduleProtocol> =
-  defineActor<ScheduleProtocol>('backup-schedule').ref('cluster');
+const schedules = defineActor<ScheduleProtocol>('backup-schedule');
+
+export const backupSchedules: Readonly<Record<TargetName, ActorRef<ScheduleProtocol>>> = {
+  first: schedules.ref('cluster'),
+  second: schedules.ref('second'),
+};

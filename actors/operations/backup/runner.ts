@@ -3,13 +3,13 @@
  *
  * A job is stopped before its lease can expire, so two nodes do not run jobs at the same time.
  */
-import type { Actors } from '../../../runtime/actor/actor.ts';
+import type { Actors, ActorRef } from '../../../runtime/actor/actor.ts';
 import { type HeldLease, LeaseRunner } from '../../../runtime/actor/lease-runner.ts';
 import type { Clock } from '../../../runtime/base/clock.ts';
 import { waitAtMost } from '../../../runtime/base/waiting.ts';
 import type { Logger } from '../../../runtime/observe/logger.ts';
-import { backupSchedule, type Job, type JobOutcome, type Lease, leaseMs, type Plan } from './protocol.ts';
-import { nextClaimMs, progressUnder } from './timetable.ts';
+import { type Job, type JobOutcome, type Lease, leaseMs, type Plan, type ScheduleProtocol } from './protocol.ts';
+import { nextClaimMs, progressUnder, withoutFutureTimes } from './timetable.ts';
 
 export interface RunningJob {
   /** Never rejects. */
@@ -21,6 +21,7 @@ export interface RunningJob {
 export interface RunnerOptions {
   readonly node: string;
   readonly actors: Actors;
+  readonly schedule: ActorRef<ScheduleProtocol>;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
   /** Returns null while no schedule can run. */
@@ -70,24 +71,25 @@ export class BackupRunner {
 
   /** Runs a job if one is due. Returns the time until the next check. */
   async #check(): Promise<number> {
-    const { actors, node } = this.#o;
+    const { actors, node, schedule } = this.#o;
     const principal = this.#principal;
     if (this.#o.plan() === null) return checkMs.afterError;
-    const { state, nowMs } = await actors.query(backupSchedule, { kind: 'state' }, { principal });
+    const { state, nowMs } = await actors.query(schedule, { kind: 'state' }, { principal });
     const plan = this.#o.plan();
     this.#hasPlanChanged = false;
     if (plan === null) return 0;
-    const progress = progressUnder(state, plan, nowMs);
-    const heldMs = this.#runner.observe(progress.lease);
+    const progress = progressUnder(withoutFutureTimes(state, nowMs), plan, nowMs);
+    // The stored lease changes only when it is renewed, unlike one whose times were corrected.
+    const heldMs = this.#runner.observe(progress.lease && state.progress!.lease);
     if (heldMs > 0) return heldMs;
-    // Any node reports a new plan, so that a backup becomes overdue even if the chosen node never asks.
+    // Any node reports a new plan or corrected times, so that a backup becomes overdue even if the chosen node never asks.
     if (progress === state.progress) {
       const waitMs = this.#mayRun(plan) ? nextClaimMs(state, progress, plan) - nowMs : Infinity;
       if (waitMs > 0) return Math.min(Math.max(waitMs, checkMs.min), checkMs.max);
     }
     const outcome = await this.#runner.hold({
-      claim: () => actors.ask(backupSchedule, { kind: 'claim', node, plan }, { principal, timeoutMs: claimMsMax }),
-      renew: ({ id }, timeoutMs) => actors.ask(backupSchedule, { kind: 'renew', lease: id }, { principal, timeoutMs }),
+      claim: () => actors.ask(schedule, { kind: 'claim', node, plan }, { principal, timeoutMs: claimMsMax }),
+      renew: ({ id }, timeoutMs) => actors.ask(schedule, { kind: 'renew', lease: id }, { principal, timeoutMs }),
       work: (lease, held) =>
         held.isHeld && !this.#hasPlanChanged ? this.#run(lease, held, plan) : this.#finish(lease, { kind: 'stopped' }),
     });
@@ -109,18 +111,21 @@ export class BackupRunner {
     const outcome = await job.outcome;
     held.signal.removeEventListener('abort', stopJob);
     held.end();
-    if (outcome.kind === 'failed') log.error({ code: outcome.error.code }, `${name} failed: ${outcome.error.text}`);
-    else log.info({}, `${name} ${outcome.kind === 'done' ? 'finished' : 'was stopped'}`);
+    if (outcome.kind === 'failed')
+      log.error({ target: plan.target, code: outcome.error.code }, `${name} failed: ${outcome.error.text}`);
+    else log.info({ target: plan.target }, `${name} ${outcome.kind === 'done' ? 'finished' : 'was stopped'}`);
     await this.#finish(lease, outcome);
     this.#current = null;
   }
 
   async #finish({ id }: Lease, outcome: JobOutcome): Promise<void> {
     const options = { principal: this.#principal, timeoutMs: finishMs.running };
-    await this.#o.actors.ask(backupSchedule, { kind: 'finish', lease: id, outcome }, options).catch((err: unknown) => {
-      if (!this.#runner.isStopped)
-        this.#o.log.warn({ err }, 'could not report the end of a backup job; its lease will expire');
-    });
+    await this.#o.actors
+      .ask(this.#o.schedule, { kind: 'finish', lease: id, outcome }, options)
+      .catch((err: unknown) => {
+        if (!this.#runner.isStopped)
+          this.#o.log.warn({ err }, 'could not report the end of a backup job; its lease will expire');
+      });
   }
 
   #mayRun(plan: Plan | null): boolean {

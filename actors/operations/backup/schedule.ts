@@ -9,7 +9,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { isExpired, newLease, renewedLease } from '../../../runtime/actor/lease.ts';
 import {
   type BackupRecord,
-  backupSchedule,
+  backupSchedules,
   type Job,
   type Lease,
   leaseMs,
@@ -21,15 +21,17 @@ import {
   type ScheduleState,
   type VerifyRecord,
 } from './protocol.ts';
-import { dueMs, jobs, progressUnder, recordFor } from './timetable.ts';
+import { dueMs, jobs, progressUnder, recordFor, withoutFutureTimes } from './timetable.ts';
 
 const stateKey = ['state'];
 const runsKey = ['runs'];
 const targetsMax = 8;
 const runsMax = 30;
 
-const stateOf = (view: View): ScheduleState =>
+const storedState = (view: View): ScheduleState =>
   view.get<ScheduleState>(stateKey) ?? { backups: [], verifies: [], progress: null };
+
+const stateOf = (view: View): ScheduleState => withoutFutureTimes(storedState(view), view.nowMs);
 
 const runsOf = (view: View): readonly Run[] => view.get<readonly Run[]>(runsKey) ?? [];
 
@@ -57,12 +59,13 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 
   claim(turn, { node, plan }) {
     const { nowMs } = turn;
-    const state = stateOf(turn);
+    const stored = storedState(turn);
+    const state = withoutFutureTimes(stored, nowMs);
     const progress = withoutExpiredLease(state, progressUnder(state, plan, nowMs), nowMs);
     const mayRun = progress.lease === null && (plan.node ?? node) === node;
     const job = mayRun ? jobs.find((each) => dueMs(each, state, progress, plan) <= nowMs) : undefined;
     if (job === undefined) {
-      if (progress !== state.progress) turn.put(stateKey, { ...state, progress });
+      if (progress !== stored.progress) turn.put(stateKey, { ...state, progress });
       return null;
     }
     const { settingsHash } = plan;
@@ -100,11 +103,11 @@ const commands: CommandTable<Turn, ScheduleCommand, ScheduleAnswers> = {
 };
 
 const queries: CommandTable<View, ScheduleProtocol['query'], ScheduleAnswers> = {
-  state: (view) => ({ state: stateOf(view), nowMs: view.nowMs, runs: runsOf(view) }),
+  state: (view) => ({ state: storedState(view), nowMs: view.nowMs, runs: runsOf(view) }),
 };
 
 export const schedule: ActorKind<ScheduleProtocol> = {
-  kind: backupSchedule.kind,
+  kind: backupSchedules.first.kind,
   rowVersion: 1,
   needsOnlyMajority: () => true,
   command: (turn, command) => runCommand(commands, turn, command),
@@ -138,7 +141,9 @@ function withSuccess(state: ScheduleState, progress: Progress, lease: Lease, id:
   const next = withoutFailure({ ...state, progress: { ...progress, isPruneDue } }, job, target);
   if (job === 'prune') return next;
   const record = { target, id, finishedMs: nowMs };
-  return job === 'create' ? withBackup(next, { ...record, startedMs }) : withVerify(next, record);
+  if (job === 'verify') return withVerify(next, record);
+  // Only the record of the command says whether the backup is encrypted.
+  return withBackup(next, { ...state.backups.find((each) => each.id === id), ...record, startedMs });
 }
 
 function withFailure(progress: Progress, { job, node, settingsHash }: Lease, error: ErrorData, atMs: number): Progress {

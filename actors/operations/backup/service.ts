@@ -9,8 +9,8 @@ import { type BackupStatus, type ClusterView, backupPort } from '../../../runtim
 import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { Readings } from '../../../runtime/observe/metric-table.ts';
 import { backupReadings } from './metrics.ts';
-import { planOf, type Settings } from './plan.ts';
-import { backupSchedule, type Plan, type ScheduleState } from './protocol.ts';
+import { backupSetting, planOf, type Settings } from './plan.ts';
+import { backupSchedules, type Plan, type ScheduleState, type TargetName } from './protocol.ts';
 import type { BackupRunner } from './runner.ts';
 import { OnDemand, type Service } from '../../../runtime/node/service.ts';
 
@@ -32,35 +32,38 @@ export class BackupService implements Service<Settings> {
   readonly #o: BackupServiceOptions;
   #actors: Actors | null = null;
   #settings: Settings | null = null;
-  readonly #runner: OnDemand<BackupRunner>;
-  #lastState: ScheduleState | null = null;
+  readonly #runners: readonly OnDemand<BackupRunner>[];
+  readonly #lastStates: Record<TargetName, ScheduleState | null> = { first: null, second: null };
 
   constructor(options: BackupServiceOptions) {
     this.#o = options;
-    this.#runner = new OnDemand({
-      ...options,
-      name: 'the backup schedule',
-      isWanted: () => this.#actors !== null && !options.isWitness && this.#isScheduled(),
-      start: () => this.#startRunner(this.#actors!),
-      changed: (runner) => runner.planChanged(),
-      stop: (runner) => runner.stop(),
-    });
+    this.#runners = (['first', 'second'] as const).map(
+      (which) =>
+        new OnDemand({
+          ...options,
+          name: 'the backup schedule',
+          isWanted: () => this.#actors !== null && !options.isWitness && this.#isScheduled(which),
+          start: () => this.#startRunner(this.#actors!, which),
+          changed: (runner) => runner.planChanged(),
+          stop: (runner) => runner.stop(),
+        }),
+    );
   }
 
   /** Call this once the admin socket is open, which the jobs need. */
   start(actors: Actors): void {
     this.#actors = actors;
-    this.#runner.update();
+    for (const runner of this.#runners) runner.update();
   }
 
   settingsChanged(settings: Settings): void {
     this.#settings = settings;
-    this.#runner.update();
+    for (const runner of this.#runners) runner.update();
   }
 
   /** Settles when no job runs any more. Never rejects. */
-  stop(): Promise<void> {
-    return this.#runner.stop();
+  async stop(): Promise<void> {
+    await Promise.all(this.#runners.map((runner) => runner.stop()));
   }
 
   /** Returns null while the node is starting. */
@@ -68,37 +71,44 @@ export class BackupService implements Service<Settings> {
     const [actors, settings, cluster] = [this.#actors, this.#settings, this.#o.cluster()];
     if (actors === null || settings === null || cluster === null) return null;
     const { backupStatus } = await import('./status.ts');
-    const state = cluster.isFeatureOn ? await this.#readState(actors, mayBeStale || !this.#isScheduled()) : null;
-    return backupStatus(settings, cluster, state, this.#o.clock.nowMs());
+    const read = async (which: TargetName): Promise<ScheduleState | null> =>
+      cluster.isFeatureOn ? await this.#readState(actors, which, mayBeStale || !this.#isScheduled(which)) : null;
+    const hasSecond = backupSetting(settings, 'second', 'target') !== '';
+    const [first, second] = await Promise.all([read('first'), hasSecond ? read('second') : null]);
+    return backupStatus(settings, cluster, { first, second }, this.#o.clock.nowMs());
   }
 
   async readings(): Promise<Readings> {
-    const summary = (await this.status(true))?.summary ?? null;
-    return summary === null ? {} : backupReadings(summary);
+    const status = await this.status(true);
+    return status === null ? {} : backupReadings(status);
   }
 
   /** Falls back to the last state that was read, so that ages keep growing during an outage. */
-  async #readState(actors: Actors, mayBeStale: boolean): Promise<ScheduleState | null> {
+  async #readState(actors: Actors, which: TargetName, mayBeStale: boolean): Promise<ScheduleState | null> {
     const principal = { kind: 'node', id: this.#o.node } as const;
     const how = mayBeStale ? { timeoutMs: readMs.local, local: () => undefined } : { timeoutMs: readMs.confirmed };
     try {
-      this.#lastState = (await actors.query(backupSchedule, { kind: 'state' }, { principal, ...how })).state;
+      this.#lastStates[which] = (
+        await actors.query(backupSchedules[which], { kind: 'state' }, { principal, ...how })
+      ).state;
     } catch (error) {
       if (!(error instanceof OperationError)) throw error;
     }
-    return this.#lastState;
+    return this.#lastStates[which];
   }
 
-  #isScheduled(): boolean {
-    return this.#settings !== null && planOf(this.#settings, 0) !== null;
+  #isScheduled(which: TargetName): boolean {
+    return this.#settings !== null && planOf(this.#settings, 0, which) !== null;
   }
 
-  #plan(): Plan | null {
+  #plan(which: TargetName): Plan | null {
     const cluster = this.#o.cluster();
-    return cluster?.isFeatureOn === true && this.#settings !== null ? planOf(this.#settings, cluster.generation) : null;
+    return cluster?.isFeatureOn === true && this.#settings !== null
+      ? planOf(this.#settings, cluster.generation, which)
+      : null;
   }
 
-  async #startRunner(actors: Actors): Promise<BackupRunner> {
+  async #startRunner(actors: Actors, which: TargetName): Promise<BackupRunner> {
     const { node, dataDirectory, clock, log } = this.#o;
     const [{ BackupRunner }, { startJobProcess }] = await Promise.all([
       import('./runner.ts'),
@@ -109,8 +119,9 @@ export class BackupService implements Service<Settings> {
       actors,
       clock,
       log,
-      plan: () => this.#plan(),
-      startJob: (job) => startJobProcess(job, dataDirectory, clock),
+      schedule: backupSchedules[which],
+      plan: () => this.#plan(which),
+      startJob: (job) => startJobProcess(job, which, dataDirectory, clock),
     });
   }
 }

@@ -1,4 +1,4 @@
-/** Cluster-wide settings of the backup schedule and its target. */
+/** Cluster-wide settings of the backup schedule and its two targets. */
 import { isAbsolute } from 'node:path';
 import { dayMs } from '../../../runtime/base/durations.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
@@ -13,8 +13,11 @@ import {
   type SettingTable,
   size,
   word,
+  type Setting,
 } from '../../base/setting-kinds.ts';
 import { formatKeepPolicy, parseKeepPolicy } from './keep-policy.ts';
+import { inheritedSettings, settingPrefixes } from './protocol.ts';
+import { parseTimeOfDay } from './time-of-day.ts';
 
 const target = orNone('an absolute directory path or s3://bucket/prefix', (text) => {
   try {
@@ -44,7 +47,7 @@ const keep: SettingKind = {
   },
 };
 
-export const backupSettings: SettingTable = {
+const firstTarget: SettingTable = {
   'backup.target': {
     is: target,
     byDefault: '',
@@ -55,6 +58,14 @@ export const backupSettings: SettingTable = {
     is: interval,
     byDefault: String(dayMs),
     does: 'Time between the starts of scheduled backups. With none, the schedule is off.',
+    permission,
+  },
+  'backup.at': {
+    is: orNone('a time of day with an optional time zone, such as 02:30 or "02:30 Europe/Berlin"', parseTimeOfDay),
+    byDefault: '',
+    does:
+      'Time of day at which scheduled backups start, in UTC unless it names a time zone. A missed backup starts as soon as ' +
+      'possible. With none, the interval counts from the last backup.',
     permission,
   },
   'backup.verifyEvery': {
@@ -125,4 +136,32 @@ export const backupSettings: SettingTable = {
     does: 'Secret access key for the S3 server. It is never displayed.',
     permission,
   },
+};
+
+const orSame = (kind: SettingKind): SettingKind => ({
+  ...kind,
+  what: `same, or ${kind.what}`,
+  canonical: (text) => (text.toLowerCase() === 'same' ? 'same' : kind.canonical(text)),
+  format: (value) => (value === 'same' ? value : (kind.format?.(value) ?? value)),
+});
+
+function ofSecondTarget(name: string, setting: Setting): Setting {
+  if (name === 'target')
+    return {
+      ...setting,
+      does: 'A second place for scheduled backups, such as one off site. Each target has its own schedule.',
+    };
+  const does = `Like backup.${name}, for the second target.`;
+  if (!inheritedSettings.includes(name)) return { ...setting, does };
+  return { ...setting, is: orSame(setting.is), byDefault: 'same', does: `${does} With same, it follows that setting.` };
+}
+
+export const backupSettings: SettingTable = {
+  ...firstTarget,
+  ...Object.fromEntries(
+    Object.entries(firstTarget).map(([key, setting]) => {
+      const name = key.slice(settingPrefixes.first.length);
+      return [settingPrefixes.second + name, ofSecondTarget(name, setting)];
+    }),
+  ),
 };

@@ -4,12 +4,18 @@ import { problemOf } from '../../../runtime/base/errors.ts';
 import { formatDuration, formatTime } from '../../../runtime/cli/units.ts';
 import type { BackupOverview, BackupStatus, ClusterView } from '../../../runtime/node/backup-port.ts';
 import type { ClusterProblem } from '../../../runtime/node/cluster-port.ts';
-import { backupSetting, planOf, type Settings } from './plan.ts';
-import type { Job, Plan, ScheduleState } from './protocol.ts';
-import { dueMs, jobs, progressUnder, recordFor } from './timetable.ts';
+import { backupSetting, planOf, type Settings, areTargetsEqual } from './plan.ts';
+import { type Job, type Plan, type ScheduleState, settingPrefixes, type TargetName } from './protocol.ts';
+import { dueMs, jobs, progressUnder, recordFor, withoutFutureTimes } from './timetable.ts';
 
 const jobNames = { create: 'backup', verify: 'test restore', prune: 'prune' } as const;
 const failureCodes = { create: 'backupFailed', verify: 'backupVerifyFailed', prune: 'backupPruneFailed' } as const;
+/** These errors show whether a target is encrypted. */
+const encryptionByError: Readonly<Record<string, boolean>> = {
+  backupNotEncrypted: false,
+  backupKeyMissing: true,
+  backupKeyWrong: true,
+};
 
 const finding = (code: string, what: string, fix: string, nodes: readonly string[] = []): ClusterProblem => ({
   code,
@@ -19,14 +25,48 @@ const finding = (code: string, what: string, fix: string, nodes: readonly string
   shards: [],
 });
 
-/** @param state null if it cannot be read */
+const commandOf = (job: Job, which: TargetName): string =>
+  `"ringpost backup ${job}${which === 'second' ? ' --second' : ''}"`;
+
+const agoOf = ({ at, ageMs }: { readonly at: string; readonly ageMs: number }): string =>
+  Date.parse(at) === 0 ? 'at an unknown time (a clock was wrong)' : `${formatDuration(ageMs)} ago`;
+
+/** @param states null if it cannot be read */
 export function backupStatus(
+  settings: Settings,
+  cluster: ClusterView,
+  states: Readonly<Record<TargetName, ScheduleState | null>>,
+  nowMs: number,
+): BackupStatus {
+  const first = statusOf('first', settings, cluster, states.first, nowMs);
+  if (backupSetting(settings, 'second', 'target') === '') return first;
+  const { problems, warnings, ...second } = statusOf('second', settings, cluster, states.second, nowMs);
+  const ofSecond = (found: ClusterProblem): ClusterProblem => ({
+    ...found,
+    code: found.code.replace(/^backup/, 'secondBackup'),
+    what: `second backup target: ${found.what}`,
+  });
+  const equal = finding(
+    'backupTargetsEqual',
+    'no backups run, because it is the same place as the first',
+    'set backup.second.target to another place, or to none',
+  );
+  return {
+    ...first,
+    second,
+    problems: [...first.problems, ...(areTargetsEqual(settings) ? [equal] : problems).map(ofSecond)],
+    warnings: [...first.warnings, ...warnings.map(ofSecond)],
+  };
+}
+
+function statusOf(
+  which: TargetName,
   settings: Settings,
   cluster: ClusterView,
   state: ScheduleState | null,
   nowMs: number,
 ): BackupStatus {
-  const plan = planOf(settings, cluster.generation);
+  const plan = planOf(settings, cluster.generation, which);
   if (!cluster.isFeatureOn) {
     const what = 'scheduled backups do not run until every node supports them';
     const warnings = plan === null ? [] : [finding('backupNeedsUpgrade', what, 'upgrade the remaining nodes')];
@@ -34,14 +74,20 @@ export function backupStatus(
   }
   if (state === null)
     return { summary: null, line: 'unknown: the schedule did not answer', problems: [], warnings: [] };
-  const summary = summaryOf(state, plan, nowMs);
-  if (plan === null) return { summary, line: lineOf(summary, null, nowMs), problems: [], warnings: [] };
-  const line = lineOf(summary, plan, nowMs) + (backupSetting(settings, 'keyFile') === '' ? ' · not encrypted' : '');
+  const summary = summaryOf(withoutFutureTimes(state, nowMs), plan, nowMs);
+  const hasKey = backupSetting(settings, which, 'keyFile') !== '';
+  const line = lineOf(summary, plan, nowMs) + encryptionOf(summary, hasKey);
+  if (plan === null) return { summary, line, problems: [], warnings: [] };
   return {
     summary,
     line,
-    problems: [...unknownNode(plan, cluster), ...failedJobs(summary), ...overdueJobs(summary, plan)],
-    warnings: unsharedDirectory(settings, plan, cluster),
+    problems: [
+      ...unknownNode(which, plan, cluster),
+      ...keyMismatch(which, summary, hasKey),
+      ...failedJobs(which, summary),
+      ...overdueJobs(which, summary, plan),
+    ],
+    warnings: unsharedDirectory(which, settings, plan, cluster),
   };
 }
 
@@ -51,8 +97,10 @@ function summaryOf(state: ScheduleState, plan: Plan | null, nowMs: number): Back
   const backup = recordFor(state.backups, target ?? '');
   const verify = recordFor(state.verifies, target ?? '');
   const moment = (atMs: number) => ({ at: formatTime(atMs), ageMs: Math.max(0, nowMs - atMs) });
+  const failure = state.progress?.target === target ? state.progress.failures.create : undefined;
   const records = {
     target,
+    isEncrypted: encryptionByError[failure?.error.code ?? ''] ?? backup?.isEncrypted ?? null,
     lastBackup: backup === null ? null : { id: backup.id, ...moment(backup.startedMs) },
     lastVerify: verify === null ? null : { id: verify.id, ...moment(verify.finishedMs) },
   };
@@ -92,8 +140,8 @@ function lineOf(
   nowMs: number,
 ): string {
   const ages = [
-    lastBackup === null ? 'none yet' : `last ${formatDuration(lastBackup.ageMs)} ago`,
-    ...(lastVerify !== null ? [`verified ${formatDuration(lastVerify.ageMs)} ago`] : []),
+    lastBackup === null ? 'none yet' : `last ${agoOf(lastBackup)}`,
+    ...(lastVerify !== null ? [`verified ${agoOf(lastVerify)}`] : []),
     ...(lastVerify === null && lastBackup !== null ? ['never verified'] : []),
   ].join(' · ');
   if (plan === null || nextBackupAt === null) return `${ages} · no schedule`;
@@ -101,15 +149,44 @@ function lineOf(
   return `${ages} · ${jobNames[running.job]} running on ${running.node} for ${formatDuration(running.ageMs)}`;
 }
 
-function failedJobs({ failures }: BackupOverview): ClusterProblem[] {
+function encryptionOf({ isEncrypted, isScheduled }: BackupOverview, hasKey: boolean): string {
+  if (isEncrypted !== null) return isEncrypted ? ' · encrypted' : ' · not encrypted';
+  if (!isScheduled) return '';
+  return hasKey ? ' · encryption not confirmed yet' : ' · not encrypted';
+}
+
+/** A target is encrypted or not from its first backup on, so a later change of the key setting stops the backups. */
+function keyMismatch(which: TargetName, { target, isEncrypted }: BackupOverview, hasKey: boolean): ClusterProblem[] {
+  if (isEncrypted === null || isEncrypted === hasKey) return [];
+  const prefix = settingPrefixes[which];
+  const state = hasKey ? 'not encrypted, but a key is set' : 'encrypted, but no key is set';
+  const fix = hasKey
+    ? `set ${prefix}target to a new, empty place and then delete the unencrypted backups, or set ${prefix}keyFile to none`
+    : `set ${prefix}keyFile to the key of these backups`;
+  return [
+    finding(
+      'backupKeyMismatch',
+      `the backups at ${target} are ${state}, so no further backup can be written there`,
+      fix,
+    ),
+  ];
+}
+
+function failedJobs(which: TargetName, { failures }: BackupOverview): ClusterProblem[] {
   return failures.map(({ job, node, count, error, ageMs }) => {
     const when = `${formatDuration(ageMs)} ago${count > 1 ? ` (${count} times in a row)` : ''}`;
     const what = `the scheduled ${jobNames[job]} failed on ${node} ${when}: ${problemOf(error)} [${error.code}]`;
-    return finding(failureCodes[job], what, error.fix ?? `run "ringpost backup ${job}" on ${node}`, [node]);
+    const fix = error.fix ?? `run ${commandOf(job, which)} on ${node}`;
+    const hint = which === 'second' ? ' (The settings of this target are backup.second.*)' : '';
+    return finding(failureCodes[job], what, fix + hint, [node]);
   });
 }
 
-function overdueJobs({ overdue, lastBackup, lastVerify }: BackupOverview, plan: Plan): ClusterProblem[] {
+function overdueJobs(
+  which: TargetName,
+  { overdue, lastBackup, lastVerify }: BackupOverview,
+  plan: Plan,
+): ClusterProblem[] {
   const cases = [
     { job: 'create', code: 'backupOverdue', last: lastBackup, everyMs: plan.everyMs },
     { job: 'verify', code: 'backupVerifyOverdue', last: lastVerify, everyMs: plan.verifyEveryMs },
@@ -117,22 +194,34 @@ function overdueJobs({ overdue, lastBackup, lastVerify }: BackupOverview, plan: 
   return cases
     .filter(({ job }) => overdue.includes(job))
     .map(({ job, code, last, everyMs }) => {
-      const age = last === null ? 'none has finished yet' : `the last was ${formatDuration(last.ageMs)} ago`;
+      const age = last === null ? 'none has finished yet' : `the last was ${agoOf(last)}`;
       const what = `a ${jobNames[job]} is due every ${formatDuration(everyMs)}, but ${age}`;
       const where = plan.node === null ? '' : ` on ${plan.node}, the only node that runs the schedule`;
-      return finding(code, what, `run "ringpost backup ${job}"${where}, and check the log for failed jobs`);
+      return finding(code, what, `run ${commandOf(job, which)}${where}, and check the log for failed jobs`);
     });
 }
 
-function unknownNode({ node }: Plan, { runners }: ClusterView): ClusterProblem[] {
+function unknownNode(which: TargetName, { node }: Plan, { runners }: ClusterView): ClusterProblem[] {
   if (node === null || runners.includes(node)) return [];
-  const what = `no backups run, because backup.node is ${node}, which is a witness or not a member of the cluster`;
-  return [finding('backupNodeUnknown', what, `run "ringpost set backup.node NODE" with one of ${runners.join(', ')}`)];
+  const what = `no backups run, because ${settingPrefixes[which]}node is ${node}, which is a witness or not a member of the cluster`;
+  return [
+    finding(
+      'backupNodeUnknown',
+      what,
+      `run "ringpost set ${settingPrefixes[which]}node NODE" with one of ${runners.join(', ')}`,
+    ),
+  ];
 }
 
-function unsharedDirectory(settings: Settings, { target }: Plan, { runners }: ClusterView): ClusterProblem[] {
-  if (target.startsWith('s3://') || runners.length < 2 || backupSetting(settings, 'node') !== '') return [];
+function unsharedDirectory(
+  which: TargetName,
+  settings: Settings,
+  { target }: Plan,
+  { runners }: ClusterView,
+): ClusterProblem[] {
+  if (target.startsWith('s3://') || runners.length < 2 || backupSetting(settings, which, 'node') !== '') return [];
   const what = `any node may run the backup, so backups are scattered over the nodes unless they share the directory ${target}`;
-  const fix = 'run "ringpost set backup.node NODE", or "ringpost set backup.node any" if the directory is shared';
+  const fix =
+    'run "ringpost set ${settingPrefixes[which]}node NODE", or "ringpost set ${settingPrefixes[which]}node any" if the directory is shared';
   return [finding('backupNodeNotSet', what, fix)];
 }

@@ -1,7 +1,8 @@
 /** When each job of the backup schedule is due. The actor, the runner and the status share these pure functions. */
-import { dayMs, hourMs } from '../../../runtime/base/durations.ts';
+import { dayMs, hourMs, minuteMs } from '../../../runtime/base/durations.ts';
 import { backoffMs } from '../../../runtime/base/waiting.ts';
-import type { Job, Plan, Progress, ScheduleState } from './protocol.ts';
+import { type Job, type Plan, type Progress, type ScheduleState, leaseMs } from './protocol.ts';
+import { nextStartMs } from './time-of-day.ts';
 
 /** Of jobs that are due together, the backup runs last, so that backups that take longer than their interval cannot starve the others. */
 export const jobs: readonly Job[] = ['verify', 'prune', 'create'];
@@ -10,9 +11,47 @@ export const jobs: readonly Job[] = ['verify', 'prune', 'create'];
 export const interruptedCode = 'backupJobInterrupted';
 
 const firstRetryMs = 30_000;
+/** The clocks of healthy nodes differ by less. */
+const skewMsMax = 5 * minuteMs;
 
 export const recordFor = <T extends { readonly target: string }>(records: readonly T[], target: string): T | null =>
   records.find((record) => record.target === target) ?? null;
+
+/**
+ * Replaces the times that were stored while a clock was ahead. The age of such a success is unknown, so it counts as long ago:
+ * its job is due and overdue. Waits start again. Returns `state` itself if it has no such time.
+ */
+export function withoutFutureTimes(state: ScheduleState, nowMs: number): ScheduleState {
+  let corrections = 0;
+  function checked(ms: number, insteadMs: number): number {
+    if (ms <= Math.max(nowMs, insteadMs) + skewMsMax) return ms;
+    corrections++;
+    return insteadMs;
+  }
+  const { progress } = state;
+  const corrected: ScheduleState = {
+    backups: state.backups.map((each) => ({
+      ...each,
+      startedMs: checked(each.startedMs, 0),
+      finishedMs: checked(each.finishedMs, 0),
+    })),
+    verifies: state.verifies.map((each) => ({ ...each, finishedMs: checked(each.finishedMs, 0) })),
+    progress: progress && {
+      ...progress,
+      sinceMs: checked(progress.sinceMs, 0),
+      notBeforeMs: checked(progress.notBeforeMs, nowMs + hourMs),
+      lease: progress.lease && {
+        ...progress.lease,
+        startedMs: checked(progress.lease.startedMs, nowMs),
+        expiresMs: checked(progress.lease.expiresMs, nowMs + leaseMs),
+      },
+      failures: Object.fromEntries(
+        Object.entries(progress.failures).map(([job, each]) => [job, { ...each, atMs: checked(each.atMs, nowMs) }]),
+      ),
+    },
+  };
+  return corrections === 0 ? state : corrected;
+}
 
 /** Returns the progress that belongs to the plan: the stored one, or a new one if the target or the generation has changed. */
 export function progressUnder({ progress }: ScheduleState, plan: Plan, nowMs: number): Progress {
@@ -44,7 +83,12 @@ export function dueMs(job: Job, state: ScheduleState, progress: Progress, plan: 
 
 function plannedMsOf(job: Job, state: ScheduleState, progress: Progress, plan: Plan): number {
   const backup = recordFor(state.backups, plan.target);
-  if (job === 'create') return backup === null ? progress.sinceMs : backup.startedMs + plan.everyMs;
+  if (job === 'create') {
+    if (backup === null) return progress.sinceMs;
+    return plan.at === undefined
+      ? backup.startedMs + plan.everyMs
+      : nextStartMs(plan.at, plan.everyMs, backup.startedMs);
+  }
   if (job === 'prune') {
     // After a failed test restore, the older backups may be the only intact ones.
     const isInDoubt = plan.verifyEveryMs > 0 && progress.failures.verify !== undefined;
@@ -52,7 +96,10 @@ function plannedMsOf(job: Job, state: ScheduleState, progress: Progress, plan: P
   }
   if (backup === null || plan.verifyEveryMs === 0) return Infinity;
   const verify = recordFor(state.verifies, plan.target);
-  return verify === null ? backup.finishedMs : verify.finishedMs + plan.verifyEveryMs;
+  if (verify === null) return backup.finishedMs;
+  if (plan.at === undefined || plan.verifyEveryMs < dayMs) return verify.finishedMs + plan.verifyEveryMs;
+  // The backup of that day starts first.
+  return nextStartMs(plan.at, plan.verifyEveryMs, verify.finishedMs) + minuteMs;
 }
 
 /** Returns the earliest time at which a claim can change anything. */

@@ -1,13 +1,14 @@
 /** The backup job against a scripted source and writer, in virtual time. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type BackupEvent, createBackup, retryTimeoutMs } from '../../../runtime/backup/create.ts';
+import { type BackupEvent, createBackup, retryTimeoutMs, stalledAfterMs } from '../../../runtime/backup/create.ts';
 import { shardsAtOnce } from '../../../runtime/backup/cut-copier.ts';
 import type { BackupSummary, BackupWriter } from '../../../runtime/backup/repository/protocol.ts';
 import { type BackupRow, type BackupSource, renewEveryMs } from '../../../runtime/backup/source.ts';
 import { refused, tryLater } from '../../../runtime/base/errors.ts';
 import { type RowKey, rowKey } from '../../../runtime/store/keys.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
+import { sleep } from '../../../runtime/base/waiting.ts';
 
 const shardCount = 40;
 const bodyBytes = 100_000;
@@ -28,12 +29,14 @@ class World {
   readonly corrupt: RowKey[] = [];
   replaces: string | null = null;
   rowsSeen = 0;
-  before: (call: string) => void = () => undefined;
+  waits = false;
+  stepMs = 100;
+  before: (call: string) => unknown = () => undefined;
 
   async #call(call: string): Promise<void> {
     this.calls.push(call);
     await Promise.resolve();
-    this.before(call);
+    await this.before(call);
   }
 
   count(prefix: string): number {
@@ -93,6 +96,7 @@ class World {
       clock: this.clock,
       programVersion: '1.2.3',
       bytesPerSecond,
+      waits: this.waits,
       signal: this.interruption.signal,
       onProgress: () => undefined,
       onEvent: (event) => void this.events.push(event),
@@ -101,7 +105,7 @@ class World {
       () => true,
       () => true,
     );
-    while (!(await Promise.race([settled, nextTurn()]))) this.clock.advance(100);
+    while (!(await Promise.race([settled, nextTurn()]))) this.clock.advance(this.stepMs);
     equal(this.clock.alarms, 0, 'no timer keeps the process alive');
     return running;
   }
@@ -199,4 +203,30 @@ void test('takes over the cut of the backup whose lock it took over', async () =
   world.replaces = 'b0';
   await world.run();
   deepEqual([world.count('begin b0'), world.events], [1, [{ kind: 'resuming', backupId: 'b0' }]]);
+});
+
+void test('waits for the backup to another target if asked to, and is dated by its own cut', async () => {
+  const world = Object.assign(new World(), { waits: true, stepMs: 5_000 });
+  const freeMs = world.clock.nowMs() + 3 * retryTimeoutMs;
+  world.before = (call) => {
+    if (call.startsWith('begin') && world.clock.nowMs() < freeMs) throw refused('cutInUse', 'in use');
+  };
+  ok((await world.run()).startedMs >= freeMs);
+  deepEqual(
+    world.events.map(({ kind }) => kind),
+    ['waiting'],
+  );
+});
+
+void test('lets the cut expire while its target hangs, but not while it waits for its rate limit', async () => {
+  const renewsAt = ({ calls }: World, atMs: number): boolean =>
+    calls.some((call) => call.startsWith('renew') && Math.abs(Number(call.slice(6)) - atMs) <= 300_000);
+  const [hung, slow] = [new World(), new World()];
+  hung.stepMs = slow.stepMs = 300_000;
+  hung.before = (call) => call === 'write a0' && sleep(hung.clock, 2 * stalledAfterMs);
+  await Promise.all([hung.run(), slow.run(bodyBytes / ((2 * stalledAfterMs) / 1_000))]);
+  deepEqual(
+    [renewsAt(hung, stalledAfterMs / 2), renewsAt(hung, 1.5 * stalledAfterMs), renewsAt(slow, 1.5 * stalledAfterMs)],
+    [true, false, true],
+  );
 });

@@ -46,6 +46,7 @@ void describe('content and notices', () => {
       'relay.password',
       'rspamd.password',
       'backup.s3.secretKey',
+      'backup.second.s3.secretKey',
       'forward.srsSecret',
       'alerts.webhook',
     ]) {

@@ -1,6 +1,11 @@
 /** The schedule actor on a bench, with the production runners of several nodes, fake jobs and a fake clock. */
 import { planOf, type Settings } from '../../../../actors/operations/backup/plan.ts';
-import type { Job, JobOutcome, ScheduleCommand } from '../../../../actors/operations/backup/protocol.ts';
+import {
+  type Job,
+  type JobOutcome,
+  type ScheduleCommand,
+  backupSchedules,
+} from '../../../../actors/operations/backup/protocol.ts';
 import { BackupRunner } from '../../../../actors/operations/backup/runner.ts';
 import { schedule } from '../../../../actors/operations/backup/schedule.ts';
 import { backupStatus } from '../../../../actors/operations/backup/status.ts';
@@ -56,7 +61,12 @@ export class ScheduleWorld {
   }
 
   get status(): BackupStatus {
-    return backupStatus(this.settings, this.cluster, this.bench.query({ kind: 'state' }).state, this.clock.nowMs());
+    return backupStatus(
+      this.settings,
+      this.cluster,
+      { first: this.bench.query({ kind: 'state' }).state, second: null },
+      this.clock.nowMs(),
+    );
   }
 
   get problems(): string[] {
@@ -81,6 +91,7 @@ export class ScheduleWorld {
     const runner = new BackupRunner({
       node,
       actors,
+      schedule: backupSchedules.first,
       clock: this.clock,
       log: { info: quiet, warn: quiet, error: quiet },
       plan: () => (this.cluster.isFeatureOn ? planOf(this.settings, this.cluster.generation) : null),

@@ -1,12 +1,16 @@
 import { deepEqual, equal, match, notEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { backupReadings } from '../../../../actors/operations/backup/metrics.ts';
-import { planOf } from '../../../../actors/operations/backup/plan.ts';
+import { planOf, backupSetting } from '../../../../actors/operations/backup/plan.ts';
 import type { Lease } from '../../../../actors/operations/backup/protocol.ts';
-import { hourMs, minuteMs } from '../../../../runtime/base/durations.ts';
+import { hourMs, minuteMs, dayMs } from '../../../../runtime/base/durations.ts';
 import { targetFull } from '../../../../runtime/objects/codes.ts';
 import { ScheduleWorld, target } from './schedule-world.ts';
 import { parseSetting } from '../../../support/tables.ts';
+import type { LabelledNumbers } from '../../../../runtime/observe/metric-table.ts';
+import { refused } from '../../../../runtime/base/errors.ts';
+import { backupStatus } from '../../../../actors/operations/backup/status.ts';
+import { backupAlerts, type Facts } from '../../../../actors/operations/alerts/rules.ts';
 
 const failed = { kind: 'failed', error: targetFull(target, 'quota').data } as const;
 
@@ -20,7 +24,7 @@ void test('three nodes run each job once, and keep the intervals', async () => {
   deepEqual(world.jobs, ['create', 'verify', 'prune', 'create', 'prune', 'verify', 'create', 'prune']);
   deepEqual([world.concurrencyMax, world.problems, world.clock.alarms], [1, [], 3]);
   match(world.status.line, /^last 1 min ago · verified 5 min 30 s ago · next in 9 min · not encrypted$/);
-  equal(backupReadings(world.status.summary!).ringpost_backup_age_seconds, 60);
+  equal(backupReadings(world.status).ringpost_backup_age_seconds, 60);
 });
 
 void test('a job that outlasts its lease and its interval keeps the lease, and does not starve the others', async () => {
@@ -103,7 +107,7 @@ void test('a failed backup is retried with back-off and reported, and at once af
   const [problem] = world.status.problems;
   match(problem!.what, /5 times in a row.*is full.*targetFull/);
   equal(problem!.cure, failed.error.fix);
-  const readings = backupReadings(world.status.summary!);
+  const readings = backupReadings(world.status) as Record<string, LabelledNumbers>;
   deepEqual(
     [readings.ringpost_backup_failures?.[0], readings.ringpost_backup_overdue?.[0]],
     [
@@ -238,4 +242,126 @@ void test('the latest runs are listed once each, with manual backups and failure
   );
   for (let count = 0; count < 40; count++) recordManual(world, '/elsewhere');
   equal(runs().length, 30);
+});
+
+void test('the status reports how the target is encrypted, and not what the settings say', async () => {
+  const world = new ScheduleWorld({ verifyEvery: 'none' });
+  await world.pass(2_000);
+  const record = (isEncrypted: boolean) =>
+    world.ask({
+      kind: 'recordBackup',
+      backup: { target, id: 'b1', startedMs: world.clock.nowMs(), finishedMs: 0, isEncrypted },
+    });
+  const reported = () => [world.status.line.split(' · ').at(-1), ...world.problems];
+  record(false);
+  await world.pass(minuteMs);
+  world.set({ keyFile: '/key' });
+  deepEqual(reported(), ['not encrypted', 'backupKeyMismatch']);
+  record(true);
+  deepEqual(reported(), ['encrypted']);
+  world.set({ keyFile: 'none' });
+  deepEqual(reported(), ['encrypted', 'backupKeyMismatch']);
+  world.outcomes.create = { kind: 'failed', error: refused('backupNotEncrypted', 'Not encrypted.').data };
+  world.set({ keyFile: '/key', target: 's3://used-before' });
+  deepEqual(reported(), ['encryption not confirmed yet']);
+  await world.pass(20_000);
+  deepEqual(reported(), ['not encrypted', 'backupKeyMismatch', 'backupFailed']);
+});
+
+void test('backups start at their time of day, and missed ones are made up once without moving it', async () => {
+  const world = new ScheduleWorld({ every: '1d', verifyEvery: '1d', keep: 'all', at: '9:05 Europe/Berlin' });
+  await world.pass(10 * minuteMs, 5_000);
+  world.clock.jump(3 * dayMs + hourMs);
+  await world.pass(10 * minuteMs, 5_000);
+  deepEqual(
+    world.runs.map(({ job, startedMs }) => `${job} ${new Date(startedMs).toISOString().slice(8, 16)}`),
+    ['create 15T08:00', 'verify 15T08:00', 'create 15T08:05', 'verify 15T08:06', 'verify 18T09:10', 'create 18T09:10'],
+  );
+  equal(Date.parse(world.status.summary!.nextBackupAt!), Date.parse('2027-01-19T08:05Z'));
+});
+
+for (const [direction, errorMs] of [
+  ['ahead', 400 * dayMs],
+  ['behind', -400 * dayMs],
+] as const) {
+  for (const event of ['a success', 'a failure', 'a lost lease', 'a restore']) {
+    void test(`the schedule recovers from ${event} while the clock was ${direction}`, async () => {
+      const world = new ScheduleWorld();
+      await world.pass(minuteMs, 5_000);
+      world.clock.jump(errorMs);
+      if (event === 'a failure') world.outcomes.create = failed;
+      if (event === 'a lost lease') world.jobMs = hourMs;
+      if (event === 'a restore') world.cluster.generation++;
+      await world.pass(2 * minuteMs, 5_000);
+      if (event === 'a lost lease') world.cutOff.add(world.runs.at(-1)!.node);
+      delete world.outcomes.create;
+      world.jobMs = 10_000;
+      world.clock.jump(-errorMs);
+      const before = world.runs.length;
+      await world.pass((event === 'a restore' ? 65 : 13) * minuteMs, 5_000);
+      deepEqual([world.jobs.slice(before).includes('create'), world.problems, world.concurrencyMax], [true, [], 1]);
+      match(world.status.line, /^last \d+ (min|s) .* next in \d+ (min|s) /);
+    });
+  }
+}
+
+void test('a backup that is dated in the future is overdue, also once that date has come', async () => {
+  const world = new ScheduleWorld({ node: 'n3', verifyEvery: 'none' });
+  await world.pass(minuteMs);
+  world.cutOff.add('n3');
+  world.clock.jump(-dayMs);
+  deepEqual(world.problems, ['backupOverdue']);
+  match(world.status.line, /^last at an unknown time/);
+  await world.pass(minuteMs);
+  world.clock.jump(dayMs);
+  deepEqual(world.problems, ['backupOverdue']);
+});
+
+void test('the second target has its own problems, metrics and alert', async () => {
+  const [world, failing] = [
+    new ScheduleWorld({ 'second.target': 's3://far' }),
+    new ScheduleWorld({ target: 's3://far' }),
+  ];
+  failing.outcomes.create = failed;
+  for (const each of [world, failing]) await each.pass(16 * minuteMs, 5_000);
+  const stateOf = ({ bench }: ScheduleWorld) => bench.query({ kind: 'state' }).state;
+  const status = backupStatus(
+    world.settings,
+    world.cluster,
+    { first: stateOf(world), second: stateOf(failing) },
+    world.clock.nowMs(),
+  );
+  const { problems } = status;
+  deepEqual(
+    problems.map(({ code }) => code),
+    ['secondBackupFailed', 'secondBackupOverdue'],
+  );
+  match(problems[1]!.cure, /backup create --second/);
+  const readings = backupReadings(status) as Record<string, LabelledNumbers>;
+  deepEqual([readings.ringpost_backup_overdue![0]![1], readings.ringpost_backup_second_overdue![0]![1]], [0, 1]);
+  const firing = Object.keys(backupAlerts).filter(
+    (name) => backupAlerts[name]!.find({ problems } as Facts, () => false).length > 0,
+  );
+  deepEqual(firing, ['SecondBackupOverdue']);
+});
+
+void test('the second target inherits the key but no credentials, and must be another place', () => {
+  const world = new ScheduleWorld({
+    keyFile: '/key',
+    's3.secretKey': 'secret',
+    'second.target': target,
+    'second.keep': 'all',
+  });
+  deepEqual(
+    ['keyFile', 's3.secretKey', 'keep'].map((name) => backupSetting(world.settings, 'second', name)),
+    ['/key', '', 'all'],
+  );
+  const runs = (): boolean => planOf(world.settings, 1, 'second') !== null;
+  deepEqual([runs(), world.problems], [false, ['secondBackupTargetsEqual']]);
+  world.set({ 'second.s3.endpoint': 'https://far.example.net' });
+  equal(runs(), true);
+  world.set({ target: '/backups', 'second.target': '/backups', node: 'n1' });
+  equal(runs(), false);
+  world.set({ 'second.node': 'n2' });
+  equal(runs(), true);
 });

@@ -11,6 +11,8 @@ export async function scheduleBackups({ page, directory }: World): Promise<void>
   await button(page, 'Edit backup.target').click();
   await submit(page, 'Save', { Value: join(directory, 'backups') });
   await page.getByText('Backups are not scheduled').waitFor({ state: 'detached' });
+  await button(page, 'Edit backup.second.target').click();
+  await submit(page, 'Save', { Value: join(directory, 'unmounted', 'backups') });
 }
 
 export async function checkBackups({ page, tab }: World): Promise<void> {
@@ -18,6 +20,7 @@ export async function checkBackups({ page, tab }: World): Promise<void> {
   for (const job of [/^Backup/, /^Test restore/]) {
     await shows(rowsOf(page, 'Latest runs').filter({ has: page.getByText(job) }), 'Succeeded');
   }
+  await shows(rowsOf(page, 'Runs of the second target').first(), 'Failed');
   await checkPage(tab, 'backups');
 }
 

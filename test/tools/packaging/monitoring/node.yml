@@ -113,6 +113,34 @@ tests:
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#backupfailing
       - { eval_time: 6m, alertname: RingpostBackupFailing, exp_alerts: [] }
 
+  - name: the second backup target has alerts of its own
+    interval: 1m
+    input_series:
+      - series: ringpost_backup_second_overdue{job="ringpost", instance="mx1", node="n1", task="create"}
+        values: 1x9 0x5
+      - series: ringpost_backup_second_overdue{job="ringpost", instance="mx1", node="n1", task="verify"}
+        values: 0x15
+      - series: ringpost_backup_second_failures{job="ringpost", instance="mx1", node="n1", task="prune"}
+        values: 0 1 2 3 0x3
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RingpostSecondBackupOverdue
+        exp_alerts:
+          - exp_labels: { job: ringpost, task: create, severity: warning }
+            exp_annotations:
+              summary: The second target's backup job "create" is overdue.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#secondbackupoverdue
+      - { eval_time: 12m, alertname: RingpostSecondBackupOverdue, exp_alerts: [] }
+      - { eval_time: 2m, alertname: RingpostSecondBackupFailing, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RingpostSecondBackupFailing
+        exp_alerts:
+          - exp_labels: { job: ringpost, task: prune, severity: warning }
+            exp_annotations:
+              summary: The second target's backup job "prune" has failed 3 times in a row.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#secondbackupfailing
+      - { eval_time: 6m, alertname: RingpostSecondBackupFailing, exp_alerts: [] }
+
   - name: slow commits fire for their node only
     interval: 1m
     input_series:

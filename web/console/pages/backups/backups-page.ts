@@ -1,5 +1,5 @@
 /** The state of the backup schedule, its latest runs and its settings. */
-import { type ComponentChildren, h, type VNode } from 'preact';
+import { type ComponentChildren, Fragment, h, type VNode } from 'preact';
 import { capitalized, formatDuration, formatRelative, Time } from '../../../common/format.ts';
 import { Badge, Card, Page, Stat } from '../../../common/layout.ts';
 import { Empty, loaded, Notice } from '../../../common/states.ts';
@@ -22,11 +22,12 @@ function figures({
   running,
   overdue,
   target,
+  isEncrypted,
 }: NonNullable<Status['summary']>): VNode<any> {
   const last = (label: string, job: string, record: typeof lastBackup) =>
     h(Stat, {
       label,
-      value: record === null ? 'None yet' : h(Time, { at: record.at }),
+      value: record === null ? 'None yet' : Date.parse(record.at) === 0 ? 'Time unknown' : h(Time, { at: record.at }),
       detail: record?.id,
       tone: overdue.includes(job) ? 'bad' : 'neutral',
     });
@@ -48,22 +49,27 @@ function figures({
     last('Last backup', 'create', lastBackup),
     last('Last test restore', 'verify', lastVerify),
     h(Stat, next),
+    isEncrypted !== null &&
+      h(Stat, {
+        label: 'Target',
+        value: isEncrypted ? 'Encrypted' : 'Not encrypted',
+        tone: isEncrypted ? 'neutral' : 'warning',
+      }),
   );
 }
 
-function overview(status: Status | null): ComponentChildren {
-  if (status?.summary == null)
-    return h(Notice, { tone: 'warning' }, `The state of backups is ${status?.line ?? 'not known yet'}.`);
-  const notices = (tone: 'bad' | 'warning', findings: Status['problems']) =>
-    findings.map(({ what, cure }) =>
+function findings(status: Status): ComponentChildren {
+  const notices = (tone: 'bad' | 'warning', found: Status['problems']) =>
+    found.map(({ what, cure }) =>
       h(Notice, { tone }, h('strong', null, `${capitalized(what)}.`), h('p', null, capitalized(cure))),
     );
   const unscheduled = 'Backups are not scheduled. The schedule starts when backup.target and backup.every are set.';
   return [
-    !status.summary.isScheduled && h(Notice, { tone: 'warning' }, unscheduled),
+    status.summary?.isScheduled === false &&
+      status.second?.summary?.isScheduled !== true &&
+      h(Notice, { tone: 'warning' }, unscheduled),
     notices('bad', status.problems),
     notices('warning', status.warnings),
-    figures(status.summary),
   ];
 }
 
@@ -93,43 +99,61 @@ function Schedule({ onChange }: { readonly onChange: () => void }): VNode<any> {
     load.reload();
     onChange();
   };
+  const card = (title: string, label: string, prefix: string): VNode<any> =>
+    h(
+      Card,
+      { title },
+      loaded(load, ({ settings }) => {
+        const named = (name: string) => settings.filter(({ key }) => key === prefix + name);
+        const [target] = named('target');
+        const isOff = prefix !== 'backup.' && ['', 'none'].includes(target?.text ?? '');
+        const hidden = ['keyFile', 'target', 'second.', ...(target?.text.startsWith('s3://') === true ? [] : ['s3.'])];
+        const others = settings.filter(
+          ({ key }) => !isOff && key.startsWith(prefix) && !hidden.some((name) => key.startsWith(prefix + name)),
+        );
+        // The key comes first, because setting the target starts a backup.
+        return settingTable(label, [...named('keyFile'), ...named('target'), ...others], mayChange ? changed : null);
+      }),
+    );
   return h(
-    Card,
-    { title: 'Schedule and target' },
-    loaded(load, ({ settings }) => {
-      const target = settings.filter(({ key }) => key === 'backup.target');
-      const isS3 = target[0]?.text.startsWith('s3://') === true;
-      const others = settings.filter(
-        ({ key }) => key.startsWith('backup.') && key !== 'backup.target' && (isS3 || !key.startsWith('backup.s3.')),
-      );
-      return settingTable('Backup settings', [...target, ...others], mayChange ? changed : null);
-    }),
+    Fragment,
+    null,
+    card('Schedule and target', 'Backup settings', 'backup.'),
+    card('Second schedule and target', 'Settings of the second target', 'backup.second.'),
   );
 }
 
-export function BackupsPage(): VNode<any> {
-  const load = useLoad(() => call('backup-status', {}), [], { everyMs: refreshMs });
+function targetView(status: Status['second'] | null, title: string, runs: readonly Run[]): ComponentChildren {
   const empty = h(
     Empty,
     { title: 'No runs yet', icon: 'archive' },
     'Scheduled runs and those of "ringpost backup" appear here.',
   );
+  return [
+    status?.summary == null
+      ? h(Notice, { tone: 'warning' }, `The state of backups is ${status?.line ?? 'not known yet'}.`)
+      : figures(status.summary),
+    h(
+      Card,
+      { title },
+      table({ label: title, columns, rows: runs, keyOf: ({ job, finishedMs }) => `${job} ${finishedMs}`, empty }),
+    ),
+  ];
+}
+
+export function BackupsPage(): VNode<any> {
+  const load = useLoad(() => call('backup-status', {}), [], { everyMs: refreshMs });
   return h(
     Page,
     { title: 'Backups', description: 'Backups of the whole cluster, and the test restores that prove them.' },
-    loaded(load, ({ status, runs }) => [
-      overview(status),
-      h(
-        Card,
-        { title: 'Latest runs' },
-        table({
-          label: 'Latest runs',
-          columns,
-          rows: runs,
-          keyOf: ({ job, finishedMs }) => `${job} ${finishedMs}`,
-          empty,
-        }),
-      ),
+    loaded(load, ({ status, runs, secondRuns }) => [
+      status && findings(status),
+      status?.second && h('h2', null, 'First target'),
+      targetView(status, 'Latest runs', runs),
+      status?.second && [
+        h('h2', null, 'Second target'),
+        targetView(status.second, 'Runs of the second target', secondRuns),
+      ],
     ]),
     useMay()('settings-describe') && h(Schedule, { onChange: load.reload }),
   );
