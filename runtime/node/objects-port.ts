@@ -1,6 +1,7 @@
 /** What the admin endpoints ask about object storage. `cluster/rpc/` takes the calls that name shards to their leaders. */
 import { coreMethod } from '../threads/core-method.ts';
 import type { NodeProblem } from './cluster-port.ts';
+import type { Owner } from '../store/scrub/damage.ts';
 
 export interface ShardTotals {
   readonly shard: number;
@@ -29,6 +30,8 @@ export interface ObjectStepRequest {
   readonly shard: number;
   /** The `next` of the previous step, or null for the first. */
   readonly after: string | null;
+  /** Limits the step to the objects that this actor references. A leader of version 0.1.0 ignores it. */
+  readonly actor?: { readonly kind: string; readonly key: string };
 }
 
 export interface ObjectFailure {
@@ -38,6 +41,8 @@ export interface ObjectFailure {
   readonly sizeBytes: number;
   /** `objectMissing` or `objectCorrupt`. */
   readonly code: string;
+  /** The first references to the body in this shard. A leader of version 0.1.0 does not report them. */
+  readonly owners?: readonly Owner[];
 }
 
 export interface ObjectStep {

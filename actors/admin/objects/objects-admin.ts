@@ -1,13 +1,24 @@
-/** The endpoints of `ringpost objects`, and the line of object storage in `ringpost status`. */
+/** The endpoints of `ringpost objects` and of the repairs of `mailbox restore`, and the line of object storage in `ringpost status`. */
+import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
 import { formatCount, formatPlural } from '../../../runtime/cli/units.ts';
 import { clusterPort } from '../../../runtime/node/cluster-port.ts';
-import { objectsPort, type ObjectStepRequest, type ShardTotals } from '../../../runtime/node/objects-port.ts';
+import {
+  objectsPort,
+  type ObjectStepRequest,
+  type ShardTotals,
+  type ObjectFailure,
+  type ObjectStep,
+} from '../../../runtime/node/objects-port.ts';
 import { clusterWide } from '../access/access.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
-import { ifUnknown } from '../directory.ts';
+import { ifUnknown, mailboxOf } from '../directory.ts';
+import { shardOf } from '../../../runtime/actor/shard.ts';
+import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { requireFeature } from '../require-feature.ts';
+import type { Affected } from '../store/verify-result.ts';
 
 export type ObjectTotals = Omit<ShardTotals, 'shard'>;
 
@@ -101,9 +112,29 @@ const stepArgs = z.strictObject({
     .nullable(),
 });
 
-const step = async ({ core }: AdminContext, request: ObjectStepRequest) => ({
-  step: await objectsPort.step.call(core, request),
-});
+export interface DamagedObject extends Omit<ObjectFailure, 'owners'> {
+  readonly affects: readonly Affected[];
+}
+
+export interface StepAnswer {
+  /** Null while the step is still running. */
+  readonly step: (Omit<ObjectStep, 'failures'> & { readonly failures: readonly DamagedObject[] }) | null;
+}
+
+async function step(context: AdminContext, request: ObjectStepRequest): Promise<StepAnswer> {
+  const done = await objectsPort.step.call(context.core, request);
+  if (done === null) return { step: null };
+  const { lookUpOwners } = await import('../store/verify-result.ts');
+  const affectedBy = await lookUpOwners(
+    context,
+    done.failures.flatMap(({ owners = [] }) => owners),
+  );
+  const failures = done.failures.map(({ owners = [], ...failure }) => ({
+    ...failure,
+    affects: owners.map(affectedBy),
+  }));
+  return { step: { ...done, failures } };
+}
 
 export const verifyStep = adminRow({
   name: 'objects-verify-step',
@@ -123,4 +154,55 @@ export const recallStep = adminRow({
   run: (context, args) => step(context, { ...args, job: 'recall' }),
 });
 
-export const objectsAdmin = [objectsStatus, objectsShards, verifyStep, recallStep];
+export const mailboxVerifyStep = adminRow({
+  name: 'mailbox-verify-step',
+  permission: 'mail.write',
+  summary: 'Read and check the next objects of a mailbox',
+  args: stepArgs.omit({ shard: true }).extend({ address: z.string() }),
+  async run(context, { address, ...cursor }): Promise<StepAnswer> {
+    const actor = { kind: mailboxes.kind, key: (await mailboxOf(context, address)).mailboxId };
+    const shard = shardOf(actor.kind, actor.key, context.core.shardCount);
+    const isInUse = ((await objectsPort.here.call(context.core).catch(ifUnknown)) ?? null) !== null;
+    if (!isInUse) return { step: { objects: 0, bytes: 0, failures: [], next: null } };
+    await requireFeature(context, '0.2.0');
+    return await step(context, { ...cursor, job: 'verify', shard, actor });
+  },
+});
+
+/** The hash is computed here, so a caller can only replace a body with its own bytes. */
+async function repair(context: AdminContext, mailboxId: string, bytes: Uint8Array): Promise<object> {
+  await requireFeature(context, '0.2.0');
+  const body = { hash: hash('sha256', bytes, 'base64url'), sizeBytes: bytes.byteLength };
+  const options = { principal: context.principal, bodies: [{ hash: body.hash, bytes }] };
+  return await context.core.ask(mailboxes.ref(mailboxId), { kind: 'repairBody', body }, options);
+}
+
+export const objectsRepair = adminRow({
+  name: 'objects-repair',
+  permission: 'store.write',
+  summary: 'Replace a missing or corrupt object with bytes that have the same hash',
+  transfer: 'upload',
+  args: z.strictObject({ mailboxId: z.string().regex(/^[\w-]{1,255}$/) }),
+  access: clusterWide,
+  run: (context, { mailboxId }, bytes) => repair(context, mailboxId, bytes),
+});
+
+export const mailboxRepair = adminRow({
+  name: 'mailbox-repair',
+  permission: 'mail.write',
+  summary: 'Replace a missing or corrupt object of a mailbox with bytes that have the same hash',
+  transfer: 'upload',
+  args: z.strictObject({ address: z.string() }),
+  run: async (context, { address }, bytes) =>
+    await repair(context, (await mailboxOf(context, address)).mailboxId, bytes),
+});
+
+export const objectsAdmin = [
+  objectsStatus,
+  objectsShards,
+  verifyStep,
+  recallStep,
+  objectsRepair,
+  mailboxVerifyStep,
+  mailboxRepair,
+];

@@ -7,14 +7,24 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { formatCount, formatPlural, safeText } from '../../../runtime/cli/units.ts';
 import { settingsSet } from '../settings/settings.ts';
 import type { JobResult } from './object-job.ts';
-import { objectsShards, objectsStatus, recallStep, sumOf, totalsText, verifyStep } from './objects-admin.ts';
+import {
+  objectsShards,
+  objectsStatus,
+  recallStep,
+  sumOf,
+  totalsText,
+  verifyStep,
+  type DamagedObject,
+  objectsRepair,
+} from './objects-admin.ts';
+import { fromOptions, openTarget, secondOption } from '../backup/target-options.ts';
 
 const progressOption = { flags: '--progress', summary: 'show progress even if standard error is not a terminal' };
 
 const objectsDamaged = (count: number): OperationError =>
   refused('objectsDamaged', {
     problem: `${formatPlural(count, 'object is', 'objects are')} missing or corrupt, so the messages in them cannot be read.`,
-    fix: 'put the objects back from an earlier version or a copy of the bucket, or restore the messages from a backup. Then run the command again.',
+    fix: 'run "ringpost objects verify --from TARGET" with a backup target that has these messages, or put the objects back from an earlier version or a copy of the bucket.',
   });
 
 export const objectsCli: readonly CliRow[] = [
@@ -33,9 +43,10 @@ export const objectsCli: readonly CliRow[] = [
     summary: 'Download every object and check it',
     details:
       'The leader of each shard downloads its objects, decrypts them and compares their hashes. The provider may charge for ' +
-      'this traffic. Exits with status 1 if an object is missing or corrupt.',
-    options: [progressOption],
-    examples: ['ringpost objects verify'],
+      'this traffic. Each missing or corrupt object is listed with the account, folder and UID of its messages. With --from or ' +
+      '--second, it is repaired from the backups at that target. Exits with status 1 if damage remains.',
+    options: [...fromOptions, secondOption, progressOption],
+    examples: ['ringpost objects verify', 'ringpost objects verify --from /mnt/backup/ringpost'],
     needs: 'node',
     run: verify,
   },
@@ -82,15 +93,27 @@ async function showStatus(cli: Cli): Promise<void> {
 }
 
 async function verify(cli: Cli, input: Input): Promise<void> {
-  const { runJob, withRetries } = await import('./object-job.ts');
-  const { shards } = await withRetries(cli, () => cli.node.call(objectsShards, {}));
-  const result = await runJob(cli, {
-    job: 'verify',
-    shards: shards.map(({ shard }) => shard),
-    expectedBytes: sumOf(shards).bytes,
-    showsProgress: input.flag('progress'),
-  });
-  await finish(cli, result, 'Verified');
+  const { repairObjects, runJob, withRetries } = await import('./object-job.ts');
+  const showsProgress = input.flag('progress');
+  const usesBackup = input.option('from') !== null || input.flag('second');
+  // Opened first, so that a wrong target is reported before a long check.
+  const reader = usesBackup ? await (await openTarget(cli, input, 'from')).repository.read(null) : null;
+  try {
+    const { shards } = await withRetries(cli, () => cli.node.call(objectsShards, {}));
+    const scopes = shards.map(({ shard }) => shard);
+    const result = await runJob(cli, { job: 'verify', scopes, expectedBytes: sumOf(shards).bytes, showsProgress });
+    if (reader === null) return await finish(cli, result, 'Verified');
+    const repaired = await repairObjects(cli, {
+      reader,
+      damaged: result.failures,
+      showsProgress,
+      supply: (mailboxId, bytes) => cli.node.upload(objectsRepair, { mailboxId }, bytes),
+    });
+    const failures = result.failures.filter((object) => !repaired.has(object));
+    await finish(cli, { ...result, failures, repaired: [...repaired] }, 'Verified');
+  } finally {
+    await reader?.close();
+  }
 }
 
 async function recall(cli: Cli, input: Input): Promise<void> {
@@ -103,22 +126,32 @@ async function recall(cli: Cli, input: Input): Promise<void> {
   const result = await runJob(cli, {
     job: 'recall',
     // A shard without objects may be about to commit its first.
-    shards: url === null && shards.length === 0 ? [] : Array.from({ length: shardCount }, (_, shard) => shard),
+    scopes: url === null && shards.length === 0 ? [] : Array.from({ length: shardCount }, (_, shard) => shard),
     expectedBytes: sumOf(shards).bytes,
     showsProgress: input.flag('progress'),
   });
   await finish(cli, result, 'Recalled');
 }
 
-async function finish(cli: Cli, result: JobResult, verb: string): Promise<void> {
-  const { objects, bytes, failures } = result;
+async function finish(
+  cli: Cli,
+  result: JobResult & { readonly repaired?: readonly DamagedObject[] },
+  verb: string,
+): Promise<void> {
+  const { describeAffected } = await import('../store/verify-result.ts');
+  const { objects, bytes, failures, repaired } = result;
+  const linesOf = (state: string, { name, sizeBytes, affects }: DamagedObject): string[] => [
+    `${state}: ${name} (${formatSize(sizeBytes)})`,
+    ...affects.map((each) => safeText(`  affects: ${describeAffected(each)}`)),
+  ];
   await cli.print(result, () =>
     [
-      ...failures.map(
-        ({ code, name, sizeBytes }) =>
-          `${code === 'objectMissing' ? 'Missing' : 'Corrupt'}: ${name} (${formatSize(sizeBytes)})`,
-      ),
+      ...(repaired ?? []).flatMap((object) => linesOf('Repaired', object)),
+      ...failures.flatMap((object) => linesOf(object.code === 'objectMissing' ? 'Missing' : 'Corrupt', object)),
       `${verb} ${formatPlural(objects, 'object')} with ${formatSize(bytes)} of mail.`,
+      ...(repaired === undefined
+        ? []
+        : [`${repaired.length} repaired from the backups, ${failures.length} not repaired.`]),
     ].join('\n'),
   );
   if (failures.length > 0) throw objectsDamaged(failures.length);

@@ -11,7 +11,7 @@ import { formatPlural, formatTime, safeText } from '../../../runtime/cli/units.t
 import { mebibyte } from '../../../runtime/config/fields.ts';
 import { openTarget } from '../backup/target-options.ts';
 import { verifyProgress, verifyResult, verifyStart, verifySupply } from './verify.ts';
-import type { Affected, VerifyFinding, VerifyResult } from './verify-result.ts';
+import { describeAffected, type VerifyFinding, type VerifyResult } from './verify-result.ts';
 
 const pollMs = 100;
 
@@ -115,13 +115,4 @@ function describeFinding({ kind, hash, keyspace, problem, outcome, affects, fix 
   ]
     .map((line) => safeText(line))
     .join('\n');
-}
-
-function describeAffected({ shard, kind, key, addresses, folder, uid, isDeleted }: Affected): string {
-  if (kind === null) return `shard ${shard}`;
-  return [
-    `${kind} ${addresses.length > 0 ? addresses.join(', ') : key}`,
-    ...(folder === null ? [] : [`folder ${folder}`]),
-    ...(uid === null ? [] : [`UID ${uid}${isDeleted ? ' (deleted, and kept for undelete)' : ''}`]),
-  ].join(', ');
 }

@@ -60,8 +60,10 @@ export async function resultOf(context: AdminContext, { node, state }: ScrubRepo
   const { startedMs = null, endedMs = null, rows = 0, bodies = 0, bytes = 0 } = state.pass ?? {};
   const { repaired = [], repairedCount = 0 } = state.pass ?? {};
   const found = [...state.unrepaired, ...repaired];
-  const ids = [...new Set(found.flatMap(({ owners }) => owners.flatMap((owner) => mailboxIdOf(owner) ?? [])))];
-  const names = new Map(await mapBounded(ids, lookupsAtOnce, async (id) => [id, await namesOf(context, id)] as const));
+  const affectedBy = await lookUpOwners(
+    context,
+    found.flatMap(({ owners }) => owners),
+  );
   const findings = found.map((finding): VerifyFinding => {
     const { damage, problem, foundMs, outcome, owners } = finding;
     return {
@@ -71,12 +73,31 @@ export async function resultOf(context: AdminContext, { node, state }: ScrubRepo
       problem,
       foundMs,
       outcome,
-      affects: owners.map((owner) => affectedOf(owner, names.get(mailboxIdOf(owner) ?? ''))),
+      affects: owners.map(affectedBy),
       fix: fixOf(finding),
     };
   });
   const counts = { rows, bodies, bytes, repaired: repairedCount, unrepaired: unrepairedCount(state) };
   return { node, startedMs, endedMs, ...counts, findings };
+}
+
+/** Returns a function that gives the addresses, folder and UID for each of the owners. */
+export async function lookUpOwners(
+  context: AdminContext,
+  owners: readonly Owner[],
+): Promise<(owner: Owner) => Affected> {
+  const ids = [...new Set(owners.flatMap((owner) => mailboxIdOf(owner) ?? []))];
+  const names = new Map(await mapBounded(ids, lookupsAtOnce, async (id) => [id, await namesOf(context, id)] as const));
+  return (owner) => affectedOf(owner, names.get(mailboxIdOf(owner) ?? ''));
+}
+
+export function describeAffected({ shard, kind, key, addresses, folder, uid, isDeleted }: Affected): string {
+  if (kind === null) return `shard ${shard}`;
+  return [
+    `${kind} ${addresses.length > 0 ? addresses.join(', ') : key}`,
+    ...(folder === null ? [] : [`folder ${folder}`]),
+    ...(uid === null ? [] : [`UID ${uid}${isDeleted ? ' (deleted, and kept for undelete)' : ''}`]),
+  ].join(', ');
 }
 
 const mailboxIdOf = ({ kind, key }: Owner): string | null => (kind === mailboxes.kind ? key : null);

@@ -21,6 +21,7 @@ import { Connection } from './connection.ts';
 import { KeyRing } from './key-ring.ts';
 import type { objectMetrics } from './metrics.ts';
 import type { ObjectServiceOptions } from './service.ts';
+import { bodyOwners } from '../../../runtime/store/scrub/scan.ts';
 
 export interface NodeTierOptions extends ObjectServiceOptions {
   readonly core: Pick<Core, 'engine' | 'store'>;
@@ -33,6 +34,7 @@ export interface NodeTierOptions extends ObjectServiceOptions {
 /** A scrape must stay quick while shards have no quorum. */
 const totalsWaitMs = 1_000;
 const logEveryMs = 600_000;
+const ownersMax = 100;
 
 export class NodeTier {
   readonly jobs: ObjectJobs;
@@ -68,7 +70,9 @@ export class NodeTier {
       isLocated: (body) => this.#isLocated(body),
       report: (error) => this.#report(error),
     };
-    this.jobs = new ObjectJobs(parts);
+    this.jobs = new ObjectJobs(parts, (hash, shard, actor) =>
+      bodyOwners(core.store, [hash, shard, ...(actor === undefined ? [] : [actor.kind, actor.key])], ownersMax),
+    );
     this.#mover = new Mover(parts);
     this.settingsChanged();
     void this.#mover.run();

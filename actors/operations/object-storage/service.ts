@@ -11,10 +11,11 @@ import type { Logger } from '../../../runtime/observe/logger.ts';
 import type { Readings } from '../../../runtime/observe/metric-table.ts';
 import type { CoreApi } from '../../../runtime/threads/core-api.ts';
 import type { SettingsAnswers } from '../../base/settings/protocol.ts';
-import { objectsStarting } from './codes.ts';
+import { objectsStarting, withoutDetails } from './codes.ts';
 import type { NodeTier } from './node-tier.ts';
 import type { Service } from '../../../runtime/node/service.ts';
 import { withDeadline } from '../../../runtime/base/waiting.ts';
+import { OperationError } from '../../../runtime/base/errors.ts';
 
 export interface ObjectServiceOptions {
   readonly isWitness: boolean;
@@ -41,7 +42,12 @@ export class ObjectService implements Service<SettingsAnswers['all']> {
   readonly inspections = [
     objectsPort.here.handledBy(() => this.#here()),
     objectsPort.totals.handledBy(({ shards = [] }) => this.#totals(shards)),
-    objectsPort.step.handledBy(async (request) => (await this.#load()).jobs.step(request)),
+    objectsPort.step.handledBy(async (request) =>
+      (await this.#load()).jobs.step(request).catch((error: unknown) => {
+        // The right to restore one mailbox does not include the details of the store.
+        throw request.actor !== undefined && error instanceof OperationError ? withoutDetails(error) : error;
+      }),
+    ),
   ];
 
   constructor(options: ObjectServiceOptions) {

@@ -99,6 +99,16 @@ export function restore(
   return { isAdded: true };
 }
 
+/**
+ * A reference that is added and removed at once makes the entry carry the bytes, which retires their object (`runtime/tiering/`).
+ * The shard's other references then keep the bytes, wherever their messages have moved meanwhile.
+ */
+export function repairBody(turn: Turn, { body }: Command<'repairBody'>): MailboxAnswers['repairBody'] {
+  turn.holdBody(body, 'repair');
+  turn.releaseBody(body.hash, 'repair');
+  return {};
+}
+
 /** Clears \Deleted, or the next EXPUNGE would remove the message again. */
 function addAgain(box: OpenMailbox, folder: OpenFolder, message: MessageRow, by: string): number {
   const sizeBytes = sizeOf(message);

@@ -8,7 +8,7 @@ import type { ActorKind, Turn, View } from '../../../runtime/actor/actor.ts';
 import { type CommandTable, runCommand } from '../../../runtime/actor/command-table.ts';
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
-import { identities, keptMessages, restore, restoreFolder, undelete } from './bring-back.ts';
+import { identities, keptMessages, repairBody, restore, restoreFolder, undelete } from './bring-back.ts';
 import { copyIn } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
@@ -68,6 +68,7 @@ const commands: CommandTable<Turn, MailboxCommand, MailboxAnswers> = {
   undelete,
   restore,
   restoreFolder,
+  repairBody,
   subscribe,
   unsubscribe: subscribe,
   setQuota,

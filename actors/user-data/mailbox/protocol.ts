@@ -239,6 +239,8 @@ export type MailboxCommand =
       readonly specialUse: string | null;
       readonly isSubscribed: boolean;
     }
+  /** Stores the attached body on the replicas, in place of its object. It changes no message. Needs the level 0.2.0. */
+  | { readonly kind: 'repairBody'; readonly body: BodyRef }
   /** Adds a message of a backup with its ids, and creates the folder if needed. Refused with `overQuota`. */
   | {
       readonly kind: 'restore';
@@ -342,6 +344,7 @@ export interface MailboxAnswers extends SyncAnswers, FilterAnswers, RightsAnswer
   undelete: { readonly isAdded: boolean };
   restoreFolder: { readonly isAdded: boolean };
   restore: { readonly isAdded: boolean };
+  repairBody: Record<string, never>;
   /** `isDeletingFolder`: more messages are about to be kept. */
   keptMessages: { readonly messages: readonly KeptMessage[]; readonly isDeletingFolder: boolean };
   identities: readonly MessageIdentity[];

@@ -4,13 +4,13 @@ import { type OperationError, problemOf, tryLater } from '../../base/errors.ts';
 export const objectMissing = (name: string, url: string): OperationError =>
   tryLater('objectMissing', {
     problem: `The object ${name} is missing from ${url}.`,
-    fix: 'check objects.endpoint and the lifecycle rules of the bucket, and put the object back. "ringpost objects verify" lists all such objects.',
+    fix: 'check objects.endpoint and the lifecycle rules of the bucket, and put the object back. "ringpost objects verify" lists all such objects, and repairs them from a backup with --from.',
   });
 
 export const objectCorrupt = (name: string, url: string): OperationError =>
   tryLater('objectCorrupt', {
     problem: `The object store ${url} returned wrong bytes for ${name}.`,
-    fix: 'check the server and any proxy in front of it, and put back an intact version of the object. "ringpost objects verify" lists all such objects.',
+    fix: 'check the server and any proxy in front of it, and put back an intact version of the object. "ringpost objects verify" lists all such objects, and repairs them from a backup with --from.',
   });
 
 export const uploadFailing = (hash: string, cause: string): OperationError =>

@@ -10,17 +10,23 @@ import type { LocatedBody } from '../../tiering/protocol.ts';
 import { stillMoving } from './codes.ts';
 import { isDamage } from './objects.ts';
 import { inParallel, tieredBodyOf, type TierParts } from './parts.ts';
+import type { Owner } from '../../store/scrub/damage.ts';
 
 const stepBytesMax = 32 * 2 ** 20;
 const stepObjectsMax = 50;
 const waitMsMax = 3_000;
 
+/** Returns the references to a body in a shard, or only those of one actor. */
+export type OwnersOf = (hash: string, shard: number, actor: ObjectStepRequest['actor']) => readonly Owner[];
+
 export class ObjectJobs {
   readonly #p: TierParts;
+  readonly #ownersOf: OwnersOf;
   readonly #steps = new Map<string, { readonly result: Promise<ObjectStep>; askedMs: number }>();
 
-  constructor(parts: TierParts) {
+  constructor(parts: TierParts, ownersOf: OwnersOf = () => []) {
     this.#p = parts;
+    this.#ownersOf = ownersOf;
   }
 
   async step(request: ObjectStepRequest): Promise<ObjectStep | null> {
@@ -28,7 +34,7 @@ export class ObjectJobs {
     const askedMs = clock.monotonicMs();
     // These belong to commands that were interrupted.
     for (const [id, step] of this.#steps) if (step.askedMs < askedMs - minuteMs) this.#steps.delete(id);
-    const id = JSON.stringify([request.run, request.job, request.shard, request.after]);
+    const id = JSON.stringify([request.run, request.job, request.shard, request.after, request.actor]);
     const result = this.#steps.get(id)?.result ?? this.#run(request);
     this.#steps.set(id, { result, askedMs });
     let outcome: ObjectStep | null | undefined;
@@ -40,14 +46,16 @@ export class ObjectJobs {
     }
   }
 
-  async #run({ job, shard, after }: ObjectStepRequest): Promise<ObjectStep> {
+  async #run({ job, shard, after, actor }: ObjectStepRequest): Promise<ObjectStep> {
     const { calls, objects, isLocated, policy } = this.#p;
     if (job === 'recall') {
       if (policy()?.url !== '') throw stillMoving();
       // From here on the shard accepts no upload, so none can appear behind the cursor.
       await calls.configure(shard, null);
     }
-    const page = firstOf(await calls.locations(shard, after));
+    const all = await calls.locations(shard, after);
+    const wanted = all.filter(({ hash }) => actor === undefined || this.#ownersOf(hash, shard, actor).length > 0);
+    const page = firstOf(wanted);
     const failures: ObjectFailure[] = [];
     const done = { objects: 0, bytes: 0 };
     await inParallel(page.map(tieredBodyOf), 4, async (body) => {
@@ -59,11 +67,12 @@ export class ObjectJobs {
       } catch (error) {
         if (!isDamage(error)) throw error;
         // Its last message may have been deleted since the page was read.
-        if (isLocated(body))
-          failures.push({ shard, name: body.name, hash: body.hash, sizeBytes: body.sizeBytes, code: error.code });
+        if (!isLocated(body)) return;
+        const { name, hash, sizeBytes } = body;
+        failures.push({ shard, name, hash, sizeBytes, code: error.code, owners: this.#ownersOf(hash, shard, actor) });
       }
     });
-    return { ...done, failures, next: page.at(-1)?.hash ?? null };
+    return { ...done, failures, next: (page.length < wanted.length ? page : all).at(-1)?.hash ?? null };
   }
 }
 

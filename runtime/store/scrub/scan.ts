@@ -4,7 +4,7 @@
  * The chunks of a body are read when the walk reaches its head or a reference to it, because only the head has their checksums.
  * No cursor stays open, so the store may change between two steps.
  */
-import { after, below, keyParts, keyspace, type RowKey, rowKey } from '../keys.ts';
+import { after, below, keyParts, keyspace, type RowKey, rowKey, type KeyPart } from '../keys.ts';
 import type { ReadableStore } from '../layered-store.ts';
 import { checkBody, isIntactRow, readPage } from './checks.ts';
 import type { Damage, Owner } from './damage.ts';
@@ -115,7 +115,12 @@ const nodeKeyspaces: readonly string[] = [keyspace.meta, keyspace.log, keyspace.
 export function ownersOf(store: ReadableStore, damage: Damage): Owner[] {
   if (damage.kind === 'range') return [];
   if (damage.kind === 'row') return ownerOf(damage.key);
-  const references = store.range({ ...below(rowKey([keyspace.bodyReference, damage.hash])), limit: ownersMax });
+  return bodyOwners(store, [damage.hash], ownersMax);
+}
+
+/** @param prefix the hash of the body, optionally followed by a shard, and by the kind and key of an actor */
+export function bodyOwners(store: ReadableStore, prefix: readonly KeyPart[], limit: number): Owner[] {
+  const references = store.range({ ...below(rowKey([keyspace.bodyReference, ...prefix])), limit });
   return references.flatMap(({ key }) => ownerOf(key));
 }
 

@@ -20,6 +20,7 @@ import { packedStructureOf } from '../../../actors/mail/mime/packed.ts';
 import { ImapClient } from '../../support/imap-client.ts';
 import { ann, atEnd, tempDir } from '../../support/process-place.ts';
 import { isLongRun } from '../../support/long-run.ts';
+import { say } from '../../actors/admin/admin-world.ts';
 
 function messageOf(subject: string, parts: number): string {
   const part = (index: number): string =>
@@ -173,6 +174,52 @@ void test('mail in object storage, during an outage and after a restore', async 
     await node.ask(['mailbox', 'restore', ann, '--from', target]);
     await assertReadable(await logIn(t, node));
   });
+});
+
+void test('lost and corrupt objects are named, and repaired in place from a backup', async (t) => {
+  const { directory, cluster, node, minio } = await tieredCluster(t, isLongRun ? 3 : 1);
+  const nodes = (isLongRun ? ['n1', 'n2', 'n3'] : ['n1']).map((name) => cluster.node(name));
+  const from = ['--from', join(directory, 'backups')];
+  let calls = 0;
+  async function run(status: number, ...words: string[]): Promise<string> {
+    const said = await say([...words, '--data', nodes[calls++ % nodes.length]!.dir]);
+    equal(said.status, status, said.text + said.err);
+    return said.text;
+  }
+  /** Moves all mail, frees its local bytes, and damages every object. */
+  async function damage(count: number, change: (name: string) => Promise<void>): Promise<void> {
+    await run(0, 'set', 'objects.after', 'none');
+    await waitFor('all mail is moved', async () => (await movedCount(node)) === count);
+    await run(0, 'set', 'objects.after', '1d');
+    for (const each of nodes) await each.life.admin('store-compact-plan');
+    for (const name of await objectNames(minio)) await change(name);
+    await waitFor('no body can be read', async () => !(await client.ask('FETCH 1:2 BODY.PEEK[]<0.9>')).includes('{9}'));
+  }
+  const client = await logIn(t, node);
+  await run(0, 'backup', 'create', '--to', from[1]!);
+  await client.ask('COPY 2 Trash');
+
+  await damage(2, (name) => tierBucket(minio).put(name, Buffer.from('other bytes')));
+  match(
+    await run(1, 'objects', 'verify'),
+    /Corrupt: .*\n.*ann@example\.org, folder INBOX, UID 2\n.*folder Trash, UID 1\n/,
+  );
+  match(await run(0, 'mailbox', 'restore', ann, ...from, '--dry-run'), /Would repair 3 messages/);
+  match(await run(0, 'objects', 'verify', ...from), /2 repaired from the backups, 0 not repaired/);
+  await assertReadable(client);
+
+  await append(client, messageOf('in no backup', 1));
+  await damage(3, (name) => tierBucket(minio).delete(name));
+  match(
+    await run(1, 'mailbox', 'restore', ann, ...from),
+    /Restored 0 messages.*\nNot restored: .*folder INBOX, UID 3: .*\nRepaired 3 messages/,
+  );
+  await client.ask('STORE 3 +FLAGS (\\Deleted)');
+  await client.ask('EXPUNGE');
+  match(await client.ask('UID SEARCH ALL'), /^\* SEARCH 1 2\r\n/);
+  for (const each of nodes) await each.life.admin('store-compact-plan');
+  await minio.kill();
+  for (const each of nodes) await assertReadable(await logIn(t, each));
 });
 
 if (isLongRun) {

@@ -4,7 +4,7 @@ import type { CliRow } from '../../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../../runtime/cli/codes.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
 import { formatPlural } from '../../../../runtime/cli/units.ts';
-import { fromOptions } from '../../backup/target-options.ts';
+import { fromOptions, secondOption } from '../../backup/target-options.ts';
 import type { ListPage } from '../../directory.ts';
 import { mailboxOwner, mailboxRestore, mailboxRestoreAccount, mailboxRestoreFolders } from './restore-admin.ts';
 import { mailboxIdentities, mailboxKept, mailboxPurgeDeleted, mailboxUndelete } from './retention-admin.ts';
@@ -85,10 +85,12 @@ const restore: CliRow = {
   details:
     'Adds missing folders and messages to the running cluster, under new UIDs. A message that was moved to another folder is not\n' +
     'missing. A removed account is created again with its password and aliases, but without its tokens. The command is safe to\n' +
-    'interrupt and to repeat. The exit status is 1 when something could not be restored.',
+    'interrupt and to repeat. It also downloads the objects of the mailbox from object storage, and repairs those that are missing\n' +
+    'or corrupt. The exit status is 1 when something could not be restored.',
   args: [address],
   options: [
     ...fromOptions,
+    secondOption,
     { flags: '--backup <id>', summary: 'backup from "ringpost backup list" (default: the newest)' },
     ...recoveryOptions,
   ],

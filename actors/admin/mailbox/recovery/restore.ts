@@ -1,11 +1,11 @@
 /**
- * Runs `ringpost mailbox restore`: compares a mailbox in a backup with the current one, and adds what is missing.
+ * Runs `ringpost mailbox restore`: compares a mailbox in a backup with the current one, adds what is missing, and repairs lost objects.
  *
  * It keeps no state. Every run compares again, so a repetition continues an interrupted run.
  */
 import { hash } from 'node:crypto';
 import type { BackupReader, ObjectDamage, ReadBody } from '../../../../runtime/backup/repository/protocol.ts';
-import { refused } from '../../../../runtime/base/errors.ts';
+import { refused, OperationError } from '../../../../runtime/base/errors.ts';
 import type { Cli } from '../../../../runtime/cli/cli-row.ts';
 import type { Input } from '../../../../runtime/cli/input.ts';
 import { startProgress } from '../../../../runtime/cli/progress.ts';
@@ -41,6 +41,9 @@ import {
   untouchedAccount,
 } from './restore-account.ts';
 import { foldersPerCallMax, mailboxRestore, mailboxRestoreFolders, type RestoreHead } from './restore-admin.ts';
+import { repairObjects, runJob } from '../../objects/object-job.ts';
+import { mailboxRepair } from '../../objects/objects-admin.ts';
+import { describeAffected } from '../../store/verify-result.ts';
 
 const batchBytesMax = 8 * 1024 * 1024;
 const batchMessagesMax = 500;
@@ -99,13 +102,15 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
     into === null || missing.length === 0 ? [] : [{ name: into, specialUse: null, isSubscribed: true }];
   const foldersCreated = await restoreFolders(job, into === null ? folders : intoFolder, live);
   await restoreMessages(job, missing, input.flag('progress'));
+  const repaired = live.messages.length === 0 ? 0 : await repairMessages(job, input.flag('progress'));
 
   const { id, startedMs } = reader.summary;
-  await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated }, () => {
+  await cli.print({ ...report.json, backup: id, account: outcome, foldersCreated, repaired }, () => {
     const verb = isDryRun ? 'Would create' : 'Created';
     const created = safeText(`${verb} ${formatPlural(foldersCreated.length, 'folder')}: ${foldersCreated.join(', ')}`);
     const lines = [`Backup ${id} of ${formatTime(startedMs)}.`, ...(foldersCreated.length > 0 ? [created] : [])];
-    return [...lines, ...report.lines].join('\n');
+    const repairs = `${isDryRun ? 'Would repair' : 'Repaired'} ${formatPlural(repaired, 'message')} whose object was missing or corrupt.`;
+    return [...lines, ...report.lines, ...(repaired > 0 ? [repairs] : [])].join('\n');
   });
   report.requireComplete(
     'correct the listed problems and repeat the command. If the backup is damaged, use --backup with another one.',
@@ -195,6 +200,40 @@ async function restoreMessages(job: Job, missing: readonly BackedUpMessage[], sh
   }
   if (batch.length > 0) await flush();
   progress.end();
+}
+
+/** Checks the objects of the entire mailbox, and returns the number of messages that got their body back. */
+async function repairMessages(
+  { cli, reader, account: { address }, report, isDryRun }: Job,
+  showsProgress: boolean,
+): Promise<number> {
+  try {
+    const { failures: damaged } = await runJob(cli, {
+      job: 'verify',
+      scopes: [address],
+      expectedBytes: null,
+      showsProgress,
+    });
+    const supply = async (_: string, bytes: Uint8Array): Promise<unknown> =>
+      isDryRun || (await cli.node.upload(mailboxRepair, { address }, bytes));
+    const repaired = await repairObjects(cli, { reader, damaged, showsProgress, supply });
+    const problem = 'its object is missing or corrupt, and no backup at this target has an intact copy';
+    for (const { code, affects } of damaged.filter((object) => !repaired.has(object)))
+      report.failures.push(...affects.map((each) => ({ what: describeAffected(each), code, problem })));
+    return [...repaired].flatMap(({ affects }) => affects).length;
+  } catch (error) {
+    if (!(error instanceof OperationError)) throw error;
+    // The missing messages are back by now, and the report must still show them.
+    if (error.code === 'featureOff')
+      cli.note('warning: Mail in object storage is not checked until every node is upgraded.');
+    else
+      report.failures.push({
+        what: 'the check and repair of mail in object storage',
+        code: error.code,
+        problem: error.data.text,
+      });
+    return 0;
+  }
 }
 
 async function sendBatch(job: Job, batch: readonly StoredMessage[]): Promise<void> {

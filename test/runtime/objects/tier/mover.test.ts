@@ -10,6 +10,7 @@ import {
 } from '../../../../runtime/objects/s3/codes.ts';
 import { Mover } from '../../../../runtime/objects/tier/mover.ts';
 import { TierWorld } from './world.ts';
+import { ObjectJobs } from '../../../../runtime/objects/tier/jobs.ts';
 
 const isProbe = (name: string): boolean => name.includes('/probe/');
 
@@ -240,4 +241,23 @@ void test('a former bucket that denies access does not stop the mover', async ()
   world.clock.advance(61_000);
   await world.addMoved(100);
   deepEqual([world.storeAt('s3://new').objects.size, world.retired.size, world.problemCodes], [1, 0, []]);
+});
+
+void test('the check of one mailbox reports each of its objects once, and no other', async () => {
+  const world = new TierWorld();
+  const own = Array.from({ length: 90 }, () => world.add(20).hash).slice(30);
+  await world.mover.round();
+  world.store.objects.clear();
+  const actor = { kind: 'mailbox', key: 'ann' };
+  const jobs = new ObjectJobs(world.parts, (hash, shard) =>
+    own.includes(hash) ? [{ shard, ...actor, tag: '1:1' }] : [],
+  );
+  const found: string[] = [];
+  let after: string | null = null;
+  do {
+    const step = await jobs.step({ run: 'r', job: 'verify', shard: 7, after, actor });
+    found.push(...step!.failures.map(({ hash }) => hash));
+    after = step!.next;
+  } while (after !== null);
+  deepEqual(found.sort(), own.sort());
 });
