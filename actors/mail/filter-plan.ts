@@ -63,13 +63,13 @@ export interface PlannedReply extends Onward {
 
 /** Returns the bodies that a notice with this delivery must hold: the message, and every reply that its plans may send. */
 export function bodiesOfDelivery(message: IncomingMessage, recipient: Recipient): BodyRef[] {
-  if (recipient.filter === undefined) return [message.body];
+  if (recipient.filter === undefined && recipient.others === undefined) return [message.body];
   return [...new Map([message.body, ...replyBodies(recipient)].map((body) => [body.hash, body])).values()];
 }
 
-function replyBodies({ filter, filterIfDuplicate }: Recipient): BodyRef[] {
+function replyBodies({ filter, filterIfDuplicate, others = [] }: Recipient): BodyRef[] {
   const plans = [filter, filterIfDuplicate].filter((plan) => plan !== undefined);
   const replies = plans.flatMap(({ reply }) => reply ?? []);
   const onward = [...plans.flatMap(({ redirects }) => redirects), ...replies].flatMap(({ local }) => local);
-  return [...replies.map(({ message }) => message.body), ...onward.flatMap(replyBodies)];
+  return [...replies.map(({ message }) => message.body), ...[...onward, ...others].flatMap(replyBodies)];
 }

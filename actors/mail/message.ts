@@ -69,7 +69,7 @@ export interface Recipient extends Partial<FilterPlans> {
   readonly folder: string;
   /** Flags that it has from the start, e.g. `\Seen` for a copy in Sent; none when left out. */
   readonly flags?: readonly string[];
-  /** Makes the folder if it is not there; otherwise such a mail goes to INBOX. */
+  /** Creates the folder if it is missing, instead of using INBOX. `Junk` and `Sent` then stand for their special uses. */
   readonly createsFolder?: boolean;
   /** What its sender asked to hear of it; left out: nothing in particular. */
   readonly wishes?: DsnWishes;
@@ -79,4 +79,27 @@ export interface Recipient extends Partial<FilterPlans> {
   readonly fingerprint: string | null;
   /** As `RemoteRecipient.index`. Only one of the copies of an alias has it. */
   readonly index?: number;
+  /** The further recipients of the message that lead to this mailbox. Nodes of earlier releases ignore them. */
+  readonly others?: readonly Recipient[];
+}
+
+/** Returns one delivery for each mailbox, so that one turn handles all its recipients. The sender's own copy stays apart. */
+export function groupedByMailbox(copies: readonly Recipient[]): readonly Recipient[] {
+  if (copies.length < 2) return copies;
+  const groups = Map.groupBy(copies, ({ mailboxId, address }) => (address === '' ? '' : mailboxId));
+  return [...groups.values()].map((group) => {
+    // A node of an earlier release applies only the first plan, so that one must not drop the message.
+    const first =
+      group.find(({ filter }) => filter === undefined || filter.stores.length + filter.problems.length > 0) ??
+      group.find(({ filter }) => filter?.redirects.length !== 0) ??
+      group[0]!;
+    return group.length === 1 ? first : { ...first, others: group.filter((each) => each !== first) };
+  });
+}
+
+/** Returns all recipients of one delivery. */
+export function recipientsOf(delivery: Recipient): readonly Recipient[] {
+  if (delivery.others === undefined) return [delivery];
+  const { others, ...first } = delivery;
+  return [first, ...others];
 }

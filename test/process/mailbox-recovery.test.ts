@@ -130,6 +130,8 @@ void test('deleted mail comes back by undelete, and a removed account from a bac
   const { account, restored, failures } = await run(`mailbox restore ${bob} --from ${target}`, 1);
   assert.deepEqual([account.state, restored + failures.length, failures[0].code], ['replaced', 3, 'backupDamaged']);
   assert.ok(restored > 0, 'intact messages are restored');
+  // The new account has Sent, which takes the place of the renamed folder of the backup.
+  assert.doesNotMatch(JSON.stringify(await run(`mailbox folders ${bob}`)), /Gesendet/);
 
   const relayed = join(tempDir(t), 'relayed');
   await run(`domain set example.org --relay-to 127.0.0.1:${await steadyPort()} --relay-verify none`);

@@ -20,6 +20,17 @@ export class BenchCore implements CoreApi {
     return bench;
   }
 
+  get benches(): readonly ActorBench<any>[] {
+    return [...this.#benches.values()];
+  }
+
+  /** Delivers all notices, including those that they cause. */
+  deliverNotices(): void {
+    const told = this.benches.flatMap((bench) => bench.takeTold());
+    for (const { kind, key, notice } of told) this.bench<any>({ kind, key }).notify(notice);
+    if (told.length > 0) this.deliverNotices();
+  }
+
   async ask(ref: ActorRef, command: { readonly kind: string }): Promise<never> {
     return this.#reach(ref, command.kind).ask(command);
   }

@@ -17,6 +17,8 @@ import { ImportReport } from './mailbox-import-report.ts';
 import { ImportedUids } from './mailbox-import-uids.ts';
 import { type ImportHead, mailboxImport, type ImportOutcome } from './mailbox-transfer.ts';
 import { unknownFormat } from '../codes.ts';
+import { mailboxSummary } from './mailbox-admin.ts';
+import { currentFolderName, type Folder } from '../../user-data/mailbox/protocol.ts';
 
 const batchBytesMax = 4 * 1024 * 1024;
 const batchMessagesMax = 500;
@@ -87,6 +89,7 @@ export const mailboxImportCli: readonly CliRow[] = [
         report,
         uids,
         send,
+        listFolders: async () => (await cli.node.call(mailboxSummary, { address })).folders,
       });
       await uids.end();
       progress.end();
@@ -107,6 +110,7 @@ interface Destination {
   readonly report: ImportReport;
   readonly uids: ImportedUids;
   readonly send: (batch: Batch) => Promise<void>;
+  readonly listFolders: () => Promise<readonly Folder[]>;
 }
 
 /**
@@ -116,10 +120,11 @@ interface Destination {
 async function sendAll(
   items: AsyncIterable<SourceItem>,
   onlyFolder: string | null,
-  { report, uids, send }: Destination,
+  { report, uids, send, listFolders }: Destination,
 ): Promise<{ readonly folders: SourceFolders; readonly isRecognised: boolean }> {
   const folders: SourceFolders = { names: new Set(), subscriptions: null };
   const occurrences = new Map<string, number>();
+  let existing: readonly Folder[] | undefined;
   let isRecognised = false;
   let batch = newBatch();
   for await (const item of items) {
@@ -136,7 +141,8 @@ async function sendAll(
     }
     const digest = hash('sha256', bytes, 'base64url').slice(0, 22);
     const labels = onlyFolder === null ? labelFolders : undefined;
-    for (const folder of labels ?? [onlyFolder ?? item.folder ?? 'INBOX']) {
+    for (const name of labels ?? [onlyFolder ?? item.folder ?? 'INBOX']) {
+      const folder = labels === undefined ? name : currentFolderName((existing ??= await listFolders()), name);
       folders.names.add(folder);
       const key = `${folder}/${digest}`;
       const occurrence = occurrences.get(key) ?? 0;

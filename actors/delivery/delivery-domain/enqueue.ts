@@ -54,6 +54,10 @@ export function enqueue(
     rememberMail(queue, acceptance?.fingerprint ?? null, message.mailId);
     tellAccepted(turn, message, acceptance);
     tellOutcomes(turn, message, [...repeats.keys()], (recipient) => duplicate(repeats.get(recipient)!));
+    for (const [recipient, known] of repeats) {
+      const detail = { domain: queue.domain, to: recipient.address, firstId: known, ...viaDetail([recipient]) };
+      turn.record({ subject: message.mailId, kind: 'duplicate', detail });
+    }
   }
   if (isResend) return { mailId: firstId ?? message.mailId, resend: true };
   if (isAccepted) {

@@ -9,7 +9,7 @@ import { nothingWished } from '../../mail/dsn-wishes.ts';
 import { headerFacts } from '../../mail/header-facts.ts';
 import type { IncomingMessage } from '../../mail/message.ts';
 import { returnPathLine } from '../../mail/received.ts';
-import { mailboxes } from '../../user-data/mailbox/protocol.ts';
+import { mailboxes, currentFolderName } from '../../user-data/mailbox/protocol.ts';
 import { headerLines } from '../routing/copies.ts';
 import { startRun } from './filter-copies.ts';
 import { plansOf } from './plan.ts';
@@ -58,7 +58,8 @@ export async function dryRun({ core, clock, random, principal }: Context, trial:
     receivedAtMs: clock.nowMs(),
   };
   const mail = { message, bytes, contentHash: '', dsn: nothingWished.dsn, isSenderKnown: true, smtpUtf8: false };
-  const byDefault = trial.isSpam ? 'Junk' : 'INBOX';
+  const folders = await core.query(mailboxes.ref(mailboxId), { kind: 'folders' }, { principal });
+  const byDefault = trial.isSpam ? currentFolderName(folders, 'Junk') : 'INBOX';
   const prefix = headerLines(returnPathLine(reversePath));
   const recipient = { mailboxId, address: to, prefix, folder: byDefault, fingerprint: null };
   const run = startRun(core, random, { principal });
@@ -67,7 +68,6 @@ export async function dryRun({ core, clock, random, principal }: Context, trial:
   const { filter: plan } = await plansOf(run, { mail, recipient, through: [], depth: 0 }, () =>
     Promise.resolve(filter),
   );
-  const folders = await core.query(mailboxes.ref(mailboxId), { kind: 'folders' }, { principal });
   const names = new Set(folders.map(({ name }) => foldName(name)));
   const missing = plan.stores.filter(
     ({ folder, creates }) => folder !== null && !creates && !names.has(foldName(folder)),

@@ -16,7 +16,7 @@ import { clusterSettings } from '../../base/settings/protocol.ts';
 import { type Arrival, type FilterRun, isSpam } from './filtered-mail.ts';
 import { actionFailed } from './onward-route.ts';
 import { prepareRedirect } from './redirect.ts';
-import { hasUse, loadFilter, type MailboxFilter, runScript } from './run-script.ts';
+import { hasUse, loadFilter, type MailboxFilter, runScript, foldName } from './run-script.ts';
 import { sendsPerDayKey } from './settings.ts';
 import { actionOfNotice, prepareReply } from './vacation.ts';
 
@@ -27,6 +27,8 @@ const storeCharactersMax = 4_000;
 const textCharactersMax = 400;
 /** A run holds a copy of the message and makes dozens of queries, and the thread serves other sessions between batches. */
 const runsAtOnceMax = 16;
+/** One turn applies all plans of a mailbox. RFC 5321 §4.5.3.1.8 lets a client rely on this many recipients. */
+const runsPerMailboxMax = 100;
 
 const keep: PlannedStore = { folder: null, creates: false, specialUse: null, flags: [] };
 const keeping: FilterPlan = {
@@ -48,16 +50,24 @@ export async function withPlans(
   shared: Omit<Arrival, 'recipient'>,
 ): Promise<Recipient[]> {
   const planned: Recipient[] = [];
+  const runs = new Map<string, number>();
   for (let from = 0; from < recipients.length; from += runsAtOnceMax) {
     const batch = recipients.slice(from, from + runsAtOnceMax);
-    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient })))));
+    planned.push(...(await Promise.all(batch.map((recipient) => withPlan(run, { ...shared, recipient }, runs)))));
   }
   return planned;
 }
 
-async function withPlan(run: FilterRun, arrival: Arrival): Promise<Recipient> {
+/** @param runs counts the runs of each mailbox */
+async function withPlan(run: FilterRun, arrival: Arrival, runs: Map<string, number>): Promise<Recipient> {
   const { isFiltered, ...recipient } = arrival.recipient;
   if (isFiltered !== true) return recipient;
+  const count = (runs.get(recipient.mailboxId) ?? 0) + 1;
+  runs.set(recipient.mailboxId, count);
+  if (count > runsPerMailboxMax) {
+    const problems = [`more than ${runsPerMailboxMax} recipients of the message lead to this mailbox`];
+    return { ...recipient, filter: { ...keeping, problems } };
+  }
   return { ...recipient, ...(await plansOf(run, arrival, () => loadFilter(run, recipient.mailboxId))) };
 }
 
@@ -89,12 +99,12 @@ async function plansOfFilter(
   if (compiled.script === null) {
     return { filter: await complete({ ...keeping, problems: [lineOf(compiled.problem)] }, undefined, true) };
   }
-  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival);
+  const { result, folders, ifDuplicate } = await runScript(run, compiled.script, arrival, notice !== null);
   const planOfResult = async (each: SieveResult): Promise<FilterPlan> => {
     const plan = await planOfActions(run, arrival, each, folders);
     // The account's notice does not answer what the script discards, rejects or files as junk.
     const isWanted = each.actions.some(
-      (action) => action.kind === 'redirect' || (action.kind === 'store' && !isJunk(action)),
+      (action) => action.kind === 'redirect' || (action.kind === 'store' && !isJunk(action, folders)),
     );
     return complete(
       plan,
@@ -128,7 +138,12 @@ async function planOfActions(
       if (arrival.depth >= depthMax) throw actionFailed(`the message was already sent on ${depthMax} times here`);
       const redirect = await prepareRedirect(run, arrival, address);
       const through = [...arrival.through, arrival.recipient.mailboxId];
-      redirects.push(await withLocalPlans(run, redirect, { ...arrival, through }));
+      const planned = await withLocalPlans(run, redirect, { ...arrival, through });
+      // The sender would get a bounce, but this mailbox would drop a resend as already redirected.
+      if (planned.remote.length === 0 && planned.local.every(({ filter }) => filter?.rejection?.notifies === true)) {
+        throw actionFailed('its filter rejects the message');
+      }
+      redirects.push(planned);
     } catch (error) {
       problems.push(`redirect to ${address}: ${reasonOf(error)}`);
     }
@@ -182,8 +197,10 @@ function storeOf(action: StoreAction, folders: readonly Folder[]): PlannedStore 
   };
 }
 
-const isJunk = ({ folder, specialUse }: StoreAction): boolean =>
-  folder.toLowerCase() === 'junk' || specialUse?.toLowerCase() === '\\junk';
+const isJunk = ({ folder, specialUse }: StoreAction, folders: readonly Folder[]): boolean =>
+  folder.toLowerCase() === 'junk' ||
+  specialUse?.toLowerCase() === '\\junk' ||
+  folders.some((each) => hasUse(each, '\\Junk') && foldName(each.name) === foldName(folder));
 
 /** RFC 5429 §2.1: a report to a forged address is backscatter. */
 function canNotify(arrival: Arrival): boolean {

@@ -18,7 +18,7 @@ export interface MailboxFilter {
 
 export interface ScriptOutcome {
   readonly result: SieveResult;
-  /** Empty unless the script uses `mailbox` or `special-use`. */
+  /** Empty unless the script uses `mailbox` or `special-use`, or the caller asked for them. */
   readonly folders: readonly Folder[];
   /** The result if the last ID that was new to the `duplicate` test turns out to be recorded. */
   readonly ifDuplicate: { readonly key: string; readonly result: SieveResult } | null;
@@ -46,13 +46,20 @@ export async function loadFilter({ core, options }: FilterRun, mailboxId: string
   return { script: { name: script.name, compiled: known.compiled }, vacation };
 }
 
-export async function runScript(run: FilterRun, script: SieveScript, arrival: Arrival): Promise<ScriptOutcome> {
+export async function runScript(
+  run: FilterRun,
+  script: SieveScript,
+  arrival: Arrival,
+  needsFolders: boolean,
+): Promise<ScriptOutcome> {
   const { core, options } = run;
   const { mail, recipient } = arrival;
   const { extensions } = script;
   const mailbox = mailboxes.ref(recipient.mailboxId);
   const [folders, detailSeparator] = await Promise.all([
-    extensions.has('mailbox') || extensions.has('special-use') ? core.query(mailbox, { kind: 'folders' }, options) : [],
+    needsFolders || extensions.has('mailbox') || extensions.has('special-use')
+      ? core.query(mailbox, { kind: 'folders' }, options)
+      : [],
     extensions.has('subaddress') ? separatorOf(run, recipient.address) : null,
   ]);
   const visible = mail.bytes.subarray(0, extensions.has('body') ? limits.messageBytes : headerBytesMax);

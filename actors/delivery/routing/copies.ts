@@ -1,8 +1,8 @@
 /**
- * Builds what each destination receives: one copy per mailbox and one share per remote domain.
+ * Builds what each destination receives: one copy per recipient and mailbox, and one share per remote domain.
  *
- * Each mailbox and each remote address appears once. If two recipients lead to the same one, the first is used. The trace
- * header of a copy names only its own recipient, so Bcc recipients stay hidden (RFC 5321 §7.6).
+ * Each remote address appears once. A mailbox appears once for each recipient that leads to it, because its script may treat them
+ * differently. The trace header of a copy names only its own recipient, so Bcc recipients stay hidden (RFC 5321 §7.6).
  */
 import { conformantAddress } from '../../mail/address.ts';
 import type { DsnRequest, DsnWishes, NotifyOn } from '../../mail/dsn-wishes.ts';
@@ -12,6 +12,7 @@ import type { RemoteRecipient } from '../../mail/outgoing.ts';
 import { returnPathLine } from '../../mail/received.ts';
 import type { RemoteShare } from '../spool/protocol.ts';
 import type { Destinations } from './recipient-router.ts';
+import { refused } from '../../../runtime/base/errors.ts';
 
 /** A recipient as the client gave it, with its destinations. */
 export interface RoutedRecipient extends Destinations {
@@ -32,6 +33,9 @@ export interface CopiedMail {
   readonly dsn: DsnRequest;
 }
 
+/** Bounds the size of the commit when many aliases have the same members. SMTP has a lower limit at RCPT. */
+const copiesMax = 3_000;
+
 const encoder = new TextEncoder();
 
 /** Encodes header lines. A pooled Buffer is avoided, because sending it to the core thread would copy the entire pool. */
@@ -42,6 +46,7 @@ export function headerLines(text: string): Uint8Array {
 /**
  * @param linesOf returns the header lines that follow Return-Path in one recipient's copy, each ending in CRLF
  * @param folder name of the target folder
+ * @throws {OperationError} `tooManyRecipients`
  */
 export function localCopies(
   mail: CopiedMail,
@@ -50,7 +55,8 @@ export function localCopies(
   folder: string,
 ): Recipient[] {
   const returnPath = returnPathLine(mail.message.envelope.reversePath);
-  const byMailbox = new Map<string, Recipient>();
+  const copies: Recipient[] = [];
+  const addressesByMailbox = new Map<string, string[]>();
   for (const recipient of routed) {
     const { given, normalised, mailboxIds, filteredMailboxIds } = recipient;
     if (mailboxIds.length === 0) continue;
@@ -59,8 +65,13 @@ export function localCopies(
     const prefix = headerLines(returnPath + linesOf(given, index));
     const fingerprint = fingerprintFor(mail, normalised);
     for (const mailboxId of mailboxIds) {
-      if (byMailbox.has(mailboxId)) continue;
+      const earlier = addressesByMailbox.get(mailboxId);
+      if (earlier?.includes(normalised)) continue;
+      if (earlier === undefined) addressesByMailbox.set(mailboxId, [normalised]);
+      else earlier.push(normalised);
       const isFiltered = filteredMailboxIds?.includes(mailboxId) === true;
+      // Without a script, a further recipient of a mailbox counts as delivered when it is accepted (`tracker.ts`).
+      const hasEvents = earlier === undefined || isFiltered;
       const copy: Recipient = {
         mailboxId,
         address: given,
@@ -68,15 +79,21 @@ export function localCopies(
         folder,
         fingerprint,
         ...(isFiltered && { isFiltered }),
-        ...(index !== undefined && { index }),
+        ...(hasEvents && index !== undefined && { index }),
       };
       // Events for every copy would reveal how many members an alias has.
-      index = undefined;
-      byMailbox.set(mailboxId, wishes === null ? copy : { ...copy, wishes });
+      if (hasEvents) index = undefined;
+      copies.push(wishes === null ? copy : { ...copy, wishes });
       wishes &&= withoutSuccess(wishes);
     }
+    if (copies.length > copiesMax) {
+      throw refused('tooManyRecipients', {
+        problem: `The recipients expand to more than ${copiesMax} local deliveries.`,
+        fix: 'split the recipients across several messages.',
+      });
+    }
   }
-  return [...byMailbox.values()];
+  return copies;
 }
 
 function wishesOf({ dsn }: CopiedMail, { notify, orcpt }: RoutedRecipient): DsnWishes | null {

@@ -20,7 +20,7 @@ import type * as Filtering from '../filter/filter-copies.ts';
 import type { FilteredMail } from '../filter/filtered-mail.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { spoolFingerprintOf } from '../../mail/fingerprint.ts';
-import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import { type IncomingMessage, type Recipient, groupedByMailbox } from '../../mail/message.ts';
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { OutgoingMessage } from '../../mail/outgoing.ts';
 import { scheduleOf } from '../scheduled-mail/protocol.ts';
@@ -31,7 +31,7 @@ import type { Home } from './tracked-home.ts';
 /** The fields that only outbound messages have. */
 export type Outgoing = Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
 
-/** A message with all its destinations, without duplicates. */
+/** A message with all its destinations. Several of `local` may lead to one mailbox. */
 export interface Parcel extends CopiedMail {
   readonly local: readonly Recipient[];
   readonly remote: readonly RemoteShare[];
@@ -81,7 +81,8 @@ async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promi
 }
 
 async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
-  const { local, remote, outgoing, home } = parcel;
+  const { remote, outgoing, home } = parcel;
+  const local = groupedByMailbox(parcel.local);
   const message = withStructure(parcel, options);
   const sendAtMs = message.envelope.tracking?.notBeforeMs;
   const accept = { kind: 'accept', message, recipients: local, remote, ...(outgoing && { outgoing }) } as const;

@@ -7,6 +7,7 @@ import {
   type Suppression,
   suppressionReasons,
 } from '../../tracking/suppression/protocol.ts';
+import { groupedByMailbox, recipientsOf } from '../../mail/message.ts';
 
 /** Returns, by index, the addresses to look up: those of the recipients whose copies can be removed without affecting others. */
 export function addressesToCheck({
@@ -21,7 +22,7 @@ export function addressesToCheck({
   const sharesCopies =
     outbound.some(({ index }) => index === undefined) ||
     acceptance.outcomes.some(({ type, isSimulated }) => type === 'delivered' && isSimulated !== true);
-  for (const { index } of sharesCopies ? outbound : [...outbound, ...recipients]) {
+  for (const { index } of sharesCopies ? outbound : [...outbound, ...recipients.flatMap(recipientsOf)]) {
     if (index === undefined) continue;
     const address = suppressedFormOrNull(acceptance.recipients[index]!);
     if (address !== null) addresses.set(index, address);
@@ -52,7 +53,7 @@ export function withoutSuppressed(accept: SpoolCommand, entries: readonly Suppre
   return {
     ...accept,
     message: { ...message, acceptance: { ...acceptance, outcomes: [...acceptance.outcomes, ...outcomes] } },
-    recipients: recipients.filter(({ address }) => !named.has(address)),
+    recipients: groupedByMailbox(recipients.flatMap(recipientsOf).filter(({ address }) => !named.has(address))),
     remote: remote
       .map((share) => ({ ...share, recipients: share.recipients.filter(({ index }) => !indexes.has(index)) }))
       .filter((share) => share.recipients.length > 0),

@@ -44,8 +44,16 @@ const repeatCheckMs = hourMs;
 const commands: CommandTable<Turn, ScheduledMailCommand, ScheduledMailAnswers> = {
   hold(turn, { sendAtMs, spoolKey, accept }) {
     const known = turn.get<string>(knownKey(spoolKey));
-    if (known !== undefined) return { mailId: known, resend: true };
     checkFitsSpool(accept);
+    if (known !== undefined) {
+      // The spool passes a resend of a released message only to the recipients that bounced.
+      const isReleased = sendAtMs <= turn.nowMs && turn.get(heldKey(known)) === undefined;
+      if (isReleased && accept.message.envelope.tracking?.isSingleCall !== true) {
+        const bodies = bodiesOf(accept).map(({ body }) => body);
+        turn.tell(spools.ref(spoolKey), { ...accept, message: { ...accept.message, mailId: known } }, bodies);
+      }
+      return { mailId: known, resend: true };
+    }
     const { mailId, envelope, body, header } = accept.message;
     const row: HeldRow = { sendAtMs, spoolKey, accept };
     const summary = summaryOf(row);

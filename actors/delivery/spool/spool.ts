@@ -1,8 +1,8 @@
 /**
  * The spool actor accepts a message for several mailboxes and remote domains in one commit, then notifies each of them.
  *
- * Either all recipients get the message or none does. For 24 hours, a resend gets the original answer and no mailbox is
- * notified again. Delivery domains are notified again: they skip recipients that are delivered or queued, and retry those that
+ * Either all recipients get the message or none does. For 24 hours, a resend gets the original answer. Mailboxes and
+ * delivery domains are notified again: they skip recipients that are delivered or queued, and retry those that were rejected or
  * have failed since. The notices hold the body until they are delivered.
  */
 import type { ActorKind, Turn } from '../../../runtime/actor/actor.ts';
@@ -13,7 +13,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { deliveryDomains, enqueueRecipientsMaxOf } from '../delivery-domain/protocol.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
 import { bodiesOfDelivery } from '../../mail/filter-plan.ts';
-import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/message.ts';
 import type { OutgoingMessage } from '../../mail/outgoing.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { tellAccepted } from '../../tracking/client/tell-events.ts';
@@ -44,7 +44,9 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
       turn.setTimer(forgetTimer, turn.nowMs + keptMs);
     }
     const delivered = withoutRepeats(message, recipients.length);
-    for (const recipient of known === undefined ? recipients : []) {
+    for (const recipient of recipients) {
+      // Without a fingerprint, the mailbox could not recognise the resend.
+      if (known !== undefined && recipient.fingerprint === null) continue;
       turn.tell(
         mailboxes.ref(recipient.mailboxId),
         { kind: 'deliver', message: delivered, recipient },
@@ -69,7 +71,7 @@ const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
     const { reversePath, submitter } = message.envelope;
     const { messageId } = message.header;
     const { sizeBytes } = message.body;
-    const count = remote.reduce((sum, share) => sum + share.recipients.length, recipients.length);
+    const count = remote.reduce((sum, share) => sum + share.recipients.length, recipients.flatMap(recipientsOf).length);
     const detail = { from: reversePath, sizeBytes, recipients: count, submitter, messageId };
     tellAccepted(turn, message, acceptance);
     recordInspection(turn, message.mailId, inspection);

@@ -30,7 +30,7 @@ import { traceLine } from './trace-line.ts';
 
 type Submitter = Exclude<Client, { readonly kind: 'anonymous' }>;
 
-/** The name under which mail clients look for it (RFC 6154). */
+/** The mailbox finds it by its special use, also under another name. */
 const sentFolder = 'Sent';
 
 /** @throws {OperationError} if the commit was refused or its outcome is unknown */

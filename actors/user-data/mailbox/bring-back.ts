@@ -13,15 +13,19 @@ import { findFolder } from './folder-names.ts';
 import { folderNamed, parseSpecialUse } from './folders.ts';
 import { addMessage } from './messages.ts';
 import { type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
-import type { MailboxAnswers, MailboxCommand, MailboxQuery } from './protocol.ts';
+import {
+  type MailboxAnswers,
+  type MailboxCommand,
+  type MailboxQuery,
+  type FolderId,
+  defaultFolders,
+} from './protocol.ts';
 import { checkRoom } from './quota.ts';
 import { dropKept } from './retention.ts';
 import {
   contentKeyOf,
   type FeedRow,
   feedKey,
-  folderKey,
-  type FolderRow,
   inboxId,
   keptIdOf,
   keptKey,
@@ -32,6 +36,7 @@ import {
 } from './rows.ts';
 import { chosenSubscription, subscribe } from './subscriptions.ts';
 import { findThread } from './threads.ts';
+import { findSpecialFolder, pathOf, subscribedFolder } from './target-folders.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
 type Query<Kind> = MailboxQuery & { readonly kind: Kind };
@@ -40,31 +45,41 @@ type Query<Kind> = MailboxQuery & { readonly kind: Kind };
 export function undelete(turn: Turn, { id, into }: Command<'undelete'>): MailboxAnswers['undelete'] {
   const kept = turn.get<KeptRow>(keptKey(id));
   if (kept === undefined) return { isAdded: false };
-  // The id finds a folder that was renamed.
-  const isInPlace = into === null && turn.get<FolderRow>(folderKey(id[1]))?.isGone === false;
-  const name = into ?? kept.folderName;
-  if (!isInPlace && findFolder(turn, name) === null) {
-    // Many clients show only subscribed folders, and unsubscribe a folder when they delete it.
-    restoreFolder(turn, { name, specialUse: into === null ? kept.specialUse : null, isSubscribed: true });
-  }
   const box = openMailbox(turn);
-  addAgain(box, isInPlace ? box.folder(id[1]) : folderNamed(box, name), kept.message, 'undelete');
+  const folder = into === null ? formerFolder(box, id[1], kept) : subscribedFolder(box, into);
+  addAgain(box, folder, kept.message, 'undelete');
   dropKept(turn, id, kept);
   box.save();
   return { isAdded: true };
 }
 
+function formerFolder(box: OpenMailbox, folderId: FolderId, { folderName, specialUse }: KeptRow): OpenFolder {
+  // The id finds a folder that was renamed.
+  if (box.folderOrRemains(folderId)?.row.isGone === false) return box.folder(folderId);
+  // A newer folder with the same use has replaced it. An older one existed beside it.
+  const special = specialUse === null ? null : findSpecialFolder(box, specialUse);
+  if (special !== null && special.id > folderId) return special;
+  const folder = subscribedFolder(box, folderName);
+  restoreUse(box, folder, specialUse);
+  return folder;
+}
+
+function restoreUse(box: OpenMailbox, folder: OpenFolder, use: string | null): void {
+  if (use === null || folder.row.specialUse !== null) return;
+  // Delivery prefers the default name, so this folder would draw new mail away from the one that clients know.
+  if (defaultFolders.get(pathOf(box, folder)) === use && findSpecialFolder(box, use) !== null) return;
+  folder.row.specialUse = use;
+  box.changed(folder);
+}
+
 export function restoreFolder(
   turn: Turn,
-  { name, specialUse, isSubscribed }: Omit<Command<'restoreFolder'>, 'kind'>,
+  { name, specialUse, isSubscribed }: Command<'restoreFolder'>,
 ): MailboxAnswers['restoreFolder'] {
   const box = openMailbox(turn);
   const isAdded = findFolder(turn, name) === null;
-  const folder = folderNamed(box, name);
-  if (folder.row.specialUse === null && specialUse !== null) {
-    folder.row.specialUse = parseSpecialUse(specialUse);
-    box.changed(folder);
-  }
+  const folder = isSubscribed ? subscribedFolder(box, name) : folderNamed(box, name);
+  restoreUse(box, folder, parseSpecialUse(specialUse));
   box.save();
   const byDefault = folder.id === inboxId || folder.row.specialUse !== null;
   const chosen = chosenSubscription(turn, name);
@@ -90,7 +105,8 @@ export function restore(
   if (known !== null && box.folderOrRemains(known[0])?.row.isGone === false) {
     if (turn.get(messageKey(known[0], known[1])) !== undefined) return { isAdded: false };
   }
-  const folder = folderNamed(box, name);
+  const folderId = findFolder(turn, name);
+  const folder = folderId === null ? subscribedFolder(box, name) : box.folder(folderId);
   // Lets a mailbox of an earlier release build its thread index before this message enters it.
   findThread(box, message.header);
   const uid = addAgain(box, folder, { ...message, flags: normaliseFlags(message.flags), modSeq: 0 }, 'restore');

@@ -1,31 +1,41 @@
 /**
  * Adds a message to a mailbox, from SMTP (`deliver`) or from IMAP APPEND and import (`append`).
  *
- * A message that is resent within a day is stored once. A delivery writes the same few rows regardless of the mailbox's size.
+ * Each recipient that leads here gets its own outcome and trace event, but a folder gets one copy for all of them. A message that is
+ * resent within a day is stored once. A delivery writes the same few rows regardless of the mailbox's size.
  */
-import type { Turn } from '../../../runtime/actor/actor.ts';
+import type { Turn, ActorEvent } from '../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../runtime/base/errors.ts';
 import { withTraceId } from '../../../runtime/observe/tracing/traceparent.ts';
 import type { OutcomeDetail } from '../../mail/outcome.ts';
 import { isCanaryMailbox } from '../../mail/canary.ts';
 import { recordInspection } from '../../mail/inspection-record.ts';
-import type { IncomingMessage, Recipient } from '../../mail/message.ts';
+import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/message.ts';
 import { duplicate, tellAccepted, tellOutcomes } from '../../tracking/client/tell-events.ts';
-import { applyPlan, noteIfUnfiltered } from './filter/apply.ts';
+import { applyPlan, noteIfUnfiltered, choosePlan, type FilterProgress } from './filter/apply.ts';
 import { knownDelivery, rememberDelivery } from './fingerprints.ts';
 import { normaliseFlags } from './flag-names.ts';
 import { findFolder } from './folder-names.ts';
 import { folderNamed } from './folders.ts';
 import { canKeepUid } from './kept-uids.ts';
-import { addMessage } from './messages.ts';
+import { addMessage, changeFlags } from './messages.ts';
 import { findMailbox, type OpenFolder, type OpenMailbox, openMailbox } from './open-mailbox.ts';
-import type { FolderId, MailboxAnswers, MailboxCommand, MailboxNotice, Uid } from './protocol.ts';
+import {
+  type FolderId,
+  type MailboxAnswers,
+  type MailboxCommand,
+  type MailboxNotice,
+  type Uid,
+  defaultFolders,
+} from './protocol.ts';
 import { checkRoom, hasRoom } from './quota.ts';
 import { noSuchFolder } from './refusals.ts';
-import { inboxId, messageKey, type MessageRow, rootId } from './rows.ts';
+import { inboxId, messageKey, type MessageRow, type FingerprintRow, type Place } from './rows.ts';
 import { isOwnCopy, tellSender } from './tell-sender.ts';
 import { findThread } from './threads.ts';
 import { senderLine } from '../../mail/sender-line.ts';
+import type { FilterPlan } from '../../mail/filter-plan.ts';
+import { pathOf, specialFolder, subscribedFolder } from './target-folders.ts';
 
 /** The folder id and UID of a message that a script has discarded, rejected or only redirected. */
 const notStored = [0, 0] as const;
@@ -34,7 +44,21 @@ const notStored = [0, 0] as const;
 const removed: OutcomeDetail = { type: 'bounced', class: 'soft', reason: 'noSuchMailbox', enhanced: '5.1.1' };
 const rejected: OutcomeDetail = { type: 'bounced', class: 'blocked', reason: 'rejectedByFilter', enhanced: '5.7.1' };
 
-/** Accepts a message with a single recipient, directly from an edge. @throws `noSuchMailbox` */
+/** Each DSN is a notice, and a turn can send only a limited number. The trace has all recipients. */
+const reportsMax = 100;
+/** These flags keep a message from being noticed. A copy for several recipients has them only if all of them set them. */
+const hidingFlags: readonly string[] = ['\\Seen', '\\Deleted'];
+
+/** One message on its way into the mailbox, for all its recipients. */
+interface Delivery {
+  readonly box: OpenMailbox;
+  readonly message: IncomingMessage;
+  /** The copy in each folder. `isNew` is false if an earlier attempt of the client stored it. */
+  readonly copies: Map<FolderId, { readonly uid: Uid; readonly isNew: boolean }>;
+  readonly filtering: FilterProgress;
+}
+
+/** Accepts a message for a single mailbox, directly from an edge. @throws `noSuchMailbox` */
 export function deliver(
   turn: Turn,
   { message, recipient }: MailboxCommand & { readonly kind: 'deliver' },
@@ -46,77 +70,120 @@ export function deliver(
  * Delivers a message from the spool. It has already been accepted, so the quota does not apply. The exception is the sender's
  * own copy in Sent, which is skipped when over quota, because a sender could otherwise fill the disk.
  */
-export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice): void {
+export function receiveNotice(turn: Turn, { message, recipient }: MailboxNotice & { readonly kind: 'deliver' }): void {
   const box = findMailbox(turn);
   if (box === null) {
-    const detail = { address: recipient.address, mailboxId: turn.key, reason: 'noSuchMailbox' };
-    turn.record({
-      subject: message.mailId,
-      kind: 'failed',
-      detail: withTraceId(detail, message.envelope),
-      logLines: senderLine(message),
-    });
-    tellOutcomes(turn, message, [recipient], () => removed);
-    tellSender(turn, 'failure', message, recipient);
+    const all = recipientsOf(recipient);
+    for (const { address } of all)
+      record(turn, message, 'failed', { address, mailboxId: turn.key, reason: 'noSuchMailbox' });
+    tellOutcomes(turn, message, all, () => removed);
+    for (const each of all.slice(0, reportsMax)) tellSender(turn, 'failure', message, each);
     return;
   }
-  if (isOwnCopy(recipient) && !hasRoom(box.head, message.body.sizeBytes)) {
-    const detail = { mailboxId: turn.key, folder: recipient.folder, reason: 'overQuota' };
-    turn.record({
-      subject: message.mailId,
-      kind: 'leftOut',
-      detail: withTraceId(detail, message.envelope),
-      logLines: senderLine(message),
-    });
-    return;
-  }
-  const { mailId } = receive(box, message, recipient, false);
-  if (mailId !== message.mailId) tellOutcomes(turn, message, [recipient], () => duplicate(mailId));
+  const isLeftOut =
+    isOwnCopy(recipient) &&
+    !hasRoom(box.head, message.body.sizeBytes) &&
+    knownDelivery(box, recipient.fingerprint) === null;
+  if (isLeftOut)
+    record(turn, message, 'leftOut', { mailboxId: turn.key, folder: recipient.folder, reason: 'overQuota' });
+  else receive(box, message, recipient, false);
 }
 
+/** @param isAccepted true if this turn accepts the message, and false if a spool or a redirecting mailbox did */
 function receive(
   box: OpenMailbox,
   { acceptance, ...message }: IncomingMessage,
-  recipient: Recipient,
+  given: Recipient,
   isAccepted: boolean,
 ): MailboxAnswers['deliver'] {
   const { turn } = box;
-  const known = knownDelivery(box, recipient.fingerprint);
-  if (known !== null) return { folderId: known[0], uid: known[1], mailId: known[2], resend: true };
+  const all = recipientsOf(given);
+  const known = all.map(({ fingerprint }) => knownDelivery(box, fingerprint));
+  if (isAccepted && !known.includes(null)) {
+    const [folderId, uid, mailId] = known[0]!;
+    return { folderId, uid, mailId, resend: true };
+  }
   // The trace, the mail log and the latency are derived from these records.
-  const isCanary = isCanaryMailbox(turn.key);
-  if (isAccepted && !isCanary) recordAccepted(turn, message);
+  if (isAccepted && !isCanaryMailbox(turn.key)) recordAccepted(turn, message, all.length);
   tellAccepted(turn, message, acceptance);
-  const { prefix, address, filter } = recipient;
+  const delivery: Delivery = { box, message, copies: new Map(), filtering: { sent: [], notices: 0 } };
+  for (const [at, row] of known.entries()) if (row !== null) noteResend(delivery, all[at]!, row);
+  const fresh = all.filter((_, at) => known[at] === null);
+  // All plans are chosen first, so that one recipient does not make the message a duplicate for the next.
+  const plans = fresh.map((recipient) => choosePlan(turn, recipient));
+  const [place] = fresh.map((recipient, at) => receiveFor(delivery, recipient, plans[at], at < reportsMax));
+  const unfiltered = fresh.find((recipient) => recipient.filter === undefined && !isOwnCopy(recipient));
+  if (unfiltered !== undefined) noteIfUnfiltered(turn, message, unfiltered);
+  box.save();
+  const [folderId, uid] = place ?? notStored;
+  return { folderId, uid, mailId: message.mailId, resend: false };
+}
+
+/** Handles a recipient that already had its outcome. The other recipients share its copies. */
+function noteResend(
+  { box: { turn }, message, copies }: Delivery,
+  recipient: Recipient,
+  [firstFolderId, firstUid, firstId, ...more]: FingerprintRow,
+): void {
+  for (const [folderId, uid] of [[firstFolderId, firstUid] as const, ...more])
+    copies.set(folderId, { uid, isNew: false });
+  if (firstId === message.mailId || isOwnCopy(recipient)) return;
+  record(turn, message, 'duplicate', { address: recipient.address, mailboxId: turn.key, firstId });
+  tellOutcomes(turn, message, [recipient], () => duplicate(firstId));
+}
+
+/** Gives one recipient its outcome, and returns its first copy. */
+function receiveFor(delivery: Delivery, recipient: Recipient, plan: FilterPlan | undefined, mayReport: boolean): Place {
+  const { box, message, copies, filtering } = delivery;
+  const { turn } = box;
+  const { prefix, address } = recipient;
   // RFC 8474 §5.1: the copies that a script files have one email id.
   let content: Omit<MessageRow, 'modSeq'> | undefined;
-  const places: (readonly [FolderId, Uid])[] = [];
+  const places: Place[] = [];
   const store = (folder: OpenFolder, flags: readonly string[]): void => {
-    content ??= { ...contentOf(box, message), prefix, address };
-    const uid = addMessage(box, folder, { ...content, flags });
+    let copy = copies.get(folder.id);
+    if (copy === undefined) {
+      content ??= { ...contentOf(box, message), prefix, address };
+      copy = { uid: addMessage(box, folder, { ...content, flags }), isNew: true };
+      copies.set(folder.id, copy);
+    } else if (copy.isNew) mergeFlags(box, folder, copy.uid, flags);
+    const { uid } = copy;
     places.push([folder.id, uid]);
-    if (isCanary) return;
-    const detail = { address, mailboxId: turn.key, folder: pathOf(box, folder), uid };
-    turn.record({
-      subject: message.mailId,
-      kind: 'delivered',
-      detail: withTraceId(detail, message.envelope),
-      logLines: senderLine(message),
-    });
+    if (isCanaryMailbox(turn.key)) return;
+    record(turn, message, 'delivered', { address, mailboxId: turn.key, folder: pathOf(box, folder), uid });
   };
   const defaultFolder = (): OpenFolder => targetFolder(box, recipient);
   let isRejected = false;
-  if (filter !== undefined) ({ isRejected } = applyPlan({ box, message, recipient, defaultFolder, store }, filter));
-  else {
-    store(defaultFolder(), normaliseFlags(recipient.flags ?? []));
-    if (!isOwnCopy(recipient)) noteIfUnfiltered(turn, message, recipient);
-  }
-  const [folderId, uid] = places[0] ?? notStored;
-  rememberDelivery(box, recipient.fingerprint, [folderId, uid, message.mailId]);
-  box.save();
+  if (plan === undefined) store(defaultFolder(), normaliseFlags(recipient.flags ?? []));
+  else
+    ({ isRejected } = applyPlan(
+      { box, message, recipient, filtering, copies: copies.size, defaultFolder, store },
+      plan,
+    ));
+  const [first = notStored, ...more] = places;
+  // After a bounce, the sender may send the same message again. The retry of an API call is not such a resend.
+  const isFinal = !isRejected || message.envelope.tracking?.isSingleCall === true;
+  if (isFinal) rememberDelivery(box, recipient.fingerprint, [first[0], first[1], message.mailId, ...more]);
   tellOutcomes(turn, message, [recipient], () => (isRejected ? rejected : { type: 'delivered' }));
-  if (!isRejected) tellSender(turn, 'success', message, recipient);
-  return { folderId, uid, mailId: message.mailId, resend: false };
+  if (!isRejected && mayReport) tellSender(turn, 'success', message, recipient);
+  return first;
+}
+
+function mergeFlags(box: OpenMailbox, folder: OpenFolder, uid: Uid, wanted: readonly string[]): void {
+  const row = box.turn.get<MessageRow>(messageKey(folder.id, uid))!;
+  const merged = normaliseFlags([...row.flags, ...wanted]).filter(
+    (flag) => !hidingFlags.includes(flag) || (row.flags.includes(flag) && wanted.includes(flag)),
+  );
+  if (merged.join(' ') !== row.flags.join(' ')) changeFlags(box, folder, uid, row, merged);
+}
+
+function record(turn: Turn, message: IncomingMessage, kind: string, detail: ActorEvent['detail']): void {
+  turn.record({
+    subject: message.mailId,
+    kind,
+    detail: withTraceId(detail, message.envelope),
+    logLines: senderLine(message),
+  });
 }
 
 export function append(turn: Turn, command: MailboxCommand & { readonly kind: 'append' }): MailboxAnswers['append'] {
@@ -168,17 +235,13 @@ function contentOf(box: OpenMailbox, message: IncomingMessage): Omit<MessageRow,
 function targetFolder(box: OpenMailbox, { folder: name, createsFolder }: Recipient): OpenFolder {
   if (name === 'INBOX') return box.folder(inboxId);
   try {
-    if (createsFolder) return folderNamed(box, name);
-    return box.folder(findFolder(box.turn, name) ?? inboxId);
+    if (!createsFolder) return box.folder(findFolder(box.turn, name) ?? inboxId);
+    const use = defaultFolders.get(name);
+    return use === undefined ? subscribedFolder(box, name) : specialFolder(box, use, name);
   } catch (error) {
     if (!(error instanceof OperationError)) throw error;
     return box.folder(inboxId);
   }
-}
-
-/** Reads the open folders, because a parent that was created in this turn is not saved yet. */
-function pathOf(box: OpenMailbox, { row }: OpenFolder): string {
-  return row.parentId === rootId ? row.name : `${pathOf(box, box.folder(row.parentId))}/${row.name}`;
 }
 
 function appendFolder(box: OpenMailbox, command: MailboxCommand & { readonly kind: 'append' }): OpenFolder {
@@ -188,10 +251,14 @@ function appendFolder(box: OpenMailbox, command: MailboxCommand & { readonly kin
   return box.folder(folderId);
 }
 
-function recordAccepted(turn: Turn, { mailId, body, envelope, header, inspection }: IncomingMessage): void {
+function recordAccepted(
+  turn: Turn,
+  { mailId, body, envelope, header, inspection }: IncomingMessage,
+  recipients: number,
+): void {
   recordInspection(turn, mailId, inspection);
   const { reversePath: from, submitter } = envelope;
   // Record the Message-ID, so that a trace can start from the id that the sender knows.
-  const detail = { from, sizeBytes: body.sizeBytes, recipients: 1, submitter, messageId: header.messageId };
+  const detail = { from, sizeBytes: body.sizeBytes, recipients, submitter, messageId: header.messageId };
   turn.record({ subject: mailId, kind: 'accepted', detail: withTraceId(detail, envelope) });
 }

@@ -9,7 +9,7 @@ import { type CommandTable, runCommand } from '../../../runtime/actor/command-ta
 import { appendMany } from './append-many.ts';
 import { requireIds } from './asked-ids.ts';
 import { identities, keptMessages, repairBody, restore, restoreFolder, undelete } from './bring-back.ts';
-import { copyIn } from './copy-in.ts';
+import { copyIn, movedOut } from './copy-in.ts';
 import { append, deliver, receiveNotice } from './deliver.ts';
 import { expunge } from './expunge.ts';
 import { feed, vanished } from './feed-columns.ts';
@@ -159,6 +159,6 @@ export const mailbox: ActorKind<MailboxProtocol> = {
     requireIds(query);
     return runCommand(queries, view, query);
   },
-  notice: receiveNotice,
+  notice: (turn, notice) => (notice.kind === 'movedOut' ? movedOut(turn, notice) : receiveNotice(turn, notice)),
   timer: (turn, name) => timers.get(name)?.(turn),
 };

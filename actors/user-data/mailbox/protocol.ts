@@ -305,11 +305,31 @@ export type MailboxQuery =
   /** Newest first, over all folders, by mail id: for traces. */
   | { readonly kind: 'recentMail'; readonly limit: number };
 
-export type MailboxNotice = {
-  readonly kind: 'deliver';
-  readonly message: IncomingMessage;
-  readonly recipient: Recipient;
-};
+/** The special folders of a new mailbox (RFC 6154 §2): their uses by their names. Users can rename them. */
+export const defaultFolders: ReadonlyMap<string, string> = new Map([
+  ['Sent', '\\Sent'],
+  ['Drafts', '\\Drafts'],
+  ['Trash', '\\Trash'],
+  ['Junk', '\\Junk'],
+  ['Archive', '\\Archive'],
+]);
+
+/** Returns the name of the folder that now has the use of a default folder. Any other name is returned as it is. */
+export function currentFolderName(folders: readonly Folder[], name: string): string {
+  const use = defaultFolders.get(name);
+  const names = folders.filter(({ specialUse }) => specialUse === use).map((folder) => folder.name);
+  return names.includes(name) ? name : (names[0] ?? name);
+}
+
+export type MailboxNotice =
+  | { readonly kind: 'deliver'; readonly message: IncomingMessage; readonly recipient: Recipient }
+  /** Another mailbox has stored these messages for a MOVE. */
+  | {
+      readonly kind: 'movedOut';
+      readonly folderId: FolderId;
+      readonly originals: readonly { readonly uid: Uid; readonly emailId: string }[];
+      readonly keepMs: number;
+    };
 
 export interface Uids {
   /** Pairs of old and new UID, in the order given. */

@@ -8,7 +8,7 @@ import { fingerprintTimer } from './fingerprints.ts';
 import { newFolder, sweepTimer } from './folders.ts';
 import { rowsRemovedPerTurnMax } from './bulk.ts';
 import { OpenMailbox, openMailbox } from './open-mailbox.ts';
-import type { FolderId, MailboxCommand } from './protocol.ts';
+import { type FolderId, type MailboxCommand, defaultFolders } from './protocol.ts';
 import { addressesMax, checkQuota, tellAddress } from './quota.ts';
 import { mailboxExists, mailboxPurging, tooManyAddresses } from './refusals.ts';
 import { dropKept, retentionTimer } from './retention.ts';
@@ -26,16 +26,6 @@ import {
 } from './rows.ts';
 
 type Command<Kind> = MailboxCommand & { readonly kind: Kind };
-
-/** RFC 6154 §2. INBOX is the first, since its id is the first. */
-const firstFolders: readonly (readonly [name: string, specialUse: string | null])[] = [
-  ['INBOX', null],
-  ['Sent', '\\Sent'],
-  ['Drafts', '\\Drafts'],
-  ['Trash', '\\Trash'],
-  ['Junk', '\\Junk'],
-  ['Archive', '\\Archive'],
-];
 
 export function create(turn: Turn, command: Command<'create'>): { readonly created: boolean } {
   const made = makeIfMissing(turn, command);
@@ -65,7 +55,9 @@ function makeIfMissing(turn: Turn, { accountId, quotaBytes }: Command<'create'>)
     forgottenModSeq: 0,
     isPurging: false,
   });
-  for (const [name, specialUse] of firstFolders) newFolder(box, rootId, name, specialUse);
+  // INBOX must get the first id.
+  newFolder(box, rootId, 'INBOX', null);
+  for (const [name, specialUse] of defaultFolders) newFolder(box, rootId, name, specialUse);
   box.save();
   return { created: true };
 }

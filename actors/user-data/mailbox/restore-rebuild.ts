@@ -34,6 +34,7 @@ import {
   sweepKey,
 } from './rows.ts';
 import { indexThread } from './threads.ts';
+import { subscribeIfPossible } from './subscriptions.ts';
 
 export interface MailboxOwner {
   readonly accountId: string;
@@ -171,6 +172,8 @@ class Rebuild {
       head.lastUidValidity = Math.max(head.lastUidValidity, folder.uidValidity);
     }
     head.folders = this.#folders.size;
+    const names = fullNames(this.#folders);
+    for (const id of this.#recreated) subscribeIfPossible({ turn: actor, head }, names.get(id)!);
     if (head.isPurging) actor.setTimer(purgeTimer, actor.nowMs);
     actor.put(headKey, head);
     this.#report();

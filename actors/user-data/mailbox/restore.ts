@@ -50,7 +50,7 @@ export function mailboxRestore(ownerOf: (mailboxId: string) => MailboxOwner | un
       return key[0] === 'k' ? { hash: row.message.body.hash, tag: keptTag(keptIdOf(key)) } : null;
     },
 
-    lostNotice({ message, recipient: { address, folder } }: MailboxNotice) {
+    lostNotice({ message, recipient: { address, folder } }: MailboxNotice & { readonly kind: 'deliver' }) {
       const text = `${address}, ${folder}: the body of message ${message.mailId}, which was being delivered, is lost.`;
       return { kind: 'message', address, folder, text };
     },

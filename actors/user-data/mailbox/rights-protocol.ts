@@ -84,6 +84,10 @@ export type RightsCommand =
       readonly kind: 'copyIn';
       readonly folderId: FolderId;
       readonly messages: readonly Omit<Message, 'uid' | 'folderId' | 'modSeq' | 'sizeBytes'>[];
+      /** The originals of a MOVE, in the order of `messages`. Needs the level 0.2.0. */
+      readonly movedFrom?: { readonly mailboxId: string; readonly folderId: FolderId; readonly uids: readonly Uid[] };
+      /** Applies to the originals, as in `expunge`. */
+      readonly keepMs?: number;
     };
 
 export type RightsQuery =

@@ -101,6 +101,8 @@ export interface HeadRow {
   readonly skippedUids?: number;
   /** Counts the changes of rights, so that each one is published as a change of the head. */
   readonly rightsChanges?: number;
+  /** The folder that last had each special use. It is only a hint, and is checked when it is read. */
+  readonly specialFolders?: Readonly<Record<string, FolderId>>;
 }
 
 export interface FolderRow {
@@ -151,7 +153,9 @@ export type SweepRow = string | true;
 /** With the flags, so that a mirror needs no row of a message. Rows of before have none: there the message's row is read. */
 export type FeedRow = readonly [folderId: FolderId, uid: Uid, what: 'added' | 'flags', flags?: readonly string[]];
 export type TombstoneRow = readonly [folderId: FolderId, uid: Uid, removedMs: number];
-export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: string];
+export type Place = readonly [folderId: FolderId, uid: Uid];
+/** `more` lists the further copies that a script has filed. */
+export type FingerprintRow = readonly [folderId: FolderId, uid: Uid, mailId: string, ...more: Place[]];
 /** What a turn of a COPY or MOVE did that goes on: pairs of old and new UID, and the first item that was still to do. */
 export type TransferRow = readonly [next: number, pairs: readonly (readonly [Uid, Uid])[]];
 export type ThreadRow = readonly [threadId: string, messages: number];

@@ -10,11 +10,13 @@ import { openMailbox } from './open-mailbox.ts';
 import type { Folder, MailboxCommand } from './protocol.ts';
 import { folders } from './queries.ts';
 import { badFolderName, noSuchFolder, tooManySubscriptions } from './refusals.ts';
-import { inboxId, type SubscriptionRow, subscriptionKey } from './rows.ts';
+import { inboxId, type SubscriptionRow, subscriptionKey, type HeadRow, type Mutable } from './rows.ts';
 
 const subscriptionsMax = 5_000;
 /** Of a whole name, which is one part of a key here; the name of a folder may be longer. */
 const nameBytesMax = 1_000;
+/** One query reads all folders, subscriptions and shares. The server's own subscriptions must not exhaust its budget. */
+const listedRowsMax = 8_000;
 
 export function subscribe(
   turn: Turn,
@@ -37,6 +39,31 @@ export function subscribe(
   turn.put(key, [whole, isSubscribed] satisfies SubscriptionRow);
   box.save();
   return {};
+}
+
+/** Returns whether the server can subscribe a new folder and all its parents. */
+export function canSubscribe({ folders: count, subscriptions: rows = 0 }: HeadRow, name: string): boolean {
+  const levels = name.split('/').length;
+  return (
+    rows + levels <= subscriptionsMax &&
+    count + rows + 2 * levels <= listedRowsMax &&
+    Buffer.byteLength(foldName(name)) <= nameBytesMax
+  );
+}
+
+/** Subscribes a folder for the server. Does nothing at a limit, which must not stop mail. Leaves `save` to the caller. */
+export function subscribeIfPossible(
+  { turn, head }: { readonly turn: Pick<Turn, 'get' | 'put'>; readonly head: Mutable<HeadRow> },
+  name: string,
+): void {
+  const folded = foldName(name);
+  if (Buffer.byteLength(folded) > nameBytesMax) return;
+  if (turn.get(subscriptionKey(folded)) === undefined) {
+    const { subscriptions: rows = 0 } = head;
+    if (rows >= subscriptionsMax || head.folders + rows >= listedRowsMax) return;
+    head.subscriptions = rows + 1;
+  }
+  turn.put(subscriptionKey(folded), [name, true] satisfies SubscriptionRow);
 }
 
 /** Returns the state that a client has set for a name, or null if none has. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { accounts } from '../../../actors/directory/account/protocol.ts';
-import { accountOf, mailboxOf, query } from '../../../actors/admin/directory.ts';
+import { accountOf, mailboxOf, query, ask } from '../../../actors/admin/directory.ts';
 import { mailboxes } from '../../../actors/user-data/mailbox/protocol.ts';
 import { type AdminWorld, adminWorld } from './admin-world.ts';
 import { fileTree, savedForms } from './mail-files/saved-files.ts';
@@ -54,6 +54,16 @@ void describe('mailbox import', () => {
     const other = await newAccount();
     await world.json(['mailbox', 'import', other, join(root, 'All mail.mbox'), '--folder', 'Old']);
     assert.deepEqual(await listed(other), ['Old both \\Flagged \\Seen', 'Old spam']);
+  });
+
+  void test('a system label of Takeout goes to the folder with its special use', async (t) => {
+    const address = await newAccount();
+    const ref = mailboxes.ref((await mailboxOf(world.context, address)).mailboxId);
+    const { folderId } = (await query(world.context, ref, { kind: 'folders' })).find(({ name }) => name === 'Sent')!;
+    await ask(world.context, ref, { kind: 'renameFolder', folderId, name: 'Gesendet' });
+    const root = await fileTree(t, { 'All mail.mbox': entry('one', 'X-Gmail-Labels: Sent\n') });
+    await world.json(['mailbox', 'import', address, root]);
+    assert.deepEqual(await listed(address), ['Gesendet one \\Seen']);
   });
 
   void test("empty folders are created, and the source's subscriptions are used, or else all folders", async (t) => {

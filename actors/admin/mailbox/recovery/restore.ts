@@ -117,7 +117,7 @@ async function restoreFrom(cli: Cli, input: Input, reader: BackupReader): Promis
   );
 }
 
-/** Maps the folders of the backup to the current ones: by identity, which follows a rename, and otherwise by name. */
+/** Maps the folders of the backup to the current ones: by identity, which follows a rename, then by name, then by special use. */
 function pairFolders(
   { folders }: BackedUpMailbox,
   live: LiveMailbox,
@@ -130,6 +130,11 @@ function pairFolders(
     const same = state === 'existing' ? byId.get(`${id} ${uidValidity}`) : undefined;
     const folder = same ?? byName.get(foldedName(name));
     if (folder !== undefined) pairs.set(id, folder);
+  }
+  for (const [id, { specialUse }] of folders) {
+    if (specialUse === null || pairs.has(id)) continue;
+    const folder = live.folders.find((each) => each.specialUse === specialUse);
+    if (folder !== undefined && ![...pairs.values()].includes(folder)) pairs.set(id, folder);
   }
   return pairs;
 }

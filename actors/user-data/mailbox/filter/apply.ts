@@ -6,35 +6,54 @@
  */
 import type { ActorEvent, Turn } from '../../../../runtime/actor/actor.ts';
 import { OperationError } from '../../../../runtime/base/errors.ts';
-import type { FilterPlan, PlannedStore } from '../../../mail/filter-plan.ts';
+import type { FilterPlan, PlannedStore, Onward } from '../../../mail/filter-plan.ts';
 import type { IncomingMessage, Recipient } from '../../../mail/message.ts';
 import { normaliseFlags } from '../flag-names.ts';
 import { findFolder } from '../folder-names.ts';
-import { folderNamed, parseSpecialUse } from '../folders.ts';
+import { parseSpecialUse } from '../folders.ts';
 import type { OpenFolder, OpenMailbox } from '../open-mailbox.ts';
 import type { FolderId } from '../protocol.ts';
-import { noSuchFolder } from '../refusals.ts';
+import { noSuchFolder, tooManySubscriptions } from '../refusals.ts';
 import { tellRejected } from '../tell-sender.ts';
 import { hasMark, putMark } from './marks.ts';
 import { sendOnward } from './onward.ts';
 import { isFiltered, tellAllFiltered } from './scripts.ts';
 import { senderLine } from '../../../mail/sender-line.ts';
+import { canSubscribe } from '../subscriptions.ts';
+import { findSpecialFolder, specialFolder, subscribedFolder } from '../target-folders.ts';
+
+/** The sends of the plans that were applied for earlier recipients of the same message. */
+export interface FilterProgress {
+  /** The redirect targets in lower case, and `replySent`. */
+  readonly sent: string[];
+  notices: number;
+}
+
+const replySent = '';
+/** Beyond any of these, the largest plan might no longer fit into the turn. */
+const turnLimits = { copiesMax: 32, noticesMax: 100, rowsLeftMin: 4_000 };
 
 export interface FilteredDelivery {
   readonly box: OpenMailbox;
   readonly message: IncomingMessage;
   readonly recipient: Recipient;
+  readonly filtering: FilterProgress;
+  /** The number of copies that earlier recipients have. */
+  readonly copies: number;
   /** Returns INBOX, or Junk for spam. */
   defaultFolder(): OpenFolder;
   store(folder: OpenFolder, flags: readonly string[]): void;
 }
 
+export function choosePlan(turn: Turn, { filter, filterIfDuplicate: ifDuplicate }: Recipient): FilterPlan | undefined {
+  return ifDuplicate !== undefined && hasMark(turn, ifDuplicate.key) ? ifDuplicate : filter;
+}
+
 /** Leaves `save` to the caller. Returns whether the sender is told that the message was rejected. */
 export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { readonly isRejected: boolean } {
-  const { box, message, recipient } = delivery;
+  const { box, message, recipient, filtering } = delivery;
   const { turn } = box;
-  const ifDuplicate = recipient.filterIfDuplicate;
-  const plan = ifDuplicate !== undefined && hasMark(turn, ifDuplicate.key) ? ifDuplicate : given;
+  const plan = withinTurn(delivery, given);
   const record = (kind: string, detail: ActorEvent['detail']): void =>
     turn.record({
       subject: message.mailId,
@@ -42,16 +61,24 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { read
       detail: { address: recipient.address, script: plan.script, ...detail },
       logLines: senderLine(message),
     });
+  const send = (key: string, sent: IncomingMessage, onward: Onward): ReturnType<typeof sendOnward> => {
+    if (filtering.sent.includes(key)) return 'sent';
+    const outcome = sendOnward(turn, sent, onward, plan.sendsPerDayMax);
+    if (outcome !== 'sent') return outcome;
+    filtering.sent.push(key);
+    filtering.notices += onward.local.length + onward.remote.length;
+    return outcome;
+  };
   const problems = [...plan.problems];
   const stored = storeCopies(delivery, plan.stores, problems);
   for (const redirect of plan.redirects) {
-    const outcome = sendOnward(turn, message, redirect, plan.sendsPerDayMax);
+    const outcome = send(redirect.address.toLowerCase(), message, redirect);
     if (outcome === 'sent') record('redirected', { to: redirect.address });
     else problems.push(`redirect to ${redirect.address}: ${outcome === 'repeated' ? redirectedBefore : overLimit}`);
   }
   const { reply, rejection } = plan;
   if (reply !== null) {
-    const outcome = sendOnward(turn, reply.message, reply, plan.sendsPerDayMax);
+    const outcome = filtering.sent.includes(replySent) ? 'repeated' : send(replySent, reply.message, reply);
     if (outcome === 'sent') record('vacationSent', { to: reply.address, replyId: reply.message.mailId });
     else
       record('vacationSkipped', { reason: outcome === 'repeated' ? 'the sender already got this reply' : overLimit });
@@ -68,11 +95,21 @@ export function applyPlan(delivery: FilteredDelivery, given: FilterPlan): { read
     // RFC 7352 §3: a failed run records no ID.
     return { isRejected };
   }
-  if (stored.size === 0 && plan.redirects.length === 0 && !isRejected) record('discarded', {});
+  // A recorded ID would make the resend after the bounce a duplicate.
+  if (isRejected) return { isRejected };
+  if (stored.size === 0 && plan.redirects.length === 0) record('discarded', {});
   for (const { key, periodMs, restartsPeriod } of plan.marks) {
     if (restartsPeriod || !hasMark(turn, key)) putMark(turn, key, periodMs, recipient.fingerprint);
   }
   return { isRejected };
+}
+
+/** Replaces a plan by one that keeps the message, if the plans of earlier recipients have used up the turn. */
+function withinTurn({ box, filtering, copies }: FilteredDelivery, plan: FilterPlan): FilterPlan {
+  const { copiesMax, noticesMax, rowsLeftMin } = turnLimits;
+  if (copies <= copiesMax && filtering.notices <= noticesMax && box.turn.rowsLeft >= rowsLeftMin) return plan;
+  const problems = ['the script takes too many actions for the recipients of this message'];
+  return { ...plan, stores: [], redirects: [], reply: null, rejection: null, problems };
 }
 
 /**
@@ -113,10 +150,13 @@ function storeCopies(delivery: FilteredDelivery, stores: readonly PlannedStore[]
 
 function folderOf(box: OpenMailbox, name: string, { creates, specialUse }: PlannedStore): OpenFolder {
   const folderId = findFolder(box.turn, name);
-  if (folderId !== null) return box.folder(folderId);
-  if (!creates) throw noSuchFolder();
+  if (folderId !== null) return creates ? subscribedFolder(box, name) : box.folder(folderId);
   const use = parseSpecialUse(specialUse);
-  const folder = folderNamed(box, name);
-  folder.row.specialUse = use;
-  return folder;
+  // The folder may have been renamed since the script ran.
+  const special = use === null ? null : findSpecialFolder(box, use);
+  if (special !== null) return special;
+  if (!creates) throw noSuchFolder();
+  // The message is safer in INBOX than in a folder that clients do not show.
+  if (!canSubscribe(box.head, name)) throw tooManySubscriptions();
+  return use === null ? subscribedFolder(box, name) : specialFolder(box, use, name);
 }

@@ -134,3 +134,41 @@ void test('reject refuses the message if all recipients do, and otherwise report
   await soon(async () => (await summary()).reports, 1);
   assert.deepEqual(await world.places(ann), []);
 });
+
+const withDetails = (address: string, count: number): string[] =>
+  Array.from({ length: count }, (_, i) => address.replace('@', `+${i}@`));
+
+void test('two recipients of one mailbox share a copy and a reply, and are not duplicates of each other', async () => {
+  const ann = await world.account(`
+    if duplicate { fileinto "Trash"; stop; }
+    if envelope :detail "to" "0" { addflag "\\\\Seen \\\\Deleted A"; } else { addflag "B"; vacation "Away"; }`);
+  const bob = await world.account();
+  const mailId = await world.send([...withDetails(ann, 3), bob], { from: bob });
+  await soon(() => world.places(ann), ['INBOX A B']);
+  await soon(() => world.places(bob), ['INBOX', 'INBOX']);
+  assert.equal((await world.trace(mailId)).filter((kind) => kind === 'vacationSent').length, 1);
+});
+
+void test('a resend after a rejection is not a duplicate', async () => {
+  const [ann, bob] = [await world.account('if not duplicate { reject "Not now."; }'), await world.account()];
+  await traced(await world.send([ann, bob], { id: 'later' }), /^rejected/);
+  await world.put(ann, 'if duplicate { discard; }');
+  await world.send([ann], { id: 'later' });
+  assert.deepEqual(await world.places(ann), ['INBOX']);
+});
+
+void test('a message is kept if the target of its redirect rejects it', async () => {
+  const ann = await world.account(`redirect "${await world.account('reject "No.";')}";`);
+  await traced(await world.send([ann]), /its filter rejects the message/);
+  assert.deepEqual(await world.places(ann), ['INBOX']);
+});
+
+void test('a thousand recipients of one mailbox fit one turn, and those beyond the limits are kept', async () => {
+  const ann = await world.account(
+    'require "variables"; if envelope :detail :matches "to" "*" { fileinto :create "${1}"; }',
+  );
+  const trace = await world.trace(await world.send(withDetails(ann, 1_000)));
+  assert.equal(trace.filter((kind) => kind === 'delivered').length, 1_000);
+  const places = await world.places(ann);
+  assert.deepEqual([places.length, places.at(-1)], [34, 'INBOX']);
+});

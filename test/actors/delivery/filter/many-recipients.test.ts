@@ -13,10 +13,14 @@ void test('vacation replies of many recipients fit one commit, and few scripts r
   t.after(() => world.admin.stop());
   const [address, from] = [await world.account('vacation "Away.";'), await world.account()];
   const { core, random } = world.admin.context;
+  const mailboxId = await world.mailboxId(address);
   const queries = { open: 0, most: 0 };
-  const query: CoreApi['query'] = (...args) => {
+  const query: CoreApi['query'] = (ref, question, given) => {
     queries.most = Math.max(queries.most, ++queries.open);
-    return core.query(...args).finally(() => queries.open--);
+    // Planning records nothing, so one mailbox can stand for all.
+    return core
+      .query(ref.kind === 'mailbox' ? { ...ref, key: mailboxId } : ref, question, given)
+      .finally(() => queries.open--);
   };
   const sample = sampleMail();
   const mail = {
@@ -27,10 +31,10 @@ void test('vacation replies of many recipients fit one commit, and few scripts r
     isSenderKnown: true,
     smtpUtf8: false,
   };
-  // Planning records nothing, so one mailbox can stand for all.
-  const recipient = sampleRecipient({ mailboxId: await world.mailboxId(address), address, isFiltered: true });
   const run = startRun(Object.assign(Object.create(core) as CoreApi, { query }), random, options);
-  const copies = Array.from({ length: 1_000 }, () => recipient);
+  const copies = Array.from({ length: 1_000 }, (_, i) =>
+    sampleRecipient({ mailboxId: `m${i}`, address, isFiltered: true }),
+  );
   const { local, bodies } = await filterCopies(run, mail, { local: copies, remote: [] });
   assert.deepEqual(
     {

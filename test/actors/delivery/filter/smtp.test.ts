@@ -7,6 +7,7 @@ import type { Hooks } from '../../../../actors/inbound/inspect/inspector.ts';
 import { SmtpClient } from '../../../../drill/harness/smtp-client.ts';
 import type { CoreApi } from '../../../../runtime/threads/core-api.ts';
 import { type Draft, FilterWorld, options, soon } from './filter-world.ts';
+import { mailboxes } from '../../../../actors/user-data/mailbox/protocol.ts';
 
 let world: FilterWorld;
 let edge: SmtpEdge;
@@ -104,4 +105,17 @@ void test('spam for an address with only outside targets is refused', async () =
   await world.admin.json(['address', 'add', 'away@example.org', '--forward', 'a@away.example']);
   assert.match(await send(['away@example.org'], spam), /^550 .*5\.7\.1 /);
   assert.deepEqual(await world.queued('away.example'), []);
+});
+
+void test('a renamed Junk folder gets the spam of every recipient, and what is filed there gets no vacation reply', async () => {
+  const ann = await world.account();
+  const { core } = world.admin.context;
+  const ref = mailboxes.ref(await world.mailboxId(ann));
+  const { folderId } = (await core.query(ref, { kind: 'folders' }, options)).find(({ name }) => name === 'Junk')!;
+  await core.ask(ref, { kind: 'renameFolder', folderId, name: 'Werbung' }, options);
+  await send([ann, ann.replace('@', '+shop@')], spam);
+  assert.deepEqual(await world.places(ann), ['Werbung']);
+  await world.admin.json(['sieve', 'put', ann, '-'], 'require "fileinto"; fileinto "Werbung";');
+  await world.admin.json(['account', 'vacation', ann, '--text', 'Away']);
+  assert.deepEqual(await world.trace(await world.send([ann])), ['accepted', 'delivered']);
 });

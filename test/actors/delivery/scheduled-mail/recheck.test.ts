@@ -45,6 +45,18 @@ void test('a recipient who unsubscribes while a message is scheduled does not ge
   assert.equal(world.schedules.flatMap((each) => each.rows()).length, 0);
 });
 
+void test('a mailbox still gets the message for one alias if another alias of it has unsubscribed', async () => {
+  const world = new ScheduleWorld();
+  const alias = (address: string, ...mailboxIds: string[]) => ({ ...remote(address), remote: [], mailboxIds });
+  await world.schedule([alias('a@example.org', 'box1', 'box2'), alias('b@example.org', 'box2', 'box3')]);
+  world.suppress('a@example.org', 'unsubscribe');
+  world.pass(hourMs);
+  assert.deepEqual(
+    world.notices.filter(({ kind }) => kind === 'mailbox').map(({ key }) => key),
+    ['box2', 'box3'],
+  );
+});
+
 void test('the entries that apply at the time of sending are those that apply at submission', async () => {
   const [world, off] = [new ScheduleWorld(), new ScheduleWorld({ 'suppression.appliesTo': 'none' })];
   await world.schedule([ann, bob], { stream: null, suppressionReasons: ['complaint'] });

@@ -41,13 +41,13 @@ void test('each message goes to its spool once, at its time, and leaves nothing 
   assert.deepEqual([schedule.rows().length, schedule.holds.size, schedule.timers.size], [0, 0, 0]);
 });
 
-void test('a resend gets the first id, before and after the release', () => {
+void test('a resend gets the first id, and reaches the spool only after the release', () => {
   const schedule = new Schedule();
   schedule.hold('first', hourMs, 'key');
   assert.deepEqual(schedule.hold('second', hourMs, 'key'), { mailId: 'first', resend: true });
   assert.deepEqual(schedule.releasedAfter(2 * hourMs), ['first']);
   assert.deepEqual(schedule.hold('third', -hourMs, 'key'), { mailId: 'first', resend: true });
-  assert.deepEqual(schedule.releasedAfter(hourMs), []);
+  assert.deepEqual(schedule.releasedAfter(hourMs), ['first']);
 });
 
 void test('an account cancels only its own message, and may schedule it again', () => {

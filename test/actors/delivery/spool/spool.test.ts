@@ -36,7 +36,7 @@ void test('a mail for two is told to both mailboxes with its body, and recorded 
   assert.equal(actor.holds.size, 0);
 });
 
-void test('a resend within a day gets the first answer and tells nobody; after that the record is gone', () => {
+void test('a resend within a day gets the first answer and tells no mailbox that could not recognise it; after that the record is gone', () => {
   const actor = bench();
   const first = sampleMail();
   actor.ask({ kind: 'accept', message: first, recipients: two });

@@ -103,7 +103,10 @@ void test('resend: the same fingerprint gets the first answer and changes nothin
   assert.equal(box.rowsWritten, 0);
   box.notify({ kind: 'deliver', message: sampleMail(), recipient });
   assert.equal(box.messages().length, 1);
-  assert.deepEqual(box.events, []);
+  assert.deepEqual(
+    box.events.map(({ kind, detail }) => [kind, detail['firstId']]),
+    [['duplicate', first.mailId]],
+  );
 });
 
 void test('resend: a fingerprint is known for a day, over midnight too, and forgotten on a timer', () => {

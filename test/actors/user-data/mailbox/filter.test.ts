@@ -7,6 +7,7 @@ import { packedLengthMax } from '../../../../actors/mail/mime/packed.ts';
 import { limits } from '../../../../runtime/base/limits.ts';
 import { sampleMail, sampleRecipient } from '../../../support/mail-samples.ts';
 import { MailboxBench } from '../../../support/mailbox-bench.ts';
+import { groupedByMailbox } from '../../../../actors/mail/message.ts';
 
 const hourMs = 3_600_000;
 const empty = { stores: [], redirects: [], marks: [], problems: [], reply: null, rejection: null, noReply: null };
@@ -64,7 +65,8 @@ void test('filter: the notices of four wide redirects fit one turn, whatever the
   const sample = sampleMail();
   const header = { ...sample.header, subject: '€'.repeat(998), from: '€'.repeat(998) };
   const wide = { ...redirect, remote: [], local: Array.from({ length: 50 }, () => sampleRecipient()) };
-  deliver(box, { redirects: [wide, wide, wide, wide] }, { ...sample, header, structure: 'ä'.repeat(packedLengthMax) });
+  const redirects = [1, 2, 3, 4].map((n) => ({ ...wide, address: `list${n}@example.org` }));
+  deliver(box, { redirects }, { ...sample, header, structure: 'ä'.repeat(packedLengthMax) });
   const told = box.takeTold();
   assert.equal(told.length, 200);
   assert.ok(Buffer.byteLength(JSON.stringify(told)) < limits.turnEntryBytesMax);
@@ -95,4 +97,30 @@ void test('filter: removing the mailbox leaves no script, mark or timer', () => 
   deliver(box, marks('id', 1));
   box.ask({ kind: 'purge' });
   assert.deepEqual([box.rows(), [...box.timers]], [[], []]);
+});
+
+void test('filter: a node that ignores the further recipients of a mailbox still stores the message', () => {
+  const discarding = sampleRecipient({
+    address: 'old@example.org',
+    filter: { ...empty, script: 'main', sendsPerDayMax: 0 },
+  });
+  const { others: _ignored, ...recipient } = groupedByMailbox([discarding, sampleRecipient()])[0]!;
+  const box = new MailboxBench();
+  box.ask({ kind: 'deliver', message: sampleMail(), recipient });
+  assert.deepEqual(box.uids(), [1]);
+});
+
+void test('filter: every recipient of a removed mailbox is traced and bounced', () => {
+  const box = new MailboxBench();
+  box.ask({ kind: 'purge' });
+  const recipient = sampleRecipient({ others: [sampleRecipient({ address: 'old@example.org' })] });
+  box.notify({ kind: 'deliver', message: sampleMail(), recipient });
+  assert.deepEqual(
+    box.events.map(({ kind, detail }) => `${kind} ${detail['address']}`),
+    ['failed ann@example.org', 'failed old@example.org'],
+  );
+  assert.deepEqual(
+    box.told.map(({ notice }) => notice['report']),
+    ['failure', 'failure'],
+  );
 });

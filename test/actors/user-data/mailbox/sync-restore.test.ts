@@ -78,3 +78,11 @@ void test('a sync copies a message again that a damaged backup has lost', async 
   box.ask(copy);
   assert.equal((await restored(box, `${inbox}:7`)).ask(copy).added, 1);
 });
+
+void test('a folder that a damaged backup has lost is created again and subscribed', async () => {
+  const box = new MailboxBench();
+  const { folderId } = box.folder('Archive');
+  box.deliver({ folder: 'Archive' });
+  const damaged = boxOf(box.rows().filter(({ key }) => key[0] !== 'f' || key[1] !== folderId));
+  assert.ok((await restored(damaged, 'none')).query({ kind: 'subscriptions' }).includes('archive'));
+});

@@ -32,6 +32,7 @@ const wordings: Readonly<Record<string, Wording>> = {
   dropped: { tone: 'bad', outcome: 'Dropped', remote: 'Dropped from the queue for {}' },
   undropped: { tone: 'info', outcome: 'Restored', remote: 'Restored to the queue for {}' },
   reportDropped: { tone: 'bad', outcome: 'Bounce not sent' },
+  duplicate: { tone: 'neutral', outcome: 'Already accepted' },
   leftOut: { tone: 'warning', outcome: 'Copy not kept' },
   redirected: { tone: 'info', outcome: 'Redirected by a filter' },
   rejected: { tone: 'bad', outcome: 'Rejected by a filter' },
@@ -66,6 +67,7 @@ export function replyOf(detail: Detail): string {
 
 const labels: Readonly<Record<string, string>> = {
   address: 'to',
+  firstId: 'as message',
   mx: 'server',
   ip: 'IP',
   tls: 'TLS',

@@ -1,0 +1,60 @@
+/**
+ * Finds and creates the folders in which the server puts mail, so that mail clients show it.
+ *
+ * A special folder is found by its use (RFC 6154), because users rename it. A new folder is subscribed, because many clients show
+ * no others. All functions leave `save` to the caller.
+ */
+import { findFolder } from './folder-names.ts';
+import { folderNamed } from './folders.ts';
+import type { OpenFolder, OpenMailbox } from './open-mailbox.ts';
+import { type FolderRow, inboxId, rootId } from './rows.ts';
+import { chosenSubscription, subscribeIfPossible } from './subscriptions.ts';
+
+/** A search through the folders leaves this many reads to the rest of the turn. */
+const rowsReserved = 5_000;
+
+/** Returns null if no folder has the use. The head remembers the result, so that only the first call reads all folders. */
+export function findSpecialFolder(box: OpenMailbox, use: string): OpenFolder | null {
+  const { turn, head } = box;
+  const hasUse = (row: FolderRow): boolean => row.specialUse === use && !row.isGone;
+  const knownId = head.specialFolders?.[use];
+  const known = knownId === undefined ? null : box.folderOrRemains(knownId);
+  if (known !== null && hasUse(known.row)) return known;
+  const rows = turn.range<FolderRow>({ prefix: ['f'], limit: Math.max(1, turn.rowsLeft - rowsReserved) });
+  const found = rows.find(({ value }) => hasUse(value));
+  if (found === undefined) return null;
+  const folderId = Number(found.key[1]);
+  head.specialFolders = { ...head.specialFolders, [use]: folderId };
+  return box.folder(folderId);
+}
+
+/** Returns the folder with the use. If there is none, the folder with the name gets the use, and is created if needed. */
+export function specialFolder(box: OpenMailbox, use: string, name: string): OpenFolder {
+  const namedId = findFolder(box.turn, name);
+  const named = namedId === null ? null : box.folder(namedId);
+  const found = named?.row.specialUse === use ? named : findSpecialFolder(box, use);
+  if (found !== null) return found;
+  const folder = named ?? subscribedFolder(box, name);
+  folder.row.specialUse ??= use;
+  box.changed(folder);
+  box.head.specialFolders = { ...box.head.specialFolders, [use]: folder.id };
+  return folder;
+}
+
+/**
+ * Returns the folder with the name. It and its parents are subscribed if they have to be created, even if a client unsubscribed
+ * the name when it deleted an earlier folder. An existing folder is subscribed unless a client has unsubscribed it.
+ */
+export function subscribedFolder(box: OpenMailbox, name: string): OpenFolder {
+  const firstNewId = box.head.nextFolderId;
+  const folder = folderNamed(box, name);
+  for (let id = firstNewId; id < box.head.nextFolderId; id++) subscribeIfPossible(box, pathOf(box, box.folder(id)));
+  const isSettled = folder.id >= firstNewId || folder.id === inboxId || folder.row.specialUse !== null;
+  if (!isSettled && chosenSubscription(box.turn, name) === null) subscribeIfPossible(box, pathOf(box, folder));
+  return folder;
+}
+
+/** Reads the open folders, because a parent that was created in this turn is not saved yet. */
+export function pathOf(box: OpenMailbox, { row }: OpenFolder): string {
+  return row.parentId === rootId ? row.name : `${pathOf(box, box.folder(row.parentId))}/${row.name}`;
+}
