@@ -48,6 +48,8 @@ export interface Feature {
   readonly topics?: () => Promise<Readonly<Record<string, TopicMaker>>>;
   /** Creates its background work on the core thread. Returns null if the configuration turns it off. */
   readonly service?: (context: ServiceContext) => Promise<Service<SettingsAnswers['all']> | null>;
+  /** Without this, a rehearsal does not create the service. Set it only if the service then changes nothing outside the cluster. */
+  readonly runsInRehearsal?: true;
 }
 
 /** Empty for a kind whose keys hold only numbers and random ids. No key may hold message text or a secret. */

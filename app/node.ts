@@ -35,6 +35,7 @@ import { settingCatalogue } from './catalogues.ts';
 import type { ServiceContext } from './feature.ts';
 import { collect, merged } from './features.ts';
 import { currentSettings } from './topics.ts';
+import { isRehearsal } from '../runtime/node/rehearsal.ts';
 
 export interface NodeParts extends Required<Pick<NodeOptions, 'version' | 'log' | 'edges' | 'setUp'>> {
   readonly loaded: LoadedConfig<Config>;
@@ -68,7 +69,9 @@ export async function composeNode(given: NodeParts): Promise<ManagedNode & { rea
     currentMap: () => opened!.currentMap,
     node: () => node,
   };
-  const serviceList = await collect(({ service }) => service?.(context));
+  const serviceList = await collect(({ service, runsInRehearsal = false }) =>
+    isRehearsal() && !runsInRehearsal ? undefined : service?.(context),
+  );
   const services = allServices(serviceList, log);
   const topics = Object.entries(merged(await collect((each) => each.topics?.())));
   const node: Node = new Node({

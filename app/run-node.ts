@@ -21,11 +21,20 @@ import { enableLogFeeds } from '../runtime/threads/log-feed.ts';
 import type { Config } from './config.ts';
 import { composeLogs, needsLogThread } from './logs.ts';
 import { metrics } from './metrics.ts';
+import { enterRehearsal, isRehearsal, rehearsalNotice } from '../runtime/node/rehearsal.ts';
+import { holdsRehearsal } from '../runtime/store/data-directory.ts';
 
 /** A witness must fit in 256 MB, and no mail waits for its worker. So the worker frees the garbage of its start at once. */
 const witnessWorkerHeap = { workingBytesMax: 0 };
 
 const tablesUrl = new URL('./http.ts', import.meta.url).href;
+
+function configInUse(given: Config, isWitness: boolean): Config {
+  const config = isWitness ? withoutClientListeners(given) : given;
+  if (!isRehearsal()) return config;
+  // The file may be that of the original, whose local mail and nodes these keys lead to.
+  return { ...config, sendmail: { ...config.sendmail, socket: 'off' }, mesh: { ...config.mesh, seeds: [] } };
+}
 
 /** Settles when the node has stopped. @throws {OperationError} when it cannot start */
 export async function runNode(
@@ -40,7 +49,8 @@ export async function runNode(
     environment: io.environment,
   });
   const isWitness = (await readMembership(loaded.config.data))?.isWitness === true;
-  const config = isWitness ? withoutClientListeners(loaded.config) : loaded.config;
+  if (holdsRehearsal(loaded.config.data)) enterRehearsal();
+  const config = configInUse(loaded.config, isWitness);
   const { listen, metricsTokenFile } = config.https;
   if (listen.length > 0 && metricsTokenFile !== '') {
     await (await import('../actors/edge/http/metrics-tokens.ts')).readMetricsTokens(metricsTokenFile);
@@ -49,6 +59,7 @@ export async function runNode(
   useProxy(config);
   if (needsLogThread(config)) enableLogFeeds();
   const log = openNodeLog(loaded);
+  if (isRehearsal()) log.warn({}, `rehearsal: ${rehearsalNotice}`);
   const certificate = (): CertificateSet => composed.node.certificate;
   const specs = edgeSpecs({ config, version, tablesUrl, dataPath: resolve(config.data), certificate, isWitness });
   // A witness runs only the HTTP worker, for its admin socket.

@@ -19,6 +19,7 @@ import type { ImapWorkerConfig } from './imap/worker.ts';
 import type { SessionWorkerConfig } from './listener/session-worker.ts';
 import type { SmtpListener } from './smtp/listener.ts';
 import type { SmtpWorkerConfig } from './smtp/worker.ts';
+import { isRehearsal } from '../../runtime/node/rehearsal.ts';
 
 export interface EdgeFacts {
   readonly config: MailConfig;
@@ -43,12 +44,16 @@ export function edgeSpecs(facts: EdgeFacts): EdgeSpec[] {
       sendmailSocket: i === 0 ? socket : null,
     }),
   });
-  return [
+  const listening: EdgeSpec[] = [
     ...Array.from({ length: smtpThreads }, (_, i) => smtpSpec(i)),
     ...imapSpecs(facts),
     ...sessionSpecs('pop3', [...facts.config.pop3.listen, ...facts.config.pop3s.listen], facts),
     ...sessionSpecs('managesieve', facts.config.managesieve.listen, facts),
     { name: 'http', entry: new URL('http/worker.ts', import.meta.url), config: () => httpWorkerConfig(facts) },
+  ];
+  if (isRehearsal()) return listening;
+  return [
+    ...listening,
     {
       name: 'courier',
       entry: new URL('../delivery/courier/worker.ts', import.meta.url),

@@ -47,4 +47,5 @@ export default {
   },
   service: async ({ clock, log }) =>
     (await import('../../actors/delivery/delivery-domain/queue-readings.ts')).queueService(clock, log),
+  runsInRehearsal: true,
 } satisfies Feature;

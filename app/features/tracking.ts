@@ -47,4 +47,5 @@ export default {
       readings: () => senderReadings(attached),
     };
   },
+  runsInRehearsal: true,
 } satisfies Feature;

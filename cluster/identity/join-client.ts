@@ -112,8 +112,8 @@ export async function join(options: JoinOptions): Promise<Joined> {
   } finally {
     lock.release();
   }
-  const { clusterId, shardCount, nodes, plan = null } = answer;
-  openDataDirectory({ path, clock, create: () => ({ clusterId, nodeId: node, shardCount }) }).close();
+  const { clusterId, shardCount, nodes, isRehearsal, plan = null } = answer;
+  openDataDirectory({ path, clock, create: () => ({ clusterId, nodeId: node, shardCount, isRehearsal }) }).close();
   return { clusterId, node, members: nodes, plan };
 }
 

@@ -32,6 +32,7 @@ import {
   type SharedListeners,
 } from './join-protocol.ts';
 import { secretHashOf } from './token.ts';
+import { isRehearsal } from '../../runtime/node/rehearsal.ts';
 
 export interface JoinEndpointOptions {
   /** Routed: the cluster's actor may be led elsewhere. */
@@ -129,6 +130,7 @@ export async function answerJoin(value: unknown, options: JoinEndpointOptions): 
     ...(admitted?.isStandby === true ? { isStandby: true } : {}),
     nodes: map.nodes.filter(({ state }) => state !== 'removed').map((each) => ({ id: each.id, address: each.address })),
     plan,
+    ...(isRehearsal() ? { isRehearsal: true } : {}),
     ...(options.listeners === undefined ? {} : { listeners: options.listeners }),
   };
 }

@@ -73,6 +73,8 @@ export interface JoinAnswer extends Partial<JoinForecast> {
   /** As what the joiner was let in. A member that is older than witnesses knows none, and says nothing. */
   readonly role?: NodeRole;
   readonly isStandby?: true;
+  /** The joiner becomes part of a rehearsal. Versions that would ignore this lack a feature of every restored cluster. */
+  readonly isRehearsal?: true;
   /** The joiner included. */
   readonly nodes: readonly MemberAddress[];
   readonly listeners?: SharedListeners;
@@ -167,6 +169,7 @@ export function decodeJoinAnswer(value: unknown, address: string): JoinAnswer {
     nodes: nodes.map((each) => memberOf(each) ?? wrong('an item of nodes is invalid')),
     ...(fields['plan'] === undefined ? {} : decodeJoinForecast(fields, address)),
     ...listenersIn(fields),
+    ...(fields['isRehearsal'] === undefined ? {} : { isRehearsal: true }),
   };
 }
 

@@ -9,6 +9,7 @@ import type { TLSSocket } from 'node:tls';
 import type { Clock } from '../base/clock.ts';
 import { AddressError, type AgentOptions, createAgent, moduleOf, type TunnelArgs } from './agent.ts';
 import { proxyFor } from './proxy.ts';
+import { isRehearsal } from '../node/rehearsal.ts';
 
 export interface HttpClientOptions extends AgentOptions {
   /** Ignores `httpClient.proxy`, for a service that runs beside the cluster. */
@@ -32,6 +33,8 @@ export interface HttpRequest {
   /** Fails the request when no byte is sent or received for this long. A slow link is not a failure. */
   readonly idleTimeoutMs?: number;
   readonly signal?: AbortSignal | undefined;
+  /** Without this, a rehearsal fails the request. Even a GET can have an effect, as a heartbeat does. */
+  readonly runsInRehearsal?: true;
 }
 
 export interface HttpResponse {
@@ -80,6 +83,8 @@ export class HttpClient {
   async send(asked: HttpRequest): Promise<HttpResponse> {
     const { method, path, socketPath, headers, responseBytesMax, deadline, idleTimeoutMs: timeout, signal } = asked;
     signal?.throwIfAborted();
+    if (isRehearsal() && asked.runsInRehearsal !== true)
+      throw new HttpError('address', 'a rehearsal sends no requests', () => null);
     const url = new URL(asked.url);
     const { agent, isProxied } = this.#routeTo(url);
     const tunnel = isProxied ? new AbortController() : undefined;

@@ -56,6 +56,8 @@ export interface DataIdentity {
   readonly clusterId: string;
   readonly nodeId: NodeId;
   readonly shardCount: number;
+  /** See `runtime/node/rehearsal.ts`. */
+  readonly isRehearsal?: true | undefined;
 }
 
 export interface DataHeader extends DataIdentity {
@@ -176,6 +178,9 @@ export function readDataHeader(path: string): DataHeader {
   return readHeader(join(path, headerName));
 }
 
+/** @throws {OperationError} dataFileDamaged, dataForeign, dataTooNew */
+export const holdsRehearsal = (path: string): boolean => holdsNode(path) && readDataHeader(path).isRehearsal === true;
+
 function requireExpected(path: string, header: DataHeader, expect: Partial<DataIdentity>): void {
   for (const [name, value] of Object.entries(expect)) {
     const found = header[name as keyof DataIdentity];
@@ -207,7 +212,8 @@ function readHeader(path: string): DataHeader {
     typeof createdMs === 'number' &&
     typeof hasStore === 'boolean';
   if (!isComplete) throw dataFileDamaged(path, 'a field is missing');
-  return { formatVersion, clusterId, nodeId: nodeId(node), shardCount, createdMs, hasStore };
+  const header = { formatVersion, clusterId, nodeId: nodeId(node), shardCount, createdMs, hasStore };
+  return 'isRehearsal' in fields ? { ...header, isRehearsal: true } : header;
 }
 
 /** Replaces the file as a whole, so that a crash leaves the old or the new one. */

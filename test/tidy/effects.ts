@@ -276,6 +276,7 @@ export const allowances: readonly Allowance[] = [
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
   { place: 'runtime/cli/admin-transport.ts', effects: ['http'], because: "it connects to a node's admin API" },
   { place: 'runtime/http/agent.ts', effects: ['network', 'http'], because: 'it connects for the HTTP client' },
+  { place: 'runtime/node/rehearsal.ts', effects: ['threads'], because: 'it shares its state with all threads' },
   { place: 'runtime/http/proxy.ts', effects: ['threads'], because: 'it shares the proxy with all threads' },
   { place: 'runtime/observe/tracing/otlp-exporter.ts', effects: ['files'], because: 'it reads certificates' },
   { place: 'runtime/threads/', effects: ['threads'], because: 'it creates the threads and the ports between them' },

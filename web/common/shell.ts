@@ -30,13 +30,15 @@ interface ShellProps {
   readonly pages: readonly PageRow[];
   readonly user: { readonly name: string; readonly detail?: string };
   readonly signOut: () => Promise<void>;
+  /** Appears above every page. */
+  readonly banner?: ComponentChildren;
 }
 
 export function Brand(): VNode<any> {
   return h('span', { class: 'brand' }, h('img', { src: '/web/logo.svg', alt: '', width: 26, height: 26 }), 'Ringpost');
 }
 
-export function Shell({ base, pages, user, signOut }: ShellProps): VNode<any> {
+export function Shell({ base, pages, user, signOut, banner }: ShellProps): VNode<any> {
   const { pathname } = useLocation();
   const [segment, ...rest] = pathname.slice(base.length).split('/').filter(Boolean).map(decoded);
   const page = segment === undefined ? pages[0] : pages.find(({ path }) => path === segment);
@@ -77,7 +79,12 @@ export function Shell({ base, pages, user, signOut }: ShellProps): VNode<any> {
         h(Button, { isSmall: true, onClick: signOut }, 'Sign out'),
       ),
     ),
-    h('main', { id: 'main', ref: main, tabIndex: -1 }, page ? h(LazyPage, { key: page.path, page, rest }) : notFound()),
+    h(
+      'main',
+      { id: 'main', ref: main, tabIndex: -1 },
+      banner,
+      page ? h(LazyPage, { key: page.path, page, rest }) : notFound(),
+    ),
   );
 }
 

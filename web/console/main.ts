@@ -2,7 +2,7 @@
 import { h, type VNode } from 'preact';
 import { admin } from '../common/api.ts';
 import { Shell } from '../common/shell.ts';
-import { loaded } from '../common/states.ts';
+import { loaded, Notice } from '../common/states.ts';
 import { useLoad } from '../common/use-load.ts';
 import { startApp } from '../sign-in/gate.ts';
 import type { Session } from '../sign-in/session.ts';
@@ -23,7 +23,15 @@ function Console({ signOut }: Session): VNode<any> {
     );
   const pages = consolePages.filter(({ needs }) => needs === null || whoami.endpoints.includes(needs));
   const user = { name: whoami.name, detail: whoami.roles.join(', ') };
-  return h(WhoamiContext.Provider, { value: whoami }, h(Shell, { base: '/console', pages, user, signOut }));
+  const banner =
+    whoami.isRehearsal &&
+    h(
+      Notice,
+      { tone: 'warning' },
+      h('strong', null, 'Rehearsal of a restore. '),
+      'This node sends no mail and changes nothing outside its own cluster.',
+    );
+  return h(WhoamiContext.Provider, { value: whoami }, h(Shell, { base: '/console', pages, user, signOut, banner }));
 }
 
 startApp('operator', Console);

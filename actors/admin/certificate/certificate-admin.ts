@@ -7,8 +7,10 @@ import { type AdminContext, adminRow } from '../admin-context.ts';
 import { ask } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import { acmeOff, noChallengeListener, unknownCertificateName } from './codes.ts';
+import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 async function rowsOf(context: AdminContext): Promise<readonly CertificateRow[]> {
+  refuseInRehearsal('manage ACME certificates');
   await requireFeature(context, 'acme');
   const rows = await certificatesPort.list.call(context.core);
   if (rows === null) throw acmeOff();

@@ -4,6 +4,7 @@ import { visibleSetting } from '../access/visible-setting.ts';
 import { clusterSettings } from '../../base/settings/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { domainsOf, query } from '../directory.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 /** Needs no quorum, so an answer also shows that the node runs. */
 export const doctorProcess = adminRow({
@@ -42,6 +43,7 @@ export const doctorFilters = adminRow({
   summary: 'Show whether this node reaches ClamAV, rspamd and the milters',
   args: z.strictObject({}),
   async run(context) {
+    if (isRehearsal()) return [];
     const [{ probeFilters }, { readPassword }, settings] = await Promise.all([
       import('../../inbound/inspect/scanners/probes.ts'),
       import('../../inbound/inspect/rspamd/rspamd-client.ts'),

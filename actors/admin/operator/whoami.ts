@@ -3,12 +3,15 @@ import { z } from 'zod';
 import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import type { Caller } from '../access/caller.ts';
 import { adminRow } from '../admin-context.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export interface Identity extends Caller {
   /** The host name of the node that answered. */
   readonly hostname: string;
   /** The endpoints that the caller may use with at least some arguments. */
   readonly endpoints: readonly string[];
+  /** Present only on a node of a rehearsal. */
+  readonly isRehearsal?: true;
 }
 
 export const whoami = adminRow({
@@ -21,7 +24,7 @@ export const whoami = adminRow({
     // Imported here, because the command line loads this file too and does not need the access rules.
     const { mayCall } = await import('../access/authorise.ts');
     const endpoints = rows.filter((row) => mayCall(row, { caller, permissionCatalogue })).map(({ name }) => name);
-    return { ...caller, hostname, endpoints };
+    return { ...caller, hostname, endpoints, ...(isRehearsal() ? { isRehearsal: true } : {}) };
   },
 });
 

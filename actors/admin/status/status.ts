@@ -24,6 +24,7 @@ import { objectsLine, type ObjectsSummary, objectsSummary } from '../objects/obj
 import { type DomainSummary, summaries } from '../queue/queue-admin.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { suggestionsOf } from './suggestions.ts';
+import { isRehearsal, rehearsalNotice } from '../../../runtime/node/rehearsal.ts';
 
 export interface StatusProblem {
   /** Stable, for scripts. */
@@ -140,6 +141,7 @@ export const nodeStatus = adminRow({
     const problems = [...own.filter((problem) => !isListed(problem)), ...cluster.problems];
     return {
       ...status,
+      isRehearsal: isRehearsal(),
       deadLetters,
       problems,
       warnings,
@@ -165,6 +167,8 @@ export const statusAdmin = [nodeStatus];
 
 export interface StatusScreen extends NodeStatus {
   readonly nowMs: number;
+  /** Absent in earlier releases. */
+  readonly isRehearsal?: boolean;
   readonly cluster: readonly string[];
   /** Null: not known now. */
   readonly queue: QueueNumbers | null;
@@ -221,6 +225,7 @@ export function formatStatus(status: StatusScreen): string {
   const verdict = problems.length === 0 ? withoutProblems : formatPlural(problems.length, 'problem');
   return [
     `${status.node} · Ringpost ${status.version} · ${verdict}`,
+    ...(status.isRehearsal === true ? [`REHEARSAL: ${rehearsalNotice}`] : []),
     ...facts.map(([name, value]) => `  ${name.padEnd(width)}${value}`),
     ...problems.flatMap(({ what, cure }) => ['', `! ${what}`, `  fix: ${cure}`]),
     ...warnings.flatMap(({ what, cure }) => ['', `warning: ${what}`, `  fix: ${cure}`]),

@@ -30,6 +30,7 @@ import { noSuchAccount } from '../codes.ts';
 import { accountOf, query, requireDomain } from '../directory.ts';
 import { requireFeature } from '../require-feature.ts';
 import { describeWebhook, destinationOf, isVisible, shownWebhook, timeOrNull, visibleWebhook } from './webhook-view.ts';
+import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export const overlapMsMax = 30 * dayMs;
 
@@ -219,6 +220,7 @@ export const webhookTest = adminRow({
   async run(context, args) {
     const { core, clock, random, dnsServers: servers } = context;
     const { events: types } = await existing(context, args);
+    refuseInRehearsal('call webhooks');
     const principal = { kind: 'node', id: 'webhook-test' } as const;
     const webhook = (await core.query(webhookRegistry, { kind: 'listWithSecrets' }, { principal })).find(
       (each) => each.id === args.id,

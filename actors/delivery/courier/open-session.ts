@@ -16,6 +16,7 @@ import { peerOf } from './policy/peer.ts';
 import { noReply, parseReply, printable, type Reply } from './reply.ts';
 import { Session } from './session.ts';
 import type { TlsDecision } from './tls-policy.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export interface Credentials {
   readonly user: string;
@@ -60,7 +61,7 @@ export interface Opened {
 }
 
 export async function openSession(target: OpenTarget, context: OpenContext): Promise<Opened> {
-  const socket = await connected(target, context);
+  const socket = isRehearsal() ? new Error('a rehearsal connects to no mail server') : await connected(target, context);
   return socket instanceof Error
     ? { result: { step: 'connect', reply: unconnected(socket, target) }, tls: null }
     : await introduced(socket, target, context);

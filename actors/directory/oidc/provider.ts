@@ -46,6 +46,8 @@ export async function fetchFromProvider(
     body: body?.toString(),
     signal,
     responseBytesMax,
+    // Otherwise users with single sign-on could not check the restored data.
+    runsInRehearsal: true,
   });
   return new Response(answer.body.length === 0 ? null : new Uint8Array(answer.body), {
     status: answer.status,

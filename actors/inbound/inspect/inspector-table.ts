@@ -6,6 +6,7 @@ import { allowedClientsRow, allowedSendersRow, dnsblRow, rateLimitsRow } from '.
 import { greylistRow } from './greylist/row.ts';
 import type { InspectorRow } from './inspector-row.ts';
 import { scannerRows } from './scanners/rows.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 /** @param afterAuthentication inspectors of higher areas, which use the findings of sender authentication */
 export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly InspectorRow[] => [
@@ -23,7 +24,8 @@ export const inspectorTable = (...afterAuthentication: InspectorRow[]): readonly
     isOn: (setting) => setting('spam.bayes') === 'true',
     load: async (context) => new (await import('./bayes/inspector.ts')).BayesInspector(context),
   },
-  ...scannerRows,
+  // An external filter may learn from a message, archive it or report it.
+  ...(isRehearsal() ? [] : scannerRows),
   // It stays last, because it needs the final score.
   {
     isOn: (setting) => setting('inbound.authentication') === 'true',

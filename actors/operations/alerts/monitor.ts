@@ -24,6 +24,7 @@ import { type Channels, type Receiver, receiversOf, requestMsMax } from './recei
 import { type Facts, hasQuorum, levelsOf, sum, type RuleTable } from './rules.ts';
 import type { SettingsCopy } from './settings-copy.ts';
 import { Window } from './window.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export interface MonitorOptions extends Channels {
   readonly clock: Clock;
@@ -135,7 +136,7 @@ export class Monitor {
   }
 
   get receivers(): Receiver[] {
-    return receiversOf(this.#o.settings.text, this.#o);
+    return isRehearsal() ? [] : receiversOf(this.#o.settings.text, this.#o);
   }
 
   /** Includes the choices of the peers, so that two nodes which reach each other only through a third agree. */
@@ -230,7 +231,7 @@ export class Monitor {
     if (this.#isStopped) return;
     await this.#notify(facts);
     const mailNodes = [...bulletins].flatMap(([node, { candidate }]) => (candidate?.isWitness === false ? [node] : []));
-    this.#heartbeat.check(settings.text('alerts.heartbeat'), facts, mailNodes);
+    if (!isRehearsal()) this.#heartbeat.check(settings.text('alerts.heartbeat'), facts, mailNodes);
   }
 
   #measure(bulletins: ReadonlyMap<string, Bulletin>): Omit<Facts, 'setting' | 'problems'> {

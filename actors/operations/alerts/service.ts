@@ -23,6 +23,7 @@ import { receiversOf } from './receivers.ts';
 import { SettingsCopy } from './settings-copy.ts';
 import { type SettingCatalogue, settingsTopic } from '../../base/settings/protocol.ts';
 import type { RuleTable } from './rules.ts';
+import { isRehearsal, refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 /** Plain data: it crosses a thread. */
 export interface AlertsConfig {
@@ -67,7 +68,7 @@ export class AlertService {
     this.#settings = new SettingsCopy(options.settingCatalogue);
     const canary = new Canary({
       clock,
-      everyMs: () => (listener === null ? 0 : this.#settings.number('alerts.canaryEvery')),
+      everyMs: () => (listener === null || isRehearsal() ? 0 : this.#settings.number('alerts.canaryEvery')),
       probe: (node, round) => this.#probe(node, round),
     });
     const tracking = new FeatureCheck(core, clock, 'sendingAtScale');
@@ -110,6 +111,7 @@ export class AlertService {
    * @throws {OperationError} `noAlertReceivers`
    */
   async test(isDirect: boolean): Promise<TestResult[]> {
+    refuseInRehearsal('send alerts');
     const { clock, random } = this.#o;
     const { monitor } = this;
     await monitor.refreshSettings();

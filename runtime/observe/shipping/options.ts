@@ -2,6 +2,7 @@
 import type { Environment } from '../../config/schema.ts';
 import { type OtlpKeys, type OtlpTarget, otlpTarget } from '../tracing/otlp-target.ts';
 import type { ShippingKeys } from './config.ts';
+import { isRehearsal } from '../../node/rehearsal.ts';
 
 const destinationNames = ['otlp', 'elasticsearch', 'splunk', 'syslog'] as const;
 export type DestinationName = (typeof destinationNames)[number];
@@ -40,6 +41,7 @@ interface ShippingSources {
 }
 
 export function activeDestinations(config: ShippingSources, environment: Environment): DestinationName[] {
+  if (isRehearsal()) return [];
   const hasOtlp = otlpLogTarget(config, environment).target !== null;
   return destinationNames.filter((name) => (name === 'otlp' ? hasOtlp : config.log[name].url !== ''));
 }

@@ -1,6 +1,7 @@
 /** Decides whether a node traces, and how it samples, from its configuration keys and the OTEL_* variables. */
 import type { Environment } from '../../config/schema.ts';
 import { type OtlpKeys, type OtlpTarget, otlpTarget } from './otlp-target.ts';
+import { isRehearsal } from '../../node/rehearsal.ts';
 
 export interface Sampling {
   readonly ratio: number;
@@ -25,7 +26,7 @@ export function tracingOptions(
   { telemetry: { otlp, traces } }: TracingKeys,
   environment: Environment,
 ): { readonly options: TracingOptions | null; readonly warnings: readonly string[] } {
-  if (!traces.enabled) return { options: null, warnings: [] };
+  if (!traces.enabled || isRehearsal()) return { options: null, warnings: [] };
   const { target, warnings: found } = otlpTarget(otlp, environment, 'traces');
   if (target === null) return { options: null, warnings: found };
   const warnings = [...found];

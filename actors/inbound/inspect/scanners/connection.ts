@@ -2,6 +2,7 @@
 import { Socket } from 'node:net';
 import { parseSocketAddress } from './address.ts';
 import { asScannerError, ScannerError } from './scanner-error.ts';
+import { isRehearsal } from '../../../../runtime/node/rehearsal.ts';
 
 /** Reading pauses when this much is unread, so a peer that sends unasked cannot fill the memory. */
 const unreadBytesMax = 2 * 1024 * 1024;
@@ -36,6 +37,7 @@ export class ScannerConnection {
   constructor(address: string) {
     const target = parseSocketAddress(address);
     if (target === null) throw new ScannerError('no address is set');
+    if (isRehearsal()) throw new ScannerError('a rehearsal connects to no content filter');
     this.#socket = new DrainingSocket().connect(target).setNoDelay();
     this.#socket.on('data', (chunk: Buffer) => {
       this.#unread = this.#unread.length === 0 ? chunk : Buffer.concat([this.#unread, chunk]);

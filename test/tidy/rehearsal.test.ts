@@ -1,0 +1,22 @@
+/** A new way to reach another system needs a decision about rehearsals (`runtime/node/rehearsal.ts`). */
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { allowances } from './effects.ts';
+
+const inRehearsal: Readonly<Record<string, string>> = {
+  'refuses to connect': `runtime/http/agent.ts actors/delivery/courier/open-session.ts actors/inbound/inspect/scanners/connection.ts`,
+  'is not started': `runtime/observe/shipping/syslog-connection.ts actors/operations/alerts/canary-probe.ts actors/edge/smtp/local/
+    cluster/discovery/zookeeper/session.ts actors/operations/backup/job-process.ts cluster/membership/gossip/seed-lookup.ts`,
+  'only reads': `actors/base/dns/name-servers.ts actors/base/dns/resolver.ts actors/base/dns/wire-query.ts
+    runtime/store/sealing/key-command.ts actors/admin/doctor/network-probes.ts`,
+  'only listens': `runtime/node/listening.ts actors/edge/listener/ actors/edge/http/http-edge.ts actors/edge/http/private-socket.ts`,
+  'stays in its cluster': `cluster/identity/join-call.ts cluster/mesh/mesh-listener.ts cluster/mesh/probe.ts cluster/mesh/tls.ts`,
+  'starts or calls a node': `app/local-cluster/programs.ts bin/ringpost.mjs runtime/cli/admin-transport.ts actors/admin/sendmail/connection.ts`,
+};
+
+void test('each file that uses the network or starts a process is listed with its behaviour in a rehearsal', () => {
+  const outward = allowances.filter(({ effects }) =>
+    effects.some((each) => ['network', 'http', 'processes'].includes(each)),
+  );
+  deepEqual(outward.map(({ place }) => place).sort(), Object.values(inRehearsal).join(' ').split(/\s+/).sort());
+});
