@@ -2,8 +2,11 @@
 import type { Feature } from '../feature.ts';
 
 export default {
-  kinds: async () => [(await import('../../actors/operations/object-storage/object-keys.ts')).objectKeysKind],
-  rowKeys: { 'object-keys': {} },
+  kinds: async () => [
+    (await import('../../actors/operations/object-storage/object-keys.ts')).objectKeysKind,
+    (await import('../../actors/operations/object-storage/object-owner.ts')).objectOwnerKind,
+  ],
+  rowKeys: { 'object-keys': {}, 'object-owner': { text: 'node names' } },
   settings: async () => [(await import('../../actors/operations/object-storage/settings.ts')).objectSettings],
   metrics: async () => [(await import('../../actors/operations/object-storage/metrics.ts')).objectMetrics],
   words: { objects: { task: 'storage', summary: 'Manage the mail in object storage' } },
@@ -13,4 +16,5 @@ export default {
     const { ObjectService } = await import('../../actors/operations/object-storage/service.ts');
     return new ObjectService({ ...node, cluster: node.currentMap });
   },
+  runsInRehearsal: true,
 } satisfies Feature;

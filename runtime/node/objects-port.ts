@@ -57,6 +57,8 @@ export interface ObjectStep {
 export const objectsPort = {
   /** Answers null while object storage is not configured and not in use. */
   here: coreMethod<void, ObjectsHere | null>('objectsHere'),
+  /** Answers false if nothing kept the cluster from deleting its objects. */
+  claim: coreMethod<void, boolean>('objectsClaim'),
   /** The shards that have objects. The cluster supplies `shards`, and fails with `listIncomplete` unless all have answered. */
   totals: coreMethod<{ readonly shards?: readonly number[] }, readonly ShardTotals[]>('objectTotals'),
   /** Answers null while the step is still running. */

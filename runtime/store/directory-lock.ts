@@ -9,7 +9,7 @@
  *
  * The file must not be opened by other means: closing any descriptor of it would drop the lock.
  */
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -43,6 +43,23 @@ export function lockDirectory(directory: string): DirectoryLock {
       held.delete(lock);
       lock.close();
     },
+  };
+}
+
+export interface DirectoryOrigin {
+  /** Changes when the directory is moved or its files are copied. A clone of the disk at the same path keeps it. */
+  readonly fingerprint: string;
+  /** True if the files are younger than the node. */
+  readonly wasCopied: boolean;
+}
+
+/** Examines the lock file, which is created before the node and never replaced. @param createdMs from the header */
+export function originOf(directory: string, createdMs: number): DirectoryOrigin {
+  // No tool can copy a birth time. Some file systems have none, and others change their inode numbers at each mount.
+  const { birthtimeMs, ino } = statSync(join(directory, lockName));
+  return {
+    fingerprint: `${birthtimeMs || ino} ${realpathSync(directory)}`,
+    wasCopied: birthtimeMs > createdMs + 1_000,
   };
 }
 

@@ -30,6 +30,7 @@ export class FakeS3 {
   readonly faults: Fault[] = [];
   readonly requests: IncomingMessage[] = [];
   endpoint = '';
+  readonly #modified = new Map<string, Date>();
   readonly #server = createServer((request, response) => void this.#handle(request, response));
 
   static async start(t: TestContext): Promise<FakeS3> {
@@ -65,6 +66,7 @@ export class FakeS3 {
       if (headers['content-md5'] !== hash('md5', body, 'base64')) return errorReply(400, 'InvalidDigest');
       if (headers['if-none-match'] === '*' && stored !== undefined) return errorReply(412, 'PreconditionFailed');
       this.objects.set(key, body);
+      this.#modified.set(key, new Date());
       return { status: 200 };
     }
     if (stored === undefined) return errorReply(404, 'NoSuchKey');
@@ -80,9 +82,11 @@ export class FakeS3 {
       .filter((key) => key.startsWith(query.get('prefix') ?? '') && key > after)
       .sort();
     const page = keys.slice(0, pageSize);
-    const time = `<LastModified>${new Date().toISOString()}</LastModified>`;
+    const time = (key: string) =>
+      `<LastModified>${(this.#modified.get(key) ?? new Date()).toISOString()}</LastModified>`;
     const entries = page.map(
-      (key) => `<Contents><Key>${escaped(key)}</Key>${time}<Size>${this.objects.get(key)?.length}</Size></Contents>`,
+      (key) =>
+        `<Contents><Key>${escaped(key)}</Key>${time(key)}<Size>${this.objects.get(key)?.length}</Size></Contents>`,
     );
     const next =
       keys.length > pageSize ? `<NextContinuationToken>${escaped(page.at(-1)!)}</NextContinuationToken>` : '';

@@ -19,6 +19,7 @@ import { shardOf } from '../../../runtime/actor/shard.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { requireFeature } from '../require-feature.ts';
 import type { Affected } from '../store/verify-result.ts';
+import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export type ObjectTotals = Omit<ShardTotals, 'shard'>;
 
@@ -101,6 +102,19 @@ export const objectsShards = adminRow({
     shardCount: context.core.shardCount,
     shards: await shardTotals(context),
   }),
+});
+
+export const objectsClaim = adminRow({
+  name: 'objects-claim',
+  permission: 'store.write',
+  summary: 'Resume deleting objects after the cluster was copied or moved',
+  args: z.strictObject({}),
+  access: clusterWide,
+  async run({ core }) {
+    refuseInRehearsal('delete objects');
+    await clusterPort.requireFeature.call(core, '0.2.0');
+    return { wasPaused: await objectsPort.claim.call(core) };
+  },
 });
 
 const stepArgs = z.strictObject({
@@ -199,6 +213,7 @@ export const mailboxRepair = adminRow({
 
 export const objectsAdmin = [
   objectsStatus,
+  objectsClaim,
   objectsShards,
   verifyStep,
   recallStep,

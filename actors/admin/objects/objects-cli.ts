@@ -1,4 +1,4 @@
-/** `ringpost objects status|verify|recall`. */
+/** `ringpost objects status|verify|recall|claim`. */
 import { durationInSymbols } from '../../../runtime/base/durations.ts';
 import { type OperationError, refused } from '../../../runtime/base/errors.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -8,6 +8,7 @@ import { formatCount, formatPlural, safeText } from '../../../runtime/cli/units.
 import { settingsSet } from '../settings/settings.ts';
 import type { JobResult } from './object-job.ts';
 import {
+  objectsClaim,
   objectsShards,
   objectsStatus,
   recallStep,
@@ -18,6 +19,7 @@ import {
   objectsRepair,
 } from './objects-admin.ts';
 import { fromOptions, openTarget, secondOption } from '../backup/target-options.ts';
+import { isConfirmed } from '../../../runtime/cli/io.ts';
 
 const progressOption = { flags: '--progress', summary: 'show progress even if standard error is not a terminal' };
 
@@ -62,7 +64,34 @@ export const objectsCli: readonly CliRow[] = [
     needs: 'node',
     run: recall,
   },
+  {
+    name: 'objects claim',
+    permission: objectsClaim.permission,
+    summary: objectsClaim.summary,
+    details:
+      'Declares that no other copy of this cluster will run again. This cluster then deletes the objects that it does not need, ' +
+      'including mail that only another copy has. It is refused while another copy writes to the bucket.',
+    options: [{ flags: '--yes', summary: 'do not ask for confirmation' }],
+    examples: ['ringpost objects claim'],
+    needs: 'node',
+    run: claim,
+  },
 ];
+
+async function claim(cli: Cli, input: Input): Promise<void> {
+  const question = 'Objects that only another copy of this cluster needs will be deleted. Type "claim" to confirm:';
+  if (!input.flag('yes') && !(await isConfirmed(cli.io, question, 'claim'))) {
+    throw refused('notConfirmed', {
+      problem: 'The claim was not confirmed, so nothing was changed.',
+      fix: 'type "claim" at the prompt, or use --yes.',
+    });
+  }
+  await cli.print(await cli.node.call(objectsClaim, {}), ({ wasPaused }) =>
+    wasPaused
+      ? 'This cluster now owns its objects. All nodes resume deleting within a minute.'
+      : 'Deleting was not paused, so nothing was changed.',
+  );
+}
 
 async function showStatus(cli: Cli): Promise<void> {
   await cli.print(await cli.node.call(objectsStatus, {}), (status) => {

@@ -22,9 +22,13 @@ import { KeyRing } from './key-ring.ts';
 import type { objectMetrics } from './metrics.ts';
 import type { ObjectServiceOptions } from './service.ts';
 import { bodyOwners } from '../../../runtime/store/scrub/scan.ts';
+import { isRehearsal } from '../../../runtime/node/rehearsal.ts';
+import { Ownership } from './ownership.ts';
+import { originOf } from '../../../runtime/store/directory-lock.ts';
+import { FeatureCheck } from '../../../runtime/node/feature-check.ts';
 
 export interface NodeTierOptions extends ObjectServiceOptions {
-  readonly core: Pick<Core, 'engine' | 'store'>;
+  readonly core: Pick<Core, 'engine' | 'store' | 'directory'>;
   readonly api: CoreApi;
   /** Returns the value of `objects.<name>`. */
   readonly setting: (name: string) => string;
@@ -38,6 +42,7 @@ const ownersMax = 100;
 
 export class NodeTier {
   readonly jobs: ObjectJobs;
+  readonly ownership: Ownership;
   readonly #o: NodeTierOptions;
   readonly #connection: Connection;
   readonly #transfers: ReturnType<typeof threadedTransfers>;
@@ -65,6 +70,7 @@ export class NodeTier {
       clock,
       random,
       policy: () => this.#policy(),
+      isSoleOwner: () => this.ownership.isSoleOwner(),
       ledShards: () => tiering.ledShards(),
       readBody: (hash) => api.readBody(hash),
       isLocated: (body) => this.#isLocated(body),
@@ -73,8 +79,18 @@ export class NodeTier {
     this.jobs = new ObjectJobs(parts, (hash, shard, actor) =>
       bodyOwners(core.store, [hash, shard, ...(actor === undefined ? [] : [actor.kind, actor.key])], ownersMax),
     );
+    const { path, header } = core.directory;
+    const level = new FeatureCheck(api, clock, '0.2.0');
+    this.ownership = new Ownership({
+      ...parts,
+      actors: api,
+      node: header.nodeId,
+      origin: originOf(path, header.createdMs),
+      isSupported: () => level.isOn(),
+    });
     this.#mover = new Mover(parts);
     this.settingsChanged();
+    void this.ownership.run();
     void this.#mover.run();
   }
 
@@ -90,22 +106,25 @@ export class NodeTier {
     const hasNewPolicy = policy !== this.#appliedPolicy;
     this.#appliedPolicy = policy;
     void this.#connection.refresh().then((hasNewConnection) => {
-      if (hasNewPolicy || hasNewConnection) this.#mover.settingsChanged();
+      if (!hasNewPolicy && !hasNewConnection) return;
+      this.ownership.settingsChanged();
+      this.#mover.settingsChanged();
     });
   }
 
   /** Reads go on, for the sessions that are still open. */
   stopMover(): void {
+    this.ownership.stop();
     this.#mover.stop();
   }
 
   close(): void {
-    this.#mover.stop();
+    this.stopMover();
     this.#transfers.stop();
   }
 
   problems(): NodeProblem[] {
-    return [...this.#objects.health.problems(), ...this.#mover.problems()];
+    return [...this.#objects.health.problems(), ...this.#mover.problems(), ...this.ownership.problems()];
   }
 
   get cache(): ObjectsHere['cache'] {
@@ -156,7 +175,7 @@ export class NodeTier {
   #policy(): Policy | null {
     const { core, cluster, setting } = this.#o;
     const identity = cluster();
-    if (identity === null || !core.engine.tiering.isAvailable) return null;
+    if (identity === null || !core.engine.tiering.isAvailable || isRehearsal()) return null;
     return {
       clusterId: identity.clusterId,
       generation: identity.generation,

@@ -41,6 +41,7 @@ export class ObjectService implements Service<SettingsAnswers['all']> {
 
   readonly inspections = [
     objectsPort.here.handledBy(() => this.#here()),
+    objectsPort.claim.handledBy(async () => this.#isConfigured && (await (await this.#load()).ownership.claim())),
     objectsPort.totals.handledBy(({ shards = [] }) => this.#totals(shards)),
     objectsPort.step.handledBy(async (request) =>
       (await this.#load()).jobs.step(request).catch((error: unknown) => {

@@ -127,9 +127,9 @@ export class Mover {
     await inParallel([...cursors], uploadsAtOnce, ([shard, after]) =>
       this.#inShard(async () => {
         const plan = await calls.plan(shard, { afterMs, graceMs, uploadMsMax, limit: planLimit, after });
-        await deleteRetired(this.#p, policy, shard, plan.deletions);
+        const hasDeleted = await deleteRetired(this.#p, policy, shard, plan.deletions);
         work.push(...plan.candidates.map((candidate) => ({ shard, candidate })));
-        if (plan.hasMore || plan.deletions.length === planLimit) next.set(shard, plan.next ?? after);
+        if (plan.hasMore || (hasDeleted && plan.deletions.length === planLimit)) next.set(shard, plan.next ?? after);
       }),
     );
     if (url === '') return next;

@@ -110,6 +110,14 @@ export class Objects {
     );
   }
 
+  /** Stores a small object whose name is all that matters. */
+  async touch(url: string, name: string): Promise<void> {
+    const bytes = new TextEncoder().encode('\r\n');
+    const object = { name, hash: bodyHash(bytes), sizeBytes: bytes.length, secret: '' };
+    const hasAlternative = async (): Promise<boolean> => (await this.#allUrls(url)).length > 1;
+    await this.#unlessRemoved(url, this.#o.transfers.upload(url, object, bytes), null, hasAlternative);
+  }
+
   /** Writes, reads, lists and deletes a small object, so that a fault and its end are noticed while no mail moves. */
   async probe(url: string, name: string): Promise<void> {
     const bytes = new TextEncoder().encode('Subject: probe\r\n\r\n');

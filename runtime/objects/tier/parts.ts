@@ -26,6 +26,8 @@ export interface TierParts {
   readonly random: Random;
   /** Returns null while the node must not change anything in the object store. */
   readonly policy: () => Policy | null;
+  /** Resolves to false if a copy of this cluster may need its objects. Ask after choosing the objects to delete. */
+  readonly isSoleOwner: () => Promise<boolean>;
   readonly ledShards: () => readonly number[];
   /** Returns all bytes of a body, in a buffer that the caller owns. */
   readonly readBody: (hash: string) => Promise<Uint8Array>;

@@ -2,6 +2,7 @@
  * Deletes objects: those that a shard has retired, and orphans, such as an upload that reached the store after it had expired.
  *
  * Both touch only names that this cluster made in its current generation. Another cluster may need the objects of an earlier one.
+ * A copy of the data directories has the same generation, so both also ask `isSoleOwner`.
  */
 import { pageMax } from '../../tiering/protocol.ts';
 import { isNameIn, keyIdOf, shardFolder } from './names.ts';
@@ -12,20 +13,21 @@ const deletionsAtOnce = 4;
 
 const isOwnKey = (key: ObjectKey, policy: Policy): boolean => key.generation === policy.generation;
 
-/** The shard forgets all the names, also those whose objects must stay. */
+/** The shard forgets all the names, also those whose objects must stay. Returns false if it has forgotten none. */
 export async function deleteRetired(
   parts: TierParts,
   policy: Policy,
   shard: number,
   names: readonly string[],
-): Promise<void> {
-  if (names.length === 0) return;
+): Promise<boolean> {
+  if (names.length === 0 || !(await parts.isSoleOwner())) return false;
   await inParallel(names, deletionsAtOnce, async (name) => {
     if (!name.startsWith(`${policy.clusterId}/${policy.generation}-`)) return;
     const key = await parts.keys.byId(keyIdOf(name));
     if (isOwnKey(key, policy)) await parts.objects.delete(key, name);
   });
   await parts.calls.deleted(shard, names);
+  return true;
 }
 
 /** Returns the number of orphans that were deleted. */
@@ -47,6 +49,7 @@ export async function sweepOrphans(
     for (let at = 0; at < old.length; at += pageMax) {
       const names = old.slice(at, at + pageMax).map(({ name }) => name);
       const orphans = await withoutLocated(parts, shard, await calls.unknownNames(shard, names));
+      if (orphans.length > 0 && !(await parts.isSoleOwner())) return deleted;
       await inParallel(orphans, deletionsAtOnce, (name) => objects.delete(key, name));
       deleted += orphans.length;
     }

@@ -58,6 +58,7 @@ export class TierNode {
       clock,
       random: dice.split('names'),
       policy,
+      isSoleOwner: async () => true,
       ledShards: () => node.tiering.ledShards(),
       readBody: (hash) => node.readBody(hash),
       isLocated: () => false,

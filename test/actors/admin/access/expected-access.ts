@@ -52,7 +52,7 @@ const groups: readonly (readonly [roles: string, endpoints: string])[] = [
      mailbox-sync-remove mailbox-adopt-uids mailbox-adopt-uidnext mailbox-restore mailbox-restore-account mailbox-restore-folders
      mailbox-kept mailbox-identities mailbox-undelete mailbox-purge-deleted mailbox-verify-step mailbox-repair objects-repair
      spam-train spam-train-folder spam-check spam-reset dead-letters-retry dead-letters-drop store-compact-plan store-compact-start
-     store-key-add store-key-keep store-reencrypt
+     store-key-add store-key-keep store-reencrypt objects-claim
      backup-settings backup-facts backup-begin backup-renew backup-rows backup-bodies backup-release backup-end
      backup-record backup-record-verify store-verify-start store-verify-result store-verify-supply objects-verify-step objects-recall-step
      join-token-create member-order node-drain replica-rebuild cluster-promote authority-change

@@ -78,6 +78,7 @@ class Node {
       clock,
       random: systemRandom,
       policy: () => ({ ...policy, url }),
+      isSoleOwner: async () => true,
       ledShards: () => [0],
       readBody: async (hash) => Buffer.from(readBody(store, hash)!),
       isLocated: () => true,

@@ -81,6 +81,7 @@ export class TierWorld {
     clock: this.clock,
     random: systemRandom,
     policy: () => this.policy,
+    isSoleOwner: async () => true,
     ledShards: () => [7],
     readBody: async (hash) => this.bodies.get(hash) ?? Promise.reject(refused('bodyMissing', 'It does not exist.')),
     isLocated: ({ name }) => this.#isLocated(name),
