@@ -31,7 +31,7 @@ function formingOf({ sources, node, clock, random }: NodeOrder) {
 }
 
 async function restore(order: NodeRestore): Promise<RestoredNode> {
-  const { reader, clock, random, progress, signal } = order;
+  const { reader, clock, random, progress, signal, isRehearsal = false } = order;
   const { id, programVersion, cluster } = reader.summary;
   const missing = missingFeatures(cluster.features, features);
   if (missing.length > 0) throw restoreNeedsNewerVersion(id, programVersion, missing);
@@ -44,7 +44,7 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
   const generations = ordinalOf(generation) - ordinalOf(cluster.generation);
   const directory = {
     path: dataDirectory,
-    identity: { clusterId, nodeId: node, shardCount },
+    identity: { clusterId, nodeId: node, shardCount, isRehearsal: isRehearsal || undefined },
     clock,
     random,
     // The key need not open what a killed restore has left, because that is removed.
@@ -71,6 +71,6 @@ async function restore(order: NodeRestore): Promise<RestoredNode> {
     if (order.isTrial !== true) await prepareFounding({ ...place, restored: { generation, features } });
     const nodeFile = keepConfig(forming, config);
     const facts = { clusterId, generation: ordinalOf(generation), node, dataDirectory, meshAddress: address, nodeFile };
-    return { ...facts, ...restored };
+    return { ...facts, isRehearsal, ...restored };
   });
 }

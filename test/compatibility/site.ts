@@ -77,7 +77,11 @@ export async function sendBySmtp(node: ClusterNode, to: readonly string[], messa
 }
 
 /** Submits a message from ann@example.org to a remote recipient. Repeating a subject repeats the request. */
-export async function sendByHttp(node: ClusterNode, token: string, subject: string): Promise<string> {
+export async function sendByHttp(
+  node: Pick<ClusterNode, 'id' | 'httpPort'>,
+  token: string,
+  subject: string,
+): Promise<string> {
   const response = await fetch(`http://127.0.0.1:${node.httpPort}/v1/messages`, {
     method: 'POST',
     headers: {

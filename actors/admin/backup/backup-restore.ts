@@ -12,6 +12,7 @@ import { inMemoryWarning } from '../../../runtime/store/file-system.ts';
 import { interruptible } from './interruption.ts';
 import { contentsOf, damageLines, withProgress } from './restore-report.ts';
 import { openTarget } from './target-options.ts';
+import { rehearsalNotice } from '../../../runtime/node/rehearsal.ts';
 
 interface Outcome extends RestoredNode {
   readonly backup: BackupSummary;
@@ -40,7 +41,14 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
           `warning: The ${original === true ? 'original node was' : 'backup is'} encrypted, but ${dropsEncryption}`,
         );
       const restored = await withProgress({ cli, input, signal }, 'restored', (progress) =>
-        restorer.restore({ ...order, reader, knownGenerations, progress, signal }),
+        restorer.restore({
+          ...order,
+          reader,
+          knownGenerations,
+          progress,
+          signal,
+          isRehearsal: input.flag('rehearsal'),
+        }),
       );
       return { ...restored, backup: reader.summary, target, isStoreEncrypted };
     } finally {
@@ -49,7 +57,8 @@ export async function runRestore(cli: Cli, input: Input, restorer: NodeRestorer)
   });
   for (const warning of warningsOf(outcome, clock.nowMs())) cli.note(`warning: ${warning}`);
   const config = input.option('config');
-  const place = config === null ? `--data ${outcome.dataDirectory}` : `--config ${config}`;
+  // The file may be that of the original, and name its data directory.
+  const place = `${config === null ? '' : `--config ${config} `}--data ${outcome.dataDirectory}`;
   await cli.print(outcome, () => describe(outcome, place));
   if (outcome.lost.length + outcome.damaged.length > 0) throw restoreIncomplete(outcome.backup.id);
 }
@@ -82,6 +91,8 @@ function describe(outcome: Outcome, place: string): string {
     `Mesh address: ${meshAddress ?? 'off (other nodes cannot connect)'}`,
     `Start it with: ${isInstalledData(dataDirectory) ? startCommandFor(dataDirectory) : `ringpost start ${place}`}`,
     ...(queue.held === 0 ? ['Outbound queue: 0 entries are held.'] : queueLines),
-    `The backup schedule is restored too. If this is only a trial, run "ringpost set backup.target none ${place}" after the start.`,
+    outcome.isRehearsal
+      ? `REHEARSAL: ${rehearsalNotice} It cannot become a real node.`
+      : 'The backup schedule, webhooks and alerts are restored too. For a test, do not start this node: restore with --rehearsal.',
   ].join('\n');
 }

@@ -5,6 +5,7 @@ import { clusterWide } from '../access/access.ts';
 import { backupSchedules, type Run, type TargetName } from '../../operations/backup/protocol.ts';
 import { adminRow } from '../admin-context.ts';
 import { ifUnknown, query } from '../directory.ts';
+import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export const backupStatus = adminRow({
   name: 'backup-status',
@@ -13,6 +14,7 @@ export const backupStatus = adminRow({
   args: z.strictObject({}),
   access: clusterWide,
   async run(context) {
+    refuseInRehearsal('make backups');
     const status = (await backupPort.status.call(context.core).catch(ifUnknown)) ?? null;
     // Without a summary the schedule is unreachable, or some node does not know its actor.
     const runsOf = async (which: TargetName, target: TargetStatus | null): Promise<readonly Run[]> =>

@@ -49,12 +49,17 @@ export function restoreCli(loadRestorer: () => Promise<NodeRestorer>): readonly 
         ...commonOptions,
         { flags: '--data <dir>', summary: 'empty data directory of the node; created if missing (RINGPOST_DATA)' },
         { flags: '--node <name>', summary: 'permanent name of the node (default: n1)' },
+        {
+          flags: '--rehearsal',
+          summary: 'make a node for tests, which never sends mail or changes anything outside its cluster',
+        },
         configOptions[0]!,
         { flags: '--set <key=value>', summary: 'override a configuration key; repeatable', isRepeatable: true },
         { flags: '--json', summary: 'print JSON for scripts' },
       ],
       examples: [
         'ringpost restore --from /mnt/backup/ringpost --key-file backup.key --data /var/lib/ringpost',
+        'ringpost restore --rehearsal --from /mnt/backup/ringpost --key-file backup.key --data /var/tmp/rehearsal',
         'ringpost restore --from s3://backups/mail --s3-endpoint https://s3.example.net --data ./data --set mesh.listen=:2580',
       ],
       needs: 'nothing',

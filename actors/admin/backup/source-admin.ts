@@ -11,6 +11,7 @@ import { pack } from '../../../runtime/codec/codec.ts';
 import { type AdminContext, adminRow } from '../admin-context.ts';
 import { encodeFrameHead } from '../mailbox/message-frames.ts';
 import { storeApi } from '../../../runtime/node/store-api.ts';
+import { refuseInRehearsal } from '../../../runtime/node/rehearsal.ts';
 
 export const backupPermission = 'backup.run';
 
@@ -28,6 +29,7 @@ const cutId = z.string().regex(/^[\w.:-]{1,80}$/);
 const shard = z.int().min(0);
 
 async function sourceOf(context: AdminContext): Promise<BackupSource> {
+  refuseInRehearsal('make backups');
   const { cutSource } = await import('../../../runtime/backup/cut-source.ts');
   return cutSource(context.core, context.clock);
 }

@@ -6,6 +6,8 @@ import type { Input } from '../../../runtime/cli/input.ts';
 import { type BackupSettings, backupSettings } from './backup-admin.ts';
 import { noTarget } from './codes.ts';
 import { settingPrefixes, type TargetName, targetSetting } from '../../operations/backup/protocol.ts';
+import { offInRehearsal } from '../../../runtime/node/rehearsal.ts';
+import type { ObjectStore } from '../../../runtime/objects/object-store.ts';
 
 const accessOptions: readonly OptionSpec[] = [
   { flags: '--key-file <file>', summary: 'encryption key from "ringpost backup keygen", or none (backup.keyFile)' },
@@ -76,6 +78,30 @@ function settingsOf(which: TargetName, all: BackupSettings): BackupSettings {
   );
 }
 
+async function isForRehearsal(cli: Cli, input: Input): Promise<boolean> {
+  if (input.flag('rehearsal')) return true;
+  if (cli.remoteUrl === null)
+    return (await import('../../../runtime/store/data-directory.ts')).holdsRehearsal(cli.dataDirectory);
+  return (await cli.node.call((await import('../operator/whoami.ts')).whoami, {})).isRehearsal === true;
+}
+
+/** A reader then works without a lock. The check waits for the first write, so that reading never depends on a node. */
+function readOnlyInRehearsal(store: ObjectStore, cli: Cli, input: Input): ObjectStore {
+  let isReadOnly: Promise<boolean> | undefined;
+  async function writable(): Promise<ObjectStore> {
+    if (await (isReadOnly ??= isForRehearsal(cli, input))) throw offInRehearsal('write or prune backups');
+    return store;
+  }
+  return {
+    location: store.location,
+    get: (name, range) => store.get(name, range),
+    list: (prefix) => store.list(prefix),
+    put: async (name, bytes) => (await writable()).put(name, bytes),
+    putIfAbsent: async (name, bytes) => (await writable()).putIfAbsent(name, bytes),
+    delete: async (name) => (await writable()).delete(name),
+  };
+}
+
 /** A cluster without quorum must not delay the reading of its backups for long. */
 const settingsTimeoutMs = { optional: 3_000, required: 30_000 };
 
@@ -115,6 +141,10 @@ async function open(
   const key = keyFile === 'none' ? null : await readKeyFile(keyFile, cli.io);
   if (kind === 's3') useNodeProxy(cli, input);
   const store = openObjectStore(text, kind === 's3' ? await s3OptionsOf(input, cli.io, settings, isConfigured) : {});
-  const repository = await openRepository(store, { key, clock: cli.clock, random: cli.random });
+  const repository = await openRepository(readOnlyInRehearsal(store, cli, input), {
+    key,
+    clock: cli.clock,
+    random: cli.random,
+  });
   return { repository, location, isSecond: isConfigured && which === 'second', settings };
 }

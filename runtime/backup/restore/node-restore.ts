@@ -23,6 +23,8 @@ export interface NodeRestore extends NodeOrder {
   readonly signal: AbortSignal;
   /** The node will never start, so it gets no certificates. */
   readonly isTrial?: boolean;
+  /** See `runtime/node/rehearsal.ts`. */
+  readonly isRehearsal?: boolean;
   /** Replaces the key that the configuration names. */
   readonly storeKey?: StoreKey;
 }
@@ -32,6 +34,7 @@ export interface RestoredNode extends RestoredStore {
   /** As an operator counts them: 2 after the first restore. */
   readonly generation: number;
   readonly node: string;
+  readonly isRehearsal: boolean;
   readonly dataDirectory: string;
   /** Null if the mesh is off. */
   readonly meshAddress: string | null;
