@@ -4,4 +4,11 @@ import type { Feature } from '../feature.ts';
 export default {
   words: { sendmail: { task: 'sending' } },
   commands: async () => (await import('../../actors/admin/sendmail/sendmail-cli.ts')).sendmailCli,
+  metrics: async () => [(await import('../../actors/admin/sendmail/monitoring.ts')).sendmailMetrics],
+  alerts: async () => (await import('../../actors/admin/sendmail/monitoring.ts')).sendmailAlerts,
+  async service({ config: { sendmail, hostname }, clock, log }) {
+    if (sendmail.spool === 'off') return null;
+    const { SpoolPickup } = await import('../../actors/admin/sendmail/pickup.ts');
+    return new SpoolPickup({ ...sendmail, hostname, clock, log });
+  },
 } satisfies Feature;

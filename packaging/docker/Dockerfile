@@ -15,7 +15,7 @@ RUN --mount=type=bind,from=build,source=/packages,target=/packages \
     && dpkg --install /packages/*.deb
 USER 2580:2580
 ENV CACHE_DIRECTORY=/var/cache/ringpost
-VOLUME /var/lib/ringpost
+VOLUME /var/lib/ringpost /var/spool/ringpost
 EXPOSE 25 80 443 465 587 993 2580
 HEALTHCHECK --interval=60s --timeout=20s --start-period=60s CMD ["ringpost", "status"]
 ENTRYPOINT ["ringpost"]

@@ -38,7 +38,7 @@ services:
       mesh:
         ipv4_address: 172.28.25.11
     ports: ["127.0.0.1:10025:25", "127.0.0.1:10465:465", "127.0.0.1:10993:993"]
-    volumes: ["n1:/var/lib/ringpost"]
+    volumes: ["n1:/var/lib/ringpost", "n1-spool:/var/spool/ringpost"]
 
   n2:
     <<: *node
@@ -52,7 +52,7 @@ services:
       mesh:
         ipv4_address: 172.28.25.12
     ports: ["127.0.0.1:20025:25", "127.0.0.1:20465:465", "127.0.0.1:20993:993"]
-    volumes: ["n2:/var/lib/ringpost"]
+    volumes: ["n2:/var/lib/ringpost", "n2-spool:/var/spool/ringpost"]
 
   n3:
     <<: *node
@@ -66,7 +66,7 @@ services:
       mesh:
         ipv4_address: 172.28.25.13
     ports: ["127.0.0.1:30025:25", "127.0.0.1:30465:465", "127.0.0.1:30993:993"]
-    volumes: ["n3:/var/lib/ringpost"]
+    volumes: ["n3:/var/lib/ringpost", "n3-spool:/var/spool/ringpost"]
 
 networks:
   mesh:
@@ -75,6 +75,9 @@ networks:
         - subnet: 172.28.25.0/24
 
 volumes:
+  n1-spool:
+  n2-spool:
+  n3-spool:
   n1:
   n2:
   n3:

@@ -22,6 +22,8 @@ create_user_and_directories() {
   [ -d /etc/ringpost ] || install -d -m 0755 /etc/ringpost
   [ -d /etc/ringpost/keys ] || install -d -o ringpost -g ringpost -m 0700 /etc/ringpost/keys
   [ -d /run/ringpost ] || install -d -o ringpost -g ringpost -m 0755 /run/ringpost
+  # Every user can add a message. Only that user and the node can read or remove it.
+  [ -d /var/spool/ringpost ] || install -d -o ringpost -g ringpost -m 3777 /var/spool/ringpost
 }
 
 # deb-systemd-invoke would not start a service again that was running without being enabled.
@@ -65,6 +67,9 @@ forget_service() {
   rm -f /etc/systemd/system/multi-user.target.wants/ringpost.service "$restart_marker"
   rm -rf /var/cache/ringpost
   echo 'Ringpost keeps its data directory (by default /var/lib/ringpost) and the user ringpost.'
+  if [ -d /var/spool/ringpost ] && ! rmdir /var/spool/ringpost 2>/dev/null; then
+    echo 'It also keeps /var/spool/ringpost, which holds unsent mail.'
+  fi
   if [ -d /etc/ringpost/keys ] && ! rmdir /etc/ringpost/keys 2>/dev/null; then
     echo 'It also keeps /etc/ringpost/keys. The data cannot be read without the key in it.'
   fi

@@ -291,6 +291,16 @@ groups:
           summary: The receiver of a webhook is far behind, or events were dropped.
           runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#webhookbacklog
 
+      - alert: RingpostSendmailSpool
+        expr: max by (job, cluster, node) (ringpost_sendmail_spool_warnings) > 0
+        for: 5m
+        keep_firing_for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The sendmail spool has overdue or rejected messages, or is unusable.
+          runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#sendmailspool
+
       - alert: RingpostSlowCommits
         expr: |
           histogram_quantile(0.99, sum by (job, cluster, node, le) (rate(ringpost_commit_seconds_bucket[5m]))) > 0.5

@@ -100,7 +100,18 @@ async function providesSendmail(system: Container): Promise<void> {
     `printf 'To: ann@example.org\\nSubject: from-cron\\n\\nHello\\n' | ${asNobody} PATH= /usr/sbin/sendmail -t -i`,
   );
   await untilStored(system, 'from-cron');
-  await system.run('mailq; newaliases');
+  await system.run('mailq; newaliases; systemctl stop ringpost');
+  await system.run(`echo 'Subject: from-spool' | ${asNobody} PATH= /usr/sbin/sendmail ann@example.org`);
+  assert.equal(await system.run('stat -c "%U %G %a" /var/spool/ringpost/*'), 'nobody ringpost 640');
+  assert.match(await system.run('mailq'), /waiting in the spool/);
+  const asOther = 'setpriv --reuid=7001 --regid=7001 --clear-groups';
+  assert.match(await system.run(`${asOther} mailq`), /^[^@]*in 1 Request\.$/);
+  for (const command of ['cat', 'rm -f', 'cp -f /etc/passwd'])
+    await assertRefused(system, `${asOther} ${command} /var/spool/ringpost/*`, /denied|not permitted/);
+  await system.run('systemctl start ringpost');
+  await untilStored(system, 'from-spool');
+  await system.until('test -z "$(ls /var/spool/ringpost)"');
+  assert.match(await system.run('systemctl show ringpost --property After'), /time-sync\.target/);
 }
 
 async function documentsCommands(system: Container): Promise<void> {

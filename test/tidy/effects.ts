@@ -272,6 +272,8 @@ export const allowances: readonly Allowance[] = [
     effects: ['files', 'network'],
     because: 'it creates the sendmail socket and identifies the Unix users on it',
   },
+  { place: 'actors/admin/sendmail/spool-files.ts', effects: ['files'], because: 'it writes and reads the spool' },
+  { place: 'actors/admin/sendmail/pickup.ts', effects: ['files'], because: 'it creates and empties the spool' },
   { place: 'actors/admin/sendmail/connection.ts', effects: ['network'], because: 'it connects to the sendmail socket' },
   { place: 'runtime/cli/lines.ts', effects: ['files'], because: 'it reads the file that a user named' },
   { place: 'runtime/cli/admin-transport.ts', effects: ['http'], because: "it connects to a node's admin API" },

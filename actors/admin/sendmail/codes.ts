@@ -55,3 +55,15 @@ export const recipientsDeferred = (failed: number, all: number): OperationError 
     problem: `The message could not be accepted now for ${failed} of ${all} recipients.`,
     fix: 'send it again later, only to the addresses listed above.',
   });
+
+export const sendmailSpoolUnusable = (path: string, why: string): OperationError =>
+  tryLater('sendmailSpoolUnusable', {
+    problem: `Cannot use the spool ${path}: ${why}.`,
+    fix: 'start the node, and check that the directory belongs to it, has mode 3777 and has free space.',
+  });
+
+export const malformedSpoolFile = (why: string): OperationError =>
+  refused('malformedSpoolFile', {
+    problem: `The spool file is malformed: ${why}.`,
+    fix: 'send the message again, and delete the file.',
+  });

@@ -13,6 +13,13 @@ export interface NodeReply {
   readonly lines: readonly string[];
 }
 
+export interface ConnectionOptions {
+  /** Closes the connection. */
+  readonly signal?: AbortSignal;
+  /** The longest wait for a reply. */
+  readonly timeoutMs?: number;
+}
+
 /** RFC 5321 §4.5.3.2.6. The node answers sooner even without a quorum, so this only ends the wait for a frozen one. */
 const replyMsMax = 600_000;
 const greetingMsMax = 60_000;
@@ -22,9 +29,11 @@ export class NodeConnection {
   readonly #path: string;
   readonly #socket: Socket;
   readonly #clock: Clock;
+  readonly #timeoutMs: number;
   readonly #lines: AsyncIterator<string, undefined>;
 
-  private constructor(path: string, socket: Socket, clock: Clock) {
+  private constructor(path: string, socket: Socket, clock: Clock, timeoutMs: number) {
+    this.#timeoutMs = timeoutMs;
     this.#path = path;
     this.#socket = socket;
     this.#clock = clock;
@@ -35,7 +44,8 @@ export class NodeConnection {
   }
 
   /** @throws {OperationError} `sendmailUnreachable`, `nodeNotReady`, `sendmailNotPermitted` */
-  static async open(path: string, clock: Clock): Promise<NodeConnection> {
+  static async open(path: string, clock: Clock, options: ConnectionOptions = {}): Promise<NodeConnection> {
+    const { signal, timeoutMs = replyMsMax } = options;
     const socket = connect({ path });
     try {
       await once(socket, 'connect');
@@ -43,8 +53,12 @@ export class NodeConnection {
       const { code = 'unknown error' } = error as NodeJS.ErrnoException;
       throw code === 'EACCES' ? sendmailNotPermitted(path) : sendmailUnreachable(path, code);
     }
-    const connection = new NodeConnection(path, socket, clock);
+    const connection = new NodeConnection(path, socket, clock, timeoutMs);
+    const close = (): void => connection.close();
+    signal?.addEventListener('abort', close);
+    socket.once('close', () => signal?.removeEventListener('abort', close));
     try {
+      signal?.throwIfAborted();
       await connection.#introduce();
     } catch (error) {
       connection.close();
@@ -61,21 +75,20 @@ export class NodeConnection {
   /** @throws {OperationError} `sendmailUnreachable`, or `nodeNotReady` if the node ends the session */
   ask(command: string): Promise<NodeReply> {
     this.#socket.write(`${command}\r\n`);
-    return this.#reply(replyMsMax);
+    return this.#reply(this.#timeoutMs);
   }
 
-  /** Sends a message that ends with CRLF, and returns the reply to its final dot. @throws as `ask` */
-  sendData(bytes: Uint8Array): Promise<NodeReply> {
-    const message = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    // RFC 5321 §4.5.2: a dot at the start of a line is doubled, here by sending it with both of its neighbours.
-    let from = 0;
-    if (message[0] === 0x2e) this.#socket.write('.');
-    for (let at = message.indexOf('\n.'); at >= 0; at = message.indexOf('\n.', from)) {
-      this.#socket.write(message.subarray(from, at + 2));
-      from = at + 1;
+  /** Sends a message, and returns the reply to its final dot. @throws as `ask` */
+  async sendData(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<NodeReply> {
+    let tail = '\r\n';
+    for await (const chunk of chunks) {
+      const text = Buffer.from(chunk).toString('latin1');
+      // RFC 5321 §4.5.2: a dot at the start of a line is doubled.
+      const stuffed = (tail.slice(1) + text).replaceAll('\n.', '\n..').slice(1);
+      await this.write(Buffer.from(stuffed, 'latin1')).finally(this.#clock.after(this.#timeoutMs, () => this.close()));
+      tail = (tail + text).slice(-2);
     }
-    this.#socket.write(message.subarray(from));
-    return this.ask('.');
+    return await this.ask(tail === '\r\n' ? '.' : '\r\n.');
   }
 
   /** Returns the next line from the node, or null when it has closed the connection. */
@@ -100,7 +113,7 @@ export class NodeConnection {
   }
 
   async #introduce(): Promise<void> {
-    this.greeting = (await this.#reply(greetingMsMax)).text;
+    this.greeting = (await this.#reply(Math.min(greetingMsMax, this.#timeoutMs))).text;
     const { code, text } = await this.ask('XUSER');
     if (code === 334) await withUserProof(text.slice(4), () => this.ask(''));
   }

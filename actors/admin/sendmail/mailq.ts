@@ -1,10 +1,16 @@
-/** `mailq`: lists the outbound queues in the format of Postfix with long queue IDs, which monitoring scripts parse. */
+/** `mailq`: lists the spool and the outbound queues in the format of Postfix with long queue IDs, which monitoring scripts parse. */
 import type { QueueItem } from '../../delivery/delivery-domain/protocol.ts';
-import { nodeNotReady } from './codes.ts';
+import { nodeNotReady, sendmailSpoolUnusable } from './codes.ts';
 import type { NodeConnection } from './connection.ts';
+import { spoolEntries, withSpoolFile, type SpoolEntry } from './spool-files.ts';
+
+type ListedItem = Pick<
+  QueueItem,
+  'mailId' | 'sizeBytes' | 'enqueuedAtMs' | 'sender' | 'state' | 'lastReply' | 'recipients'
+>;
 
 /** The entries of one message: one for each recipient domain. */
-type QueuedMessage = readonly [QueueItem, ...QueueItem[]];
+type QueuedMessage = readonly [ListedItem, ...ListedItem[]];
 
 export interface QueueTotals {
   readonly messages: number;
@@ -12,9 +18,11 @@ export interface QueueTotals {
 }
 
 export interface QueueListing extends QueueTotals {
-  /** Oldest first. Null if this user may not see them. */
-  readonly entries: readonly QueuedMessage[] | null;
+  /** Oldest first. Only those that this user may see. */
+  readonly entries: readonly QueuedMessage[];
 }
+
+export const emptyQueue: QueueListing = { entries: [], messages: 0, sizeBytes: 0 };
 
 const heading = '---------Queue ID---------- --Size-- ---Arrival Time---- --Sender/Recipient------';
 const idWidth = heading.indexOf(' --Size');
@@ -41,14 +49,52 @@ async function readTotals(node: NodeConnection): Promise<QueueListing> {
   const { code, text } = await node.ask('XQUEUE');
   if (code !== 250) throw nodeNotReady(text);
   const [messages = 0, sizeBytes = 0] = text.split(' ').slice(2).map(Number);
-  return { entries: null, messages, sizeBytes };
+  return { entries: [], messages, sizeBytes };
+}
+
+/** Needs no node. The modes of the files decide which messages a user sees. @throws {OperationError} `sendmailSpoolUnusable` */
+export async function readSpool(directory: string): Promise<QueueListing> {
+  const files: SpoolEntry[] = [];
+  try {
+    for await (const file of spoolEntries(directory)) if (file.state !== 'tmp') files.push(file);
+  } catch (error) {
+    throw sendmailSpoolUnusable(directory, (error as Error).message);
+  }
+  files.sort((a, b) => a.writtenAtMs - b.writtenAtMs);
+  const entries: QueuedMessage[] = [];
+  let [messages, totalBytes] = [0, 0];
+  for (const file of files) {
+    const read = await withSpoolFile(file, ({ envelope }) => envelope).catch((error: NodeJS.ErrnoException) => error);
+    const code = read instanceof Error ? read.code : null;
+    if (code === 'ENOENT') continue;
+    const { sender, recipients, sizeBytes } = read instanceof Error ? { ...file, sender: '?', recipients: [] } : read;
+    messages++;
+    totalBytes += sizeBytes;
+    if (code === 'EACCES') continue;
+    const isRejected = file.state === 'rejected';
+    const item: ListedItem = {
+      mailId: file.id,
+      sizeBytes,
+      enqueuedAtMs: file.writtenAtMs,
+      sender,
+      state: isRejected ? 'held' : 'queued',
+      lastReply: `${isRejected ? 'rejected, kept' : 'waiting'} in the spool, from userid ${file.uid}`,
+      recipients: recipients.flatMap((each) => each ?? []),
+    };
+    entries.push([item]);
+  }
+  return { entries, messages, sizeBytes: totalBytes };
 }
 
 /** Yields the text in pieces that end with a line break. */
-export function* formatQueue({ entries, messages, sizeBytes }: QueueListing): Generator<string> {
+export function* formatQueue(spooled: QueueListing, queued: QueueListing): Generator<string> {
+  const entries = [...spooled.entries, ...queued.entries];
+  const [messages, sizeBytes] = [spooled.messages + queued.messages, spooled.sizeBytes + queued.sizeBytes];
   if (messages === 0) return yield 'Mail queue is empty\n';
-  yield entries === null ? 'Only root and the user of the node can list the messages.\n\n' : `${heading}\n`;
-  for (const message of entries ?? []) yield formatMessage(message);
+  if (entries.length > 0) yield `${heading}\n`;
+  for (const message of entries) yield formatMessage(message);
+  if (entries.length < messages)
+    yield `Only root and the user of the node can list the ${entries.length > 0 ? 'other ' : ''}messages.\n\n`;
   yield `-- ${Math.floor(sizeBytes / 1_024)} Kbytes in ${messages} Request${messages === 1 ? '' : 's'}.\n`;
 }
 

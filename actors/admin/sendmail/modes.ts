@@ -1,20 +1,27 @@
-/** What `ringpost sendmail` does in each of its modes. It needs only `sendmail.socket`, and no access to the data directory. */
-import { userInfo } from 'node:os';
+/** What `ringpost sendmail` does in each of its modes. It needs no access to the data directory. */
+import { hostname, userInfo } from 'node:os';
 import type { Readable } from 'node:stream';
 import { OperationError } from '../../../runtime/base/errors.ts';
-import { timeOrderedId } from '../../../runtime/base/ids.ts';
+import { timeOrderedId, randomText } from '../../../runtime/base/ids.ts';
 import type { Cli } from '../../../runtime/cli/cli-row.ts';
 import { wrongUsage } from '../../../runtime/cli/codes.ts';
 import { noRecipients, recipientsDeferred, recipientsRejected } from './codes.ts';
-import { NodeConnection } from './connection.ts';
-import { formatQueue, readQueue } from './mailq.ts';
+import { NodeConnection, type ConnectionOptions } from './connection.ts';
+import { formatQueue, readQueue, emptyQueue, readSpool } from './mailq.ts';
 import { addressesIn, headerRecipients, readMessage, withDefaults } from './message.ts';
 import { parseOptions, type SendmailOptions } from './options.ts';
 import { retrying } from './retry.ts';
-import { socketPath } from './socket-path.ts';
-import { LocalSubmission } from './submission.ts';
+import { socketPath, spoolPath } from './paths.ts';
+import { LocalSubmission, callRecipientsMax, sourceOf } from './submission.ts';
+import { writeSpoolFile } from './spool-files.ts';
+import { completeHeader } from '../../mail/complete-header.ts';
 
 type Mode = (cli: Cli, options: SendmailOptions) => Promise<void> | void;
+
+/** Long enough for a restart or a failover. */
+const defaultWaitMs = 20_000;
+/** With a spool, a caller need not wait long for a node that hangs. */
+const spoolAfterMs = 10_000;
 
 const modes: Readonly<Record<SendmailOptions['mode'], Mode>> = {
   send,
@@ -37,18 +44,44 @@ async function send(cli: Cli, options: SendmailOptions): Promise<void> {
   const given = await readMessage(cli.io.stdin, options.ignoresDot);
   const recipients = [...new Set([...named, ...(options.readsRecipients ? headerRecipients(given) : [])])];
   if (recipients.length === 0) throw noRecipients();
-  const submission = new LocalSubmission({ ...options, sender, recipients });
+  const spool = recipients.length > callRecipientsMax ? null : spoolPath(options.socket, cli.io.environment);
+  const nowMs = cli.clock.nowMs();
+  const [id, token] = [timeOrderedId(nowMs, cli.random), randomText(cli.random, 26)];
+  const { notify, ret, envelopeId, fullName } = options;
+  const envelope = { sender, recipients, notify, ret, envelopeId };
+  const submission = new LocalSubmission({ ...envelope, token: spool === null ? null : token });
   let bytes: Uint8Array | undefined;
-  const failure = await withNode(cli, options, (node) => {
-    const messageId = `${timeOrderedId(cli.clock.nowMs(), cli.random)}@${node.hostname}`;
-    bytes ??= withDefaults(given, { author: sender || 'mailer-daemon', fullName: options.fullName, messageId });
-    return submission.attempt(node, bytes);
-  }).catch((error: unknown) => {
-    if (error instanceof OperationError) return error;
-    throw error;
-  });
-  if (options.isVerbose) for (const receipt of submission.receipts) await cli.io.out(`${receipt}\n`);
-  report(cli, submission, recipients.length, failure ?? null);
+  const complete = (host: string): Uint8Array => {
+    const messageId = `${id}@${host}`;
+    const completed = withDefaults(given, { author: sender || 'mailer-daemon', fullName, messageId });
+    // A message that waits keeps the date of the call, and its bounce does not reveal Bcc.
+    return spool === null ? completed : completeHeader(completed, { nowMs, messageId });
+  };
+  const attempt = (node: NodeConnection): Promise<void> =>
+    submission.attempt(node, sourceOf((bytes ??= complete(node.hostname))));
+  const { pending, receipts } = submission;
+  const brief = { ...options, waitMs: options.waitMs ?? 0, timeoutMs: spoolAfterMs };
+  let failure = await failureOf(withNode(cli, spool === null ? options : brief, attempt));
+  if (spool !== null && pending.size > 0 && failure?.transient !== false) {
+    const rest = { ...envelope, id, token, recipients: recipients.map((each) => (pending.has(each) ? each : null)) };
+    failure = await failureOf(writeSpoolFile(spool, rest, (bytes ??= complete(hostname())), cli.random));
+    if (failure === null) {
+      pending.clear();
+      receipts.push(`Spooled as ${id}`);
+    } else {
+      cli.note(failure.message);
+      failure = await failureOf(withNode(cli, options, attempt));
+    }
+  }
+  if (options.isVerbose) for (const receipt of receipts) await cli.io.out(`${receipt}\n`);
+  report(cli, submission, recipients.length, failure);
+}
+
+const failureOf = (work: Promise<void>): Promise<OperationError | null> => work.then(() => null, asFailure);
+
+function asFailure(error: unknown): OperationError {
+  if (error instanceof OperationError) return error;
+  throw error;
 }
 
 /** Names each recipient that did not get the message, unless all of them failed for one reason. */
@@ -81,10 +114,14 @@ function userName(): string {
 }
 
 /** Runs `use` on a new connection, and again after a temporary failure. */
-function withNode<Value>(cli: Cli, options: SendmailOptions, use: (node: NodeConnection) => Promise<Value>) {
+function withNode<Value>(
+  cli: Cli,
+  options: SendmailOptions & ConnectionOptions,
+  use: (node: NodeConnection) => Promise<Value>,
+) {
   const path = socketPath(options.socket, cli.io.environment);
-  return retrying(cli.clock, options.waitMs, async () => {
-    const node = await NodeConnection.open(path, cli.clock);
+  return retrying(cli.clock, options.waitMs ?? defaultWaitMs, async () => {
+    const node = await NodeConnection.open(path, cli.clock, options);
     try {
       return await use(node);
     } finally {
@@ -95,7 +132,19 @@ function withNode<Value>(cli: Cli, options: SendmailOptions, use: (node: NodeCon
 
 /** `-bp` */
 async function showQueue(cli: Cli, options: SendmailOptions): Promise<void> {
-  for (const text of formatQueue(await withNode(cli, options, readQueue))) await cli.io.out(text);
+  const spool = spoolPath(options.socket, cli.io.environment);
+  // The spool is read first, so that a message that moves to the queue meanwhile is not missed.
+  const found = spool === null ? emptyQueue : await readSpool(spool).catch(asFailure);
+  if (found instanceof OperationError) cli.note(found.message);
+  const spooled = found instanceof OperationError ? emptyQueue : found;
+  const waitMs = options.waitMs ?? (spool === null ? null : 0);
+  const queued = await withNode(cli, { ...options, waitMs }, readQueue).catch((error: unknown) => {
+    // "Mail queue is empty" could be false.
+    if (spooled.messages === 0) throw error;
+    cli.note(`Only the spool is listed. ${asFailure(error).message}`);
+    return emptyQueue;
+  });
+  for (const text of formatQueue(spooled, queued)) await cli.io.out(text);
 }
 
 /** `-bs`: connects standard input and output to the node. The caller reads the outcome from the replies. */

@@ -15,7 +15,7 @@ export interface SendmailOptions {
   ret: string | null;
   envelopeId: string | null;
   socket: string | null;
-  waitMs: number;
+  waitMs: number | null;
 }
 
 type Apply = (options: SendmailOptions, value: string) => unknown;
@@ -56,9 +56,6 @@ const long: ReadonlyMap<string, Apply> = new Map<string, Apply>([
   ['--wait', (o, value) => (o.waitMs = durationQuantity.parse(value) ?? badValue('--wait', value))],
 ]);
 
-/** Long enough for a restart or a failover. */
-const defaultWaitMs = 20_000;
-
 /** @throws {OperationError} `wrongUsage` */
 export function parseOptions(words: readonly string[]): SendmailOptions {
   const options: SendmailOptions = {
@@ -73,7 +70,7 @@ export function parseOptions(words: readonly string[]): SendmailOptions {
     ret: null,
     envelopeId: null,
     socket: null,
-    waitMs: defaultWaitMs,
+    waitMs: null,
   };
   const rest = [...words];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {

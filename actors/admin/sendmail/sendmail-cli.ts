@@ -3,6 +3,7 @@ import type { CliRow } from '../../../runtime/cli/cli-row.ts';
 import { sendmailStatus } from './codes.ts';
 
 const details = `Reads a message from standard input and submits it through the socket in sendmail.socket, as any local user. \
+While the node is down or defers it, the message waits in sendmail.spool (RINGPOST_SENDMAIL_SPOOL), if that is set. \
 Names without a domain, such as root, get the domain in sendmail.domain. Each valid recipient gets the message even if others are \
 rejected. It also takes the options of sendmail(8):
 
@@ -13,7 +14,7 @@ rejected. It also takes the options of sendmail(8):
 -N never|success,failure,delay, -R full|hdrs, -V ID: delivery reports
 -v: print the id of the accepted message
 -bs: speak SMTP on standard input and output
--bp: list the queue, as mailq; ordinary users see only its totals
+-bp: list the spool and the queue, as mailq; ordinary users see only their spooled messages and the totals
 -bi, -q, other -o options, -A, -B, -C, -e, -G, -h, -L, -m, -n, -O, -p, -U, -X: no effect
 
 Exit status: 0 stored durably, 64 wrong usage, 65 message rejected, 67 recipient rejected, 75 temporary failure, 77 no permission.`;
@@ -30,7 +31,10 @@ export const sendmailCli: readonly CliRow[] = [
         flags: '--socket <path>',
         summary: 'socket of the node (RINGPOST_SENDMAIL_SOCKET; default: that of the installed node)',
       },
-      { flags: '--wait <duration>', summary: 'how long to retry after a temporary failure (default: 20s)' },
+      {
+        flags: '--wait <duration>',
+        summary: 'how long to retry after a temporary failure (default: 20s, or 0s with a spool)',
+      },
     ],
     examples: ['ringpost sendmail -i root < message.eml', 'ringpost sendmail -t -i -f shop@example.org < message.eml'],
     needs: 'nothing',

@@ -127,6 +127,15 @@ export const submissionConfig = configPart({
           'Unix socket on which "ringpost sendmail" submits mail, usually "/run/ringpost/sendmail.sock". Every ' +
           'local user who can reach the path may send to any recipient and from any address, without a login.',
       }),
+      spool: text({
+        default: 'off',
+        form: 'off, or an absolute path such as /var/spool/ringpost',
+        pattern: /^(?:off|\/[^\0]+)$/,
+        does:
+          'Directory in which "ringpost sendmail" leaves a message while the node is down or defers it. It needs ' +
+          'sendmail.socket, and must belong to the user and group of the node, with mode 3777. The node creates it if it is ' +
+          'missing. Every local user who can reach it may send mail.',
+      }),
     },
   }),
 });

@@ -9,6 +9,12 @@ import { formatDate } from '../../mail/received.ts';
 import type { Report } from '../delivery-domain/protocol.ts';
 import { printable } from './reply.ts';
 
+/** The fields that the text of a report needs. */
+export interface ReportFacts extends Pick<Report, 'kind' | 'reportId' | 'dsn' | 'atMs' | 'arrivedAtMs'> {
+  readonly envelope: Pick<Report['envelope'], 'reversePath' | 'submitter'>;
+  readonly recipients: readonly Omit<Report['recipients'][number], 'outcome'>[];
+}
+
 export interface Original {
   readonly isWhole: boolean;
   readonly bytes: Uint8Array;
@@ -31,7 +37,7 @@ export async function originalOf(core: CoreApi, { kind, dsn, body }: Report): Pr
   }
 }
 
-function headerOf(bytes: Uint8Array): Uint8Array {
+export function headerOf(bytes: Uint8Array): Uint8Array {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = buffer.indexOf('\r\n\r\n');
   if (end >= 0) return buffer.subarray(0, end + 2);
@@ -70,7 +76,7 @@ const kinds = {
 type Wording = (typeof kinds)[keyof typeof kinds];
 
 /** RFC 3464 §2.3.3: a success that no remote server was part of is a delivery to a mailbox here. */
-function wordingOf({ kind, recipients }: Report): Wording {
+function wordingOf({ kind, recipients }: ReportFacts): Wording {
   return kinds[kind === 'success' && recipients.every(({ mx }) => mx === '') ? 'delivered' : kind];
 }
 
@@ -81,7 +87,7 @@ export interface Reporter {
 }
 
 export function formatReport(
-  whole: Report,
+  whole: ReportFacts,
   original: Original,
   reporter: Reporter,
 ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly smtpUtf8: boolean } {
@@ -114,7 +120,7 @@ export function formatReport(
  * Hides forwarding targets from an unauthenticated sender. Such a sender cannot set ORCPT, so an ORCPT means that the recipient was
  * forwarded. The target may be private, and the remote server's reply may name it (RFC 3464 §4.2).
  */
-function withoutTargets(report: Report): Report {
+function withoutTargets(report: ReportFacts): ReportFacts {
   const recipients = report.recipients.map((recipient) => {
     const { orcpt, code, enhanced } = recipient;
     if (orcpt === null) return recipient;
@@ -130,7 +136,12 @@ function withoutTargets(report: Report): Report {
   return { ...report, recipients };
 }
 
-function header(report: Report, { subject }: Wording, { hostname, domain }: Reporter, typeParameters: string): string {
+function header(
+  report: ReportFacts,
+  { subject }: Wording,
+  { hostname, domain }: Reporter,
+  typeParameters: string,
+): string {
   return lines([
     `From: Mail delivery <mailer-daemon@${domain ?? hostname}>`,
     `To: <${addressText(report.envelope.reversePath)}>`,
@@ -145,7 +156,7 @@ function header(report: Report, { subject }: Wording, { hostname, domain }: Repo
   ]);
 }
 
-function humanText(report: Report, { says }: Wording, hostname: string): string {
+function humanText(report: ReportFacts, { says }: Wording, hostname: string): string {
   const each = report.recipients.flatMap(({ address, code, enhanced, text, mx, willRetryUntilMs }) => {
     const from = mx === '' ? '' : ` (${oneLine(mx)})`;
     const reply = [code === 0 ? '' : String(code), enhanced, oneLine(text)].filter((word) => word !== '').join(' ');
@@ -156,7 +167,7 @@ function humanText(report: Report, { says }: Wording, hostname: string): string 
   return lines([`This is the mail server at ${hostname}.`, '', says, ...each]);
 }
 
-function statusText(report: Report, { action, status }: Wording, hostname: string): string {
+function statusText(report: ReportFacts, { action, status }: Wording, hostname: string): string {
   const { envelopeId } = report.dsn;
   const perMessage = [
     `Reporting-MTA: dns; ${hostname}`,

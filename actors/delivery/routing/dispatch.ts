@@ -5,6 +5,7 @@
  *     one mailbox only          mailbox          deliver
  *     one remote domain only    delivery domain  enqueue
  *     a time of sending         scheduled mail   hold, which passes it to the spool at that time
+ *     a call with a receipt     spool            accept, in the actor that keeps the receipt
  *     anything else             spool            accept, which sends a notice to each destination
  *
  * Sieve scripts run here, before the commit, so that every path to a mailbox is filtered and their actions are part of it.
@@ -24,7 +25,7 @@ import { type IncomingMessage, type Recipient, groupedByMailbox } from '../../ma
 import { packedStructureOf } from '../../mail/mime/packed.ts';
 import type { OutgoingMessage } from '../../mail/outgoing.ts';
 import { scheduleOf } from '../scheduled-mail/protocol.ts';
-import { type RemoteShare, type SpoolProtocol, spools } from '../spool/protocol.ts';
+import { type RemoteShare, type SpoolProtocol, spools, type CallPart } from '../spool/protocol.ts';
 import type { CopiedMail } from './copies.ts';
 import type { Home } from './tracked-home.ts';
 
@@ -39,6 +40,7 @@ export interface Parcel extends CopiedMail {
   readonly outgoing: Outgoing | null;
   /** Of tracked mail. */
   readonly home?: Home;
+  readonly call?: CallPart | undefined;
 }
 
 export interface Taken {
@@ -81,7 +83,7 @@ async function commit(core: CoreApi, parcel: Parcel, options: AskOptions): Promi
 }
 
 async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<Omit<Taken, 'copies'>> {
-  const { remote, outgoing, home } = parcel;
+  const { remote, outgoing, home, call } = parcel;
   const local = groupedByMailbox(parcel.local);
   const message = withStructure(parcel, options);
   const sendAtMs = message.envelope.tracking?.notBeforeMs;
@@ -89,8 +91,13 @@ async function ask(core: CoreApi, parcel: Parcel, options: AskOptions): Promise<
   // Also for a time that has passed, so that a late resend is compared with the original.
   if (sendAtMs !== undefined) {
     const spoolKey = spoolFor(parcel).key;
-    return core.ask(scheduleOf(spoolKey), { kind: 'hold', sendAtMs, spoolKey, accept } as const, options);
+    const held = await core.ask(scheduleOf(spoolKey), { kind: 'hold', sendAtMs, spoolKey, accept } as const, options);
+    // If the node fails between the two commits, the scheduled mail recognises the resend until a day after it is sent.
+    if (call)
+      await core.ask(spools.ref(call.key), { kind: 'receipt', mask: call.mask }, { principal: options.principal });
+    return held;
   }
+  if (call) return core.ask(spools.ref(call.key), { ...accept, callMask: call.mask }, options);
   const [mailbox] = local;
   const [share] = remote;
   if (home?.kind === 'spool') return core.ask(spoolFor(parcel), accept, options);

@@ -24,7 +24,7 @@ import { withShortLines } from '../../mail/long-lines.ts';
 import { type HeaderFacts, type IncomingMessage, tracedEnvelope } from '../../mail/message.ts';
 import type { DsnRequest, NotifyOn } from '../../mail/dsn-wishes.ts';
 import type { TrackingRequest } from '../../mail/tracking.ts';
-import type { RemoteShare } from '../spool/protocol.ts';
+import type { RemoteShare, CallPart } from '../spool/protocol.ts';
 import { type CopiedMail, headerLines, localCopies, remoteShares, type RoutedRecipient, sentCopyOf } from './copies.ts';
 import type { CorrespondentRecorder } from './correspondent-recorder.ts';
 import { dispatch, type Taken } from './dispatch.ts';
@@ -79,6 +79,7 @@ export interface Submission {
   readonly signs: boolean;
   /** Digest of the bytes as the client sent them, by which a resend is known; default: that of `bytes`. */
   readonly contentHash?: string;
+  readonly call?: CallPart | undefined;
   /** Traffic class and labels of the sender's own, kept with the mail; none when left out. */
   readonly stream?: string | null;
   readonly tags?: readonly string[];
@@ -184,7 +185,7 @@ export async function submitResolved(
   const outgoing = remote.length === 0 ? null : { prefix, dsn, smtpUtf8 };
   const taken = await dispatch(
     core,
-    { ...mail, ...trackedParts, local, remote, outgoing },
+    { ...mail, ...trackedParts, local, remote, outgoing, call: submission.call },
     { random, bytes, smtpUtf8, signature, isSenderKnown: true },
     {
       principal: submission.principal,

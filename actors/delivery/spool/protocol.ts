@@ -14,6 +14,14 @@ export interface RemoteShare {
   readonly recipients: readonly RemoteRecipient[];
 }
 
+/** Some recipients of one `sendmail` call (`receipt.ts`). Needs the release level 0.2.0. */
+export interface CallPart {
+  /** The key of the spool actor that keeps the receipt. */
+  readonly key: string;
+  /** A hexadecimal number whose bit N stands for recipient N of the call. */
+  readonly mask: string;
+}
+
 export type SpoolCommand = {
   readonly kind: 'accept';
   readonly message: IncomingMessage;
@@ -25,15 +33,18 @@ export type SpoolCommand = {
   readonly outgoing?: Pick<OutgoingMessage, 'prefix' | 'dsn' | 'smtpUtf8'>;
   /** The message was restored from a backup, so it enters the queues as held. */
   readonly isHeld?: true;
+  readonly callMask?: CallPart['mask'];
 };
 
 export interface SpoolAnswers {
+  /** The accepted recipients, including those that the command adds. */
+  receipt: CallPart['mask'];
   /** For a resend, `mailId` is the id under which the message was first accepted. */
   accept: { readonly mailId: string; readonly resend: boolean };
 }
 
 export interface SpoolProtocol {
-  command: SpoolCommand;
+  command: SpoolCommand | { readonly kind: 'receipt'; readonly mask: CallPart['mask'] };
   query: never;
   /** From the scheduled mail, when the time of a message has come. */
   notice: SpoolCommand;

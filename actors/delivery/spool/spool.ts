@@ -17,7 +17,8 @@ import { type IncomingMessage, type Recipient, recipientsOf } from '../../mail/m
 import type { OutgoingMessage } from '../../mail/outgoing.ts';
 import { mailboxes } from '../../user-data/mailbox/protocol.ts';
 import { tellAccepted } from '../../tracking/client/tell-events.ts';
-import type { RemoteShare, SpoolAnswers, SpoolCommand, SpoolProtocol } from './protocol.ts';
+import type { RemoteShare, SpoolAnswers, SpoolProtocol } from './protocol.ts';
+import { addToReceipt, claimRecipients, expireReceipt } from './receipt.ts';
 
 interface AcceptedRow {
   readonly mailId: string;
@@ -30,16 +31,19 @@ const keptMs = 24 * 3_600_000;
 /** Limit on the total size of the MIME structures in one log entry, where each notice carries its own copy. */
 const structureCharactersMax = 1024 * 1024;
 
-const commands: CommandTable<Turn, SpoolCommand, SpoolAnswers> = {
-  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing, isHeld }) {
+const commands: CommandTable<Turn, SpoolProtocol['command'], SpoolAnswers> = {
+  receipt: (turn, { mask }) => addToReceipt(turn, mask),
+
+  accept(turn, { message: { inspection, acceptance, ...given }, recipients, remote = [], outgoing, isHeld, callMask }) {
     const known = turn.get<AcceptedRow>(acceptedKey);
     // Unlike a deliberate resend, the retry of an API call does not go to the recipients that failed or were left out.
     if (known !== undefined && given.envelope.tracking?.isSingleCall) return { mailId: known.mailId, resend: true };
     const message = known === undefined ? given : { ...given, mailId: known.mailId };
     const parts = remote.flatMap((share) => inParts(share, enqueueRecipientsMaxOf(message.envelope)));
     checkRecipients(recipients, remote, parts.length + (acceptance === undefined ? 0 : 1));
+    if (callMask !== undefined) claimRecipients(turn, callMask);
     // A message without a Message-ID has no fingerprint. Its key is its unique id, so there is nothing to remember.
-    if (known === undefined && message.header.messageId !== null) {
+    else if (known === undefined && message.header.messageId !== null) {
       turn.put(acceptedKey, { mailId: message.mailId } satisfies AcceptedRow);
       turn.setTimer(forgetTimer, turn.nowMs + keptMs);
     }
@@ -86,7 +90,7 @@ export const spool: ActorKind<SpoolProtocol> = {
   command: (turn, command) => runCommand(commands, turn, command),
   query: () => null,
   notice: (turn, notice) => void runCommand(commands, turn, notice),
-  timer: (turn) => turn.delete(acceptedKey),
+  timer: (turn, name) => (name === forgetTimer ? turn.delete(acceptedKey) : expireReceipt(turn, name)),
 };
 
 /** Omits a MIME structure that would be too large when repeated in every notice. IMAP then computes it on demand. */

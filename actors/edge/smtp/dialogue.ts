@@ -27,6 +27,7 @@ import type { LocalNames } from './local/local-names.ts';
 import type { Reply } from './replies.ts';
 import type { SessionTracing } from './session-tracing.ts';
 import type { EdgeStats } from './stats.ts';
+import type { CallPart } from '../../delivery/spool/protocol.ts';
 
 /** The part of a logger that the edge needs; pino is one. */
 export interface EdgeLog {
@@ -93,6 +94,10 @@ export interface Transaction {
   readonly dsn: DsnRequest;
   /** Null unless the client is a local program. */
   readonly localNames: LocalNames | null;
+  /** Set by XCALL. It enters the fingerprints, so that two calls with the same text are two messages. */
+  callKey?: string;
+  /** Set by XCALL once all nodes keep receipts. */
+  call?: CallPart;
   readonly recipients: TakenRecipient[];
   /** RCPT commands that reached the core; those that it has not answered yet. */
   recipientsAsked: number;

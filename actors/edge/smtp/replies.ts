@@ -11,7 +11,7 @@ export interface Reply {
   readonly code: number;
   /** Empty where RFC 2034 §4 wants none: the greeting, EHLO and 3xx. */
   readonly enhanced: string;
-  /** More than one line only for EHLO, HELP and XLIST. */
+  /** More than one line only for EHLO, HELP, XCALL and XLIST. */
   readonly lines: readonly string[];
   /** Further fields for the log line of a refusal. */
   readonly logged?: MailEventFields;

@@ -27,6 +27,7 @@ import { type Reply, replies, sesAcceptedReply } from './replies.ts';
 import { submittedReply, submitterOf } from './suppressed.ts';
 import { mayBeReport, takeReport } from './return-paths.ts';
 import { traceLine } from './trace-line.ts';
+import { digest } from '../../mail/fingerprint.ts';
 
 type Submitter = Exclude<Client, { readonly kind: 'anonymous' }>;
 
@@ -45,7 +46,7 @@ export async function submitMail(
   // Checked again, because the transaction may have been open for long.
   if (account !== null && (await freshAccount(edge, account)) === null) return replies.accountGone;
   const body = collector.finish();
-  const { reversePath, dsn, localNames } = transaction;
+  const { reversePath, dsn, localNames, callKey, call } = transaction;
   const delimited = withHeaderEnd(withoutFilePrefix(body.bytes));
   // Devices and cron jobs show no error to anyone, so a repeated field must not cost the message.
   checkSubmittedHeader(delimited, { allowsRepeats: account === null });
@@ -92,7 +93,8 @@ export async function submitMail(
       signs: !isInbound,
       stream: isInbound ? null : streamOf(bytes),
       ...ses?.fields,
-      contentHash: body.hash,
+      contentHash: callKey === undefined ? body.hash : digest([callKey, body.hash]),
+      call,
       span: dialogue.tracing?.span ?? null,
     },
     {

@@ -3,7 +3,7 @@ import { authVerb } from './auth.ts';
 import { dataVerb } from './data.ts';
 import type { Verb } from './dialogue.ts';
 import { ehloVerb, heloVerb } from './greeting.ts';
-import { listVerb, queueVerb, userVerb } from './local/verbs.ts';
+import { callVerb, listVerb, ownerVerb, queueVerb, userVerb } from './local/verbs.ts';
 import { mailVerb } from './mail.ts';
 import { rcptVerb } from './rcpt.ts';
 import { type Reply, replies } from './replies.ts';
@@ -68,6 +68,8 @@ export const verbs: ReadonlyMap<string, Verb> = new Map<string, Verb>([
   ['XUSER', userVerb],
   ['XQUEUE', queueVerb],
   ['XLIST', listVerb],
+  ['XOWNER', ownerVerb],
+  ['XCALL', callVerb],
   // Recognised but not implemented, so the reply is 502 and not 500 (RFC 5321 §4.2.4).
   ['EXPN', refusing(replies.notImplemented)],
   ['BDAT', refusing(replies.notImplemented)],

@@ -12,7 +12,11 @@ import { commandTable } from '../../support/command-table.ts';
 /** Commands that need the whole program (`start`, `init`, `config check` …) are listed here, but must run as a process. */
 export const commandRows: readonly CliRow[] = commandTable.rows;
 
-export async function runInProcess(words: readonly string[], input = ''): Promise<CliResult> {
+export async function runInProcess(
+  words: readonly string[],
+  input = '',
+  environment: CliIo['environment'] = {},
+): Promise<CliResult> {
   const stdout: Buffer[] = [];
   let stderr = '';
   const io: CliIo = {
@@ -26,7 +30,7 @@ export async function runInProcess(words: readonly string[], input = ''): Promis
     stdin: Readable.from([Buffer.from(input)]),
     isErrTerminal: false,
     isInTerminal: false,
-    environment: {},
+    environment,
   };
   const spec = {
     configSchema,

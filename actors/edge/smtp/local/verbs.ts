@@ -5,6 +5,9 @@
  *     XQUEUE   250 2.0.0 MESSAGES BYTES: the totals of the outbound queues
  *     XLIST    250 with the next page of their entries, as a JSON array in base64, or 550 for an ordinary user.
  *              An empty page is the last one.
+ *     XOWNER UID         continues as that user. Only for root and the user of the node, which takes spool files with it.
+ *     XCALL TOKEN        250 with the mask of the recipients that the receipt of this sendmail call has (`CallPart`)
+ *     XCALL TOKEN MASK   the commit of the open transaction adds these recipients to the receipt
  */
 import { randomText } from '../../../../runtime/base/ids.ts';
 import type { Dialogue, Verb } from '../dialogue.ts';
@@ -13,12 +16,17 @@ import { type Reply, replies } from '../replies.ts';
 import { mayListQueue, queuePages, queueTotals } from './queue-listing.ts';
 import { unixUsers } from './unix-users.ts';
 import { provenUid } from '../../../admin/sendmail/user-proof.ts';
+import { errorData } from '../../../../runtime/base/errors.ts';
+import { clusterPort } from '../../../../runtime/node/cluster-port.ts';
+import { spools } from '../../../delivery/spool/protocol.ts';
+import { digest } from '../../../mail/fingerprint.ts';
 
 const challengeCharacters = 26;
 
-const localOnly = (run: (dialogue: Dialogue) => void): Verb => ({
+const localOnly = (run: Verb['run']): Verb => ({
   needs: 'nothing',
-  run: (dialogue) => (dialogue.role === 'local' ? run(dialogue) : dialogue.reply(replies.unknownCommand)),
+  run: (dialogue, argument) =>
+    dialogue.role === 'local' ? run(dialogue, argument) : dialogue.reply(replies.unknownCommand),
 });
 
 export const userVerb = localOnly((dialogue) => {
@@ -28,9 +36,45 @@ export const userVerb = localOnly((dialogue) => {
 
 async function identify(dialogue: Dialogue, challenge: string): Promise<Reply> {
   const uid = await provenUid(challenge);
-  if (uid === null) return replies.userNotProven;
+  return uid === null ? replies.userNotProven : await continueAs(dialogue, uid);
+}
+
+async function continueAs(dialogue: Dialogue, uid: number): Promise<Reply> {
   const user = (await unixUsers()).find((each) => each.uid === uid) ?? { uid, name: null };
   dialogue.peer = { kind: 'local', user };
+  return replies.ok;
+}
+
+export const ownerVerb = localOnly((dialogue, argument) => {
+  if (!mayListQueue(dialogue.peer)) return dialogue.reply(replies.userNotProven);
+  if (!/^\d{1,10}$/.test(argument)) return dialogue.reply(replies.badParameter);
+  replyWhenSettled(dialogue, 'XOWNER', continueAs(dialogue, Number(argument)));
+});
+
+export const callVerb = localOnly((dialogue, argument) =>
+  replyWhenSettled(dialogue, 'XCALL', callReply(dialogue, argument)),
+);
+
+async function callReply({ edge: { core, limits }, transaction }: Dialogue, argument: string): Promise<Reply> {
+  const [, token, mask] = /^([\w-]{26,43})(?: ([0-9a-f]+))?$/.exec(argument) ?? [];
+  if (token === undefined) return replies.badParameter;
+  const key = digest(['sendmail', token]);
+  // Any other failure must not pass for an empty receipt.
+  const hasReceipts = await clusterPort.requireFeature.call(core, '0.2.0').then(
+    () => true,
+    (error: unknown) => {
+      if (errorData(error).code === 'featureOff') return false;
+      throw error;
+    },
+  );
+  if (mask === undefined) {
+    const options = { principal: { kind: 'anonymous', id: 'sendmail' }, timeoutMs: limits.queryMsMax } as const;
+    const accepted = hasReceipts ? await core.ask(spools.ref(key), { kind: 'receipt', mask: '0' }, options) : '0';
+    return { ...replies.ok, lines: accepted.match(/.{1,400}/g) ?? [] };
+  }
+  if (transaction === null) return replies.needMail;
+  transaction.callKey = key;
+  if (hasReceipts) transaction.call = { key, mask };
   return replies.ok;
 }
 

@@ -138,3 +138,9 @@ void test('WebhookBacklog fires for an old event and for a recent drop', async (
   assert.deepEqual(await after(world, 2, { webhookDelaySeconds: 0 }), ['resolved WebhookBacklog']);
   assert.deepEqual(await after(world, 6, { webhookDropAgeSeconds: 60 }), ['firing WebhookBacklog']);
 });
+
+void test('SendmailSpool fires for the node whose spool has a warning', async () => {
+  const world = await World.of(1);
+  assert.deepEqual(await after(world, 6, { sendmailSpoolWarnings: 1 }), ['firing SendmailSpool n1']);
+  assert.deepEqual(await after(world, 2, { sendmailSpoolWarnings: 0 }), ['resolved SendmailSpool n1']);
+});

@@ -213,3 +213,18 @@ tests:
               summary: Node n2 had an internal error or a crashed thread in the last hour.
               runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#internalerrors
       - { eval_time: 65m, alertname: RingpostInternalErrors, exp_alerts: [] }
+
+  - name: the sendmail spool
+    interval: 1m
+    input_series:
+      - series: ringpost_sendmail_spool_warnings{job="ringpost", instance="mx1", node="n1"}
+        values: 1x9 0x5
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: RingpostSendmailSpool
+        exp_alerts:
+          - exp_labels: { job: ringpost, node: n1, severity: warning }
+            exp_annotations:
+              summary: The sendmail spool has overdue or rejected messages, or is unusable.
+              runbook_url: file:///usr/share/doc/ringpost/docs/troubleshooting.md#sendmailspool
+      - { eval_time: 12m, alertname: RingpostSendmailSpool, exp_alerts: [] }
