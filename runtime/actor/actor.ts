@@ -159,8 +159,9 @@ export interface ActorKind<P extends Protocol = Protocol, A = unknown> {
   /**
    * Rows with counters whose values clients remember, by the first part of their key. An unsafe recovery can lose the latest
    * values, so each function advances its row far enough that no value is issued twice. It may be applied more than once.
+   * The functions run in this order. `get` reads a row of the same actor that a later function advances.
    */
-  readonly leaps?: Readonly<Record<string, (row: never) => unknown>>;
+  readonly leaps?: Readonly<Record<string, (row: never, get: (key: readonly KeyPart[]) => unknown) => unknown>>;
   /**
    * True for the kinds of command that are accepted on a full disk: deletions, and the small steps that lead to one or let a node
    * start. Default: none. Queries, timers and notices without bodies always run. A command that brings a body never does.

@@ -9,7 +9,7 @@ import type { Clock } from '../base/clock.ts';
 import { OperationError } from '../base/errors.ts';
 import type { ShardId } from '../base/ids.ts';
 import { encodeRow } from '../codec/row.ts';
-import { after, below, joinKey, statePrefix } from '../store/keys.ts';
+import { after, below, joinKey, statePrefix, type KeyPart } from '../store/keys.ts';
 import type { ReadableStore } from '../store/layered-store.ts';
 import type { StoredRow, StoreOp } from '../store/store.ts';
 import { actorKeys } from './actor-keys.ts';
@@ -72,12 +72,23 @@ async function* actorsOf(
 }
 
 function* leapsOf(kind: ActorKind, store: ReadableStore, shard: ShardId, key: string): Iterable<readonly StoreOp[]> {
+  const prefix = statePrefix(shard, kind.kind, key);
+  const get = (parts: readonly KeyPart[]): unknown => {
+    const key = joinKey(prefix, parts);
+    const value = store.get(key);
+    return value === undefined ? undefined : decoded(kind, { key, value });
+  };
   for (const [name, leap] of Object.entries(kind.leaps ?? {})) {
-    const first = joinKey(statePrefix(shard, kind.kind, key), [name]);
+    const first = joinKey(prefix, [name]);
     const { end } = below(first);
     for (let start = first; ; ) {
       const found = store.range({ start, end, limit: rowsOfEntryMax });
-      const rows = found.flatMap((row) => leapt(kind, row, leap));
+      const rows = found.flatMap((row) => {
+        const before = decoded(kind, row);
+        return before === undefined
+          ? []
+          : [{ key: row.key, value: encodeRow(kind.rowVersion, leap(before as never, get)) }];
+      });
       if (rows.length > 0) yield rows;
       if (found.length < rowsOfEntryMax) break;
       start = after(found.at(-1)!.key);
@@ -85,12 +96,12 @@ function* leapsOf(kind: ActorKind, store: ReadableStore, shard: ShardId, key: st
   }
 }
 
-function leapt(kind: ActorKind, { key, value }: StoredRow, leap: (row: never) => unknown): StoreOp[] {
+function decoded(kind: ActorKind, { key, value }: StoredRow): unknown {
   try {
-    return [{ key, value: encodeRow(kind.rowVersion, leap(decodeActorRow(kind, key, value) as never)) }];
+    return decodeActorRow(kind, key, value);
   } catch (error) {
     // Rotten: whoever needs the row is told so, and nothing is given out by it.
-    if (error instanceof OperationError) return [];
+    if (error instanceof OperationError) return undefined;
     throw error;
   }
 }

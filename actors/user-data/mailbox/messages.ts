@@ -22,6 +22,7 @@ import {
   type MessageRow,
   messageKey,
   sizeOf,
+  headKey,
 } from './rows.ts';
 import { indexThread, unindexThread } from './threads.ts';
 
@@ -36,8 +37,16 @@ const uidMax = 4_294_967_294;
 const leap = 1_000_000;
 
 export const leaps = {
-  h: (head: HeadRow): HeadRow => ({ ...head, modSeq: head.modSeq + leap, skippedUids: (head.skippedUids ?? 0) + leap }),
-  f: (folder: FolderRow): FolderRow => ({ ...folder, uidNext: nextOwnUid(folder) + leap }),
+  f(folder: FolderRow, get: (key: typeof headKey) => unknown): FolderRow {
+    // A client is told of no change unless HIGHESTMODSEQ is above every value that it may have seen.
+    const modSeq = (get(headKey) as HeadRow | undefined)?.modSeq ?? folder.highestModSeq;
+    return { ...folder, uidNext: nextOwnUid(folder) + leap, highestModSeq: modSeq + leap };
+  },
+  h(head: HeadRow): HeadRow {
+    const modSeq = head.modSeq + leap;
+    // The lost messages have no tombstones. A client that resynchronizes must be told of every absent UID.
+    return { ...head, modSeq, forgottenModSeq: modSeq, skippedUids: (head.skippedUids ?? 0) + leap };
+  },
 };
 
 /**

@@ -73,7 +73,14 @@ void test('after a recovery, a cursor into the lost events skips none of the new
   const notice = world.notices.find(({ kind }) => kind === 'event-log')!.notice as never;
   const leap = eventLogKind.leaps!['h']!;
   const log = new ActorBench(
-    { ...eventLogKind, command: (turn) => turn.put(headKey, leap(headOf(turn) as never)) },
+    {
+      ...eventLogKind,
+      command: (turn) =>
+        turn.put(
+          headKey,
+          leap(headOf(turn) as never, () => undefined),
+        ),
+    },
     { key: '0' },
   );
   log.notify(notice);

@@ -129,5 +129,5 @@ void test('quorum recovery skips the UIDs that lost deliveries may have had', ()
   const box = new MailboxBench();
   adopt(box);
   const survivor = box.rows<FolderRow>('f')[0]!.value;
-  assert.ok(leaps.f(survivor).uidNext > box.deliverMany(5).at(-1)!);
+  assert.ok(leaps.f(survivor, () => undefined).uidNext > box.deliverMany(5).at(-1)!);
 });

@@ -5,7 +5,7 @@ import { mailbox } from '../../../../actors/user-data/mailbox/mailbox.ts';
 import { leaps } from '../../../../actors/user-data/mailbox/messages.ts';
 import type { MailboxProtocol } from '../../../../actors/user-data/mailbox/protocol.ts';
 import { mailboxRestore } from '../../../../actors/user-data/mailbox/restore.ts';
-import { type HeadRow, headKey } from '../../../../actors/user-data/mailbox/rows.ts';
+import { type HeadRow, headKey, type FolderRow } from '../../../../actors/user-data/mailbox/rows.ts';
 import type { ActorRow } from '../../../../runtime/actor/actor.ts';
 import type { RestoredActor } from '../../../../runtime/backup/restore/protocol.ts';
 import type { KeyPart } from '../../../../runtime/store/keys.ts';
@@ -53,6 +53,16 @@ async function restored(box: Box, lostTag?: string): Promise<Box> {
   return boxOf(rows.values());
 }
 
+function promoted(box: Box): Box {
+  const head = box.rows<HeadRow>().find(({ key }) => key[0] === headKey[0])!.value;
+  return boxOf(
+    box.rows<FolderRow>().map(({ key, value }) => {
+      if (key[0] === headKey[0]) return { key, value: leaps.h(head) };
+      return { key, value: key[0] === 'f' ? leaps.f(value, () => head) : value };
+    }),
+  );
+}
+
 /** Lets a new folder take over the source's UIDVALIDITY, and returns the UID of a message that is then delivered to it. */
 function firstOwnUid(box: Box): number {
   const { folderId } = box.ask({ kind: 'createFolder', name: 'Work', specialUse: null });
@@ -63,9 +73,7 @@ function firstOwnUid(box: Box): number {
 void test('a sync that is repeated after a restore or a quorum recovery reissues no UID of lost mail', async () => {
   const box = new MailboxBench();
   const fromBackup = await restored(box);
-  const survivor = boxOf(
-    box.rows().map(({ key, value }) => ({ key, value: key[0] === headKey[0] ? leaps.h(value as HeadRow) : value })),
-  );
+  const survivor = promoted(box);
   const lostUid = firstOwnUid(box);
   assert.deepEqual([firstOwnUid(fromBackup) - lostUid, firstOwnUid(survivor) - lostUid], [1_000_000, 1_000_000]);
 });
@@ -85,4 +93,20 @@ void test('a folder that a damaged backup has lost is created again and subscrib
   box.deliver({ folder: 'Archive' });
   const damaged = boxOf(box.rows().filter(({ key }) => key[0] !== 'f' || key[1] !== folderId));
   assert.ok((await restored(damaged, 'none')).query({ kind: 'subscriptions' }).includes('archive'));
+});
+
+void test('a MODSEQ from the period that a restore or a quorum recovery has lost forces a full resync', async () => {
+  const inboxModSeq = (box: Box): number =>
+    box.rows<FolderRow>().find(({ key }) => key[0] === 'f' && key[1] === inbox)!.value.highestModSeq;
+  const original = new MailboxBench();
+  original.deliverMany(2);
+  const recovered = [await restored(original), promoted(original)];
+  original.deliverMany(3);
+  const since = inboxModSeq(original);
+  for (const box of recovered) {
+    assert.equal(box.query({ kind: 'vanished', folderId: inbox, since }), null);
+    assert.equal(box.query({ kind: 'changes', since, limit: 10 }).isComplete, false);
+    assert.ok(inboxModSeq(box) > since);
+    assert.deepEqual(box.query({ kind: 'vanished', folderId: inbox, since: inboxModSeq(box) }), []);
+  }
 });

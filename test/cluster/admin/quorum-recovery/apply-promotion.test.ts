@@ -103,9 +103,13 @@ void test('promotion: new mail gets no UID and no MODSEQ that the lost nodes may
   const alone = standAlone({ host, store, shardCount, clock: world.clock, kinds }).finally(() => ended.push('alone'));
   while (ended.length === 0) await world.settle();
   await alone;
+  const modSeq = box.rows<HeadRow>().find(({ key }) => key[0] === 'h')!.value.modSeq + 1_000_000;
   const leapt = box.rows<HeadRow & FolderRow>().map(({ key, value }) => {
-    if (key[0] === 'h') return { key, value: { ...value, modSeq: value.modSeq + 1_000_000, skippedUids: 1_000_000 } };
-    return { key, value: key[0] === 'f' ? { ...value, uidNext: value.uidNext + 1_000_000 } : value };
+    if (key[0] === 'h') return { key, value: { ...value, modSeq, forgottenModSeq: modSeq, skippedUids: 1_000_000 } };
+    return {
+      key,
+      value: key[0] === 'f' ? { ...value, uidNext: value.uidNext + 1_000_000, highestModSeq: modSeq } : value,
+    };
   });
   for (const key of boxes) {
     const rows = leapt.map((row) => ({ key: row.key, value: decodeRow(store.get(keyOf(key, row.key))!).value }));
