@@ -50,6 +50,10 @@ export interface ClusterEvents {
   damage(what: string, shard: ShardId, isRepaired: boolean): void;
   /** This node's start could not be recorded in the cluster map yet. */
   waits(error: unknown): void;
+  /** This node has committed entries that the cluster has lost. It stops next, and must not start again. */
+  diverged?(evidence: string): Promise<void>;
+  /** A peer lacks entries that it has acknowledged. Called for each such shard that this node leads. */
+  regressed?(peer: NodeId): void;
   campaigns?(count: number): void;
   /** The shard has a new leader. */
   led?(shard: ShardId): void;

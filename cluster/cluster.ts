@@ -55,6 +55,7 @@ import type { NoticeTransport } from './rpc/notice-transport.ts';
 import type { PeerCalls } from './rpc/peer-calls.ts';
 import type { ReplicaAges } from './rpc/replica-ages.ts';
 import type { ShardRouter } from './rpc/shard-router.ts';
+import { commitsLost } from './replication/codes.ts';
 
 export class Cluster implements CoreCluster {
   readonly host: GroupHost;
@@ -277,6 +278,17 @@ export class Cluster implements CoreCluster {
     if (own?.state === 'removed' && !this.turnedAway()) parts.fatal(removedHere(parts.self));
   }
 
+  /** Freezes every log at once, so that no leader overwrites what the cluster has lost. Then it stops the node. */
+  async #diverged(evidence: string): Promise<void> {
+    if (this.host.isHalted) return;
+    this.host.halt();
+    this.membership.stop();
+    const { events, parts } = this.#o;
+    // The node stops even if its disk is full or the others have no quorum.
+    await Promise.allSettled([events.diverged?.(evidence), this.membership.reportDiverged()]);
+    parts.fatal(commitsLost(evidence));
+  }
+
   /** Reads the committed cluster map from this node's replica. */
   #readMap(): ClusterMap | null {
     const { parts } = this.#o;
@@ -305,7 +317,12 @@ export class Cluster implements CoreCluster {
       // locally.
       mayTrail: (shard) => shard !== metadataShard(shardCount),
       keepsPositions: (shard) => isWitness && shard !== metadataShard(shardCount),
-      intake: (shard) => this.#fullReplicas.intake(shard),
+      intake: (shard) => {
+        const intake = this.#fullReplicas.intake(shard);
+        const isHeld = intake === 'everything' && shard !== metadataShard(shardCount) && this.membership.awaitsCheck();
+        return isHeld ? 'entries' : intake;
+      },
+      diverged: (evidence) => void this.#diverged(evidence),
       // A witness receives only positions, which need almost no space.
       isRoomLow: (isNeeded) => !isWitness && (this.#isDiscarding || parts.isRoomLow?.(isNeeded) === true),
       hearsLeader: (shard) => this.liveness.hearsLeader(shard),
@@ -330,6 +347,8 @@ export class Cluster implements CoreCluster {
           if (shard === metadataShard(shardCount)) this.membership.stateChanged();
         },
       },
+      mayDepose: () => !this.membership.awaitsCheck(),
+      regressed: (peer) => events.regressed?.(peer),
       refusedFrame: (from, error) => events.refused(from, 'a replication frame', error),
       different: (shard, of) => events.damage(`replicas differ: ${JSON.stringify(of)}`, shard, of.kind !== 'stop'),
       rotten: (shard, row, isRepaired) => events.damage(`row ${row} failed its checksum`, shard, isRepaired),
@@ -370,7 +389,7 @@ export class Cluster implements CoreCluster {
         },
         campaign: (groups) => {
           events.campaigns?.(groups.length);
-          this.host.campaign(groups);
+          this.host.campaign(this.#contestable(groups));
         },
         shouldLead: (shouldLead, reason, fix) => {
           events.shouldLead(shouldLead, reason, fix);
@@ -379,6 +398,14 @@ export class Cluster implements CoreCluster {
         refused: (node, reason) => events.refused(node, reason, null),
       },
     });
+  }
+
+  /** Leaves out the shards that a live peer leads, while this node's terms may be of a history that the cluster has lost. */
+  #contestable(shards: readonly ShardId[]): readonly ShardId[] {
+    const leaders = this.liveness.peers().filter(({ status, isFit }) => status === 'alive' && isFit);
+    const led = new Set(leaders.flatMap(({ claims }) => claims.map(([shard]) => shard)));
+    const free = shards.filter((shard) => !led.has(shard));
+    return free.length < shards.length && this.membership.awaitsCheck() ? free : shards;
   }
 
   /** A witness stores no mail, so it keeps replicating on a full disk. */
@@ -405,6 +432,7 @@ export class Cluster implements CoreCluster {
       readMap: () => this.#readMap(),
       found: found === undefined ? undefined : () => found(commands),
       changed: (map) => this.#mapChanged(map),
+      diverged: (evidence) => void this.#diverged(evidence),
       waits: (error) => events.waits(error),
     });
   }

@@ -58,7 +58,7 @@ export const allTestFiles: readonly string[] = find(['**/*.test.ts', 'docs/examp
 const slowFiles = find([
   'tools/{bench,drill}/**/*.test.ts',
   'process/cluster-{growth,namespaces,roles,try,upkeep}.test.ts',
-  'process/{broken-gate,node-problems,promote-several,waiting-start,witness}.test.ts',
+  'process/{broken-gate,node-problems,promote-several,reverted-disk,waiting-start,witness}.test.ts',
   'peers/{acme,audit,discovery,durability,first-start,greylisting,haproxy,logs}.network.test.ts',
   'peers/{migration,monitoring,packages,reports,sign-in,spam-learning,tracing,zookeeper}.network.test.ts',
   'peers/s3/schedule.network.test.ts',

@@ -21,7 +21,12 @@ export default {
   async commands() {
     const { backupCli } = await import('../../actors/admin/backup/backup-cli.ts');
     const { restoreCli } = await import('../../actors/admin/backup/restore-cli.ts');
-    return [...backupCli, ...restoreCli(async () => (await import('../restore-node.ts')).nodeRestorer)];
+    const { salvageCli } = await import('../../actors/admin/backup/backup-salvage.ts');
+    return [
+      ...backupCli,
+      salvageCli(async () => (await import('../stopped-node.ts')).readStoppedNode),
+      ...restoreCli(async () => (await import('../restore-node.ts')).nodeRestorer),
+    ];
   },
   async service({ config, map, ...node }) {
     const { BackupService } = await import('../../actors/operations/backup/service.ts');

@@ -4,6 +4,7 @@
  *     mesh-key.pem (0600) -> cluster-ca.pem -> mesh-certificate.pem -> mesh.json     written in this order
  *     cluster-ca-key.pem (0600)       only on the founder, until the cluster has committed it
  *     left.json                       the node has left the cluster and must not start again
+ *     diverged.txt                    the node has changes that its cluster has lost, and must not start again
  *     promotion.json                  a pending quorum recovery
  *
  * Guarantees: each file is replaced atomically and is durable when the call resolves. An identity without `mesh.json` is
@@ -27,6 +28,7 @@ const caName = 'cluster-ca.pem';
 const caKeyName = 'cluster-ca-key.pem';
 const membersName = 'mesh.json';
 const leftName = 'left.json';
+const divergedName = 'diverged.txt';
 const promotionName = 'promotion.json';
 const secretMode = 0o600;
 const publicMode = 0o644;
@@ -220,6 +222,13 @@ export async function readLeft(directory: string): Promise<Left | null> {
   // Whatever stands there, nobody writes that file but a node that has left.
   return { node: String(node), atMs: Number.isSafeInteger(atMs) ? (atMs as number) : 0 };
 }
+
+export const writeDiverged = (directory: string, evidence: string): Promise<void> =>
+  replaceFile(directory, divergedName, `${evidence}\n`, publicMode);
+
+/** Returns the evidence, or null if the node has not diverged. */
+export const readDiverged = async (directory: string): Promise<string | null> =>
+  (await readIfThere(join(resolve(directory), divergedName)))?.trim() ?? null;
 
 function parseJson(path: string, text: string): Readonly<Record<string, unknown>> {
   try {

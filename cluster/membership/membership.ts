@@ -4,7 +4,8 @@
  *     metadata entries applied here --> map read from the local store --> listeners
  *
  * Guarantees: only committed maps are reported, in version order. The node retries until its start is recorded. If the cluster
- * rejects it (an outdated disk, or a removed node), it stops with an error.
+ * rejects it (an outdated disk, or a removed node), it stops with an error. Before it records a start, it checks that the cluster
+ * still has the boot records that are committed here, which works however much of the logs has been compacted.
  * Leaves to others: admission (`metadata/`), placement (`../placement/`).
  */
 import type { Clock } from '../../runtime/base/clock.ts';
@@ -32,6 +33,8 @@ export interface MembershipOptions {
   readonly changed: (map: ClusterMap) => void;
   /** It could not be said yet that this node has started. */
   readonly waits: (error: unknown) => void;
+  /** The cluster has lost a part of the map that is committed here. */
+  readonly diverged: (evidence: string) => void;
   readonly fatal: (error: unknown) => void;
 }
 
@@ -41,6 +44,9 @@ const againMsMax = 2_000;
 const untoldMs = 5_000;
 /** What `started` takes. */
 const marksToldMax = 256;
+/** Bounds the wait for the metadata leader, without which the other shards must still recover. */
+const checkMsMax = 5_000;
+const reportMsMax = 10_000;
 
 export class Membership {
   readonly #o: MembershipOptions;
@@ -48,6 +54,8 @@ export class Membership {
   #isReadAsked = false;
   #isStopped = false;
   #isSettling = false;
+  /** The local map that has yet to be compared with the leader's, and since when leaders wait for that. */
+  #unchecked: { readonly map: ClusterMap; awaitedMs?: number } | null = null;
   #cancel: () => void = () => undefined;
 
   constructor(options: MembershipOptions) {
@@ -56,6 +64,25 @@ export class Membership {
 
   get map(): ClusterMap | null {
     return this.#map;
+  }
+
+  /** True if a quorum has recorded a boot record of this incarnation. */
+  get isAccepted(): boolean {
+    const started = this.#map?.nodes.find(({ id }) => id === this.#o.self)?.started;
+    return started?.incarnation === this.#o.incarnation;
+  }
+
+  /** True while this node may have changes that the cluster has lost. The first call starts the timeout. */
+  awaitsCheck(): boolean {
+    if (this.#unchecked === null) return false;
+    const nowMs = this.#o.clock.monotonicMs();
+    return nowMs - (this.#unchecked.awaitedMs ??= nowMs) < checkMsMax;
+  }
+
+  /** Records in the cluster map why this node stops, for the status of the others. @throws {OperationError} */
+  async reportDiverged(): Promise<void> {
+    const { self: node, incarnation, commands } = this.#o;
+    await commands.ask(theCluster, { kind: 'diverged', node, incarnation }, reportMsMax);
   }
 
   start(): void {
@@ -103,7 +130,9 @@ export class Membership {
   async #settleIn(): Promise<void> {
     if (this.#isSettling) return;
     this.#isSettling = true;
+    if (this.#map !== null && this.#map.nodes.length > 1) this.#unchecked = { map: this.#map };
     await this.#untilIn();
+    this.#unchecked = null;
     this.#isSettling = false;
   }
 
@@ -127,7 +156,14 @@ export class Membership {
 
   async #say(): Promise<void> {
     const { self: node, about, incarnation, marks, commands, found } = this.#o;
-    if (found !== undefined && (await commands.query(theCluster, { kind: 'map' })) === null) await found();
+    if (found !== undefined || this.#unchecked !== null) {
+      const current = await commands.query(theCluster, { kind: 'map' });
+      const forgotten = current && this.#unchecked && forgottenNode(this.#unchecked.map, current);
+      if (forgotten !== null)
+        return this.#o.diverged(`the cluster map lacks a boot record of ${forgotten} that is committed here`);
+      this.#unchecked = null;
+      if (current === null) await found?.();
+    }
     const [mark, ...before] = marks();
     const marksBefore = before.slice(0, marksToldMax);
     const start = { node, ...about, incarnation, mark: mark!, marksBefore, protocol: ownProtocol };
@@ -139,4 +175,15 @@ export class Membership {
       this.#cancel = this.#o.clock.after(forMs, resolve);
     });
   }
+}
+
+/** Returns a node whose boot record in the later map is not the same or a newer one. Only a quorum recovery may cause that. */
+function forgottenNode(earlier: ClusterMap, later: ClusterMap): NodeId | null {
+  if (earlier.generation !== later.generation) return null;
+  const forgotten = earlier.nodes.find(({ id, started }) => {
+    if (started === null) return false;
+    const { number = 0, nonce } = later.nodes.find((node) => node.id === id)?.started?.mark ?? {};
+    return number < started.mark.number || (number === started.mark.number && nonce !== started.mark.nonce);
+  });
+  return forgotten?.id ?? null;
 }

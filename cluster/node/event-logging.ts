@@ -6,11 +6,21 @@ import type { StatusReporter } from '../admin/status/status-reporter.ts';
 
 type LoggedEvents = Pick<
   ClusterEvents,
-  'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led'
+  'refused' | 'undeliverable' | 'alive' | 'shouldLead' | 'damage' | 'waits' | 'led' | 'regressed'
 >;
 
 export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEvents {
+  /** The peers that were logged since they were last down. */
+  const regressed = new Set<string>();
   return {
+    regressed: (peer) => {
+      if (regressed.has(peer)) return;
+      regressed.add(peer);
+      log.error(
+        { peer, code: 'diskOlder' },
+        `${peer} lacks entries that it has acknowledged: its disk is an older copy, or corrupt; sending them again`,
+      );
+    },
     refused: (from, what, err) => {
       if (!reporting.refusedFrame(from, what)) return;
       log.warn({ peer: from, err }, `rejected malformed data from ${from} (${what})`);
@@ -18,6 +28,7 @@ export function loggedEvents(log: Logger, reporting: StatusReporter): LoggedEven
     undeliverable: (err) => log.warn({ err }, 'delayed a notice because its message body cannot be read on this node'),
     alive: (node, isAlive) => {
       log.info({ peer: node, isAlive }, isAlive ? `${node} is up` : `${node} is down`);
+      if (!isAlive) regressed.delete(node);
       reporting.alive(node, isAlive);
     },
     shouldLead: (shouldLead, reason, fix) => {

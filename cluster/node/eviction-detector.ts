@@ -17,6 +17,8 @@ export interface EvictionDetectorOptions {
   readonly map: () => Pick<ClusterMap, 'nodes'> | null;
   /** Who was there in the last life, none of them removed. */
   readonly remembered: () => readonly MemberAddress[];
+  /** True if a quorum has recorded this start. */
+  readonly isAccepted: () => boolean;
   /** This node was on its way out, and knows what to do. */
   readonly turnedAway: () => boolean;
   readonly fatal: (error: OperationError) => void;
@@ -38,7 +40,9 @@ export class EvictionDetector {
     if (by === 'us' || (code !== 'diskOlder' && code !== 'nodeRemoved')) return;
     if (code === 'nodeRemoved' && turnedAway()) return;
     this.#by.add(of);
-    if (2 * this.#by.size >= this.#others()) fatal(new OperationError({ code, transient: false, text }));
+    // A quorum has continued with this disk, and may have stored new mail on it. The peer that knows better stops instead.
+    const margin = code === 'diskOlder' && this.#o.isAccepted() ? 1 : 0;
+    if (2 * this.#by.size >= this.#others() + margin) fatal(new OperationError({ code, transient: false, text }));
   }
 
   /** Who was removed may have been promoted since, on a machine that was cut off: that ends no cluster which goes on without it. */

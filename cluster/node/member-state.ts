@@ -9,7 +9,7 @@ import type { MetadataClient } from '../membership/metadata-client.ts';
 import type { Logger } from '../../runtime/observe/logger.ts';
 
 /** Copies of a shard in a new cluster. */
-const replicasOfNewCluster = 3;
+export const replicasOfNewCluster = 3;
 
 export class MemberState {
   readonly #parts: CoreParts;

@@ -22,7 +22,7 @@ import { EvictionDetector } from './eviction-detector.ts';
 import { loadEveryMs, openLoadMeter } from '../membership/gossip/load.ts';
 import { AuthorityKeeper } from '../identity/authority-keeper.ts';
 import { openIdentity } from '../identity/founding.ts';
-import { type Identity, readLeft } from '../identity/identity-files.ts';
+import { type Identity, readLeft, readDiverged, writeDiverged } from '../identity/identity-files.ts';
 import { type Marks, openMarks } from '../identity/boot-records.ts';
 import { featureOff } from '../membership/metadata/codes.ts';
 import { feature, isOn, judgeFeatures, requireFeature } from '../membership/metadata/features.ts';
@@ -55,6 +55,7 @@ import { MemberState } from './member-state.ts';
 import { NodeMesh } from './node-mesh.ts';
 import { untilServedAlone } from './served-alone.ts';
 import { type ListenerSections, sharedListenersOf } from '../identity/shared-listeners.ts';
+import { commitsLost } from '../replication/codes.ts';
 
 export interface NodeClusterOptions {
   readonly config: Pick<
@@ -91,6 +92,8 @@ export interface CopySettings {
 const repairAfterMsDefault = 15 * 60_000;
 /** A disk that was copied while its node ran is found out by the marks made since. */
 const markEveryMs = 10 * 60_000;
+/** While a peer is down, one reverted disk can cost committed entries. */
+const degradedMarkEveryMs = 60_000;
 
 export class NodeCluster {
   readonly cluster: Cluster;
@@ -131,6 +134,7 @@ export class NodeCluster {
     this.#eviction = new EvictionDetector({
       self,
       fatal: parts.fatal,
+      isAccepted: () => this.cluster.membership.isAccepted,
       turnedAway: () => this.cluster.turnedAway(),
       map: () => this.#state.map,
       remembered: () => this.#state.identity.nodes,
@@ -199,6 +203,8 @@ export class NodeCluster {
     const place = { dataDirectory: directory.path, clusterId: directory.header.clusterId, node: self, clock };
     const left = await readLeft(directory.path);
     if (left !== null) throw hasLeft(directory.path, self, formatTime(left.atMs));
+    const evidence = await readDiverged(directory.path);
+    if (evidence !== null) throw commitsLost(evidence);
     const there = await openIdentity({ ...place, address: meshAddress(o.config) ?? '' }, tree);
     const { promotion, identity } = await readPromotionOf(promotionFiles(directory.path), there, parts);
     const unfit = judgeFeatures(identity.features ?? [], { node: self, version: o.version, features: o.features });
@@ -279,7 +285,12 @@ export class NodeCluster {
     say();
     this.#every('gossip', loadEveryMs, async () => say());
     this.#keeper.start();
-    this.#every('mark', markEveryMs, async () => {
+    let sinceMarkMs = 0;
+    this.#every('mark', degradedMarkEveryMs, async () => {
+      sinceMarkMs += degradedMarkEveryMs;
+      const isDegraded = this.cluster.liveness.peers().some(({ status }) => status !== 'alive');
+      if (sinceMarkMs < markEveryMs && !isDegraded) return;
+      sinceMarkMs = 0;
       await this.#marks.next();
       this.cluster.membership.say();
     });
@@ -358,6 +369,7 @@ export class NodeCluster {
         mapChanged: (map) => this.#mapChanged(map),
         movedOff: () => this.#o.movedOff(),
         gone: (isKnown) => this.#state.gone(isKnown),
+        diverged: (evidence) => writeDiverged(this.#parts.directory.path, evidence),
         connected: () => this.#connected(),
         stopped: () => this.#stop(),
       },

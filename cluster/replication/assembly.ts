@@ -31,6 +31,7 @@ import { StateHashes } from './log/state-hashes.ts';
 import { RaftDriver } from './raft-driver.ts';
 import { WakeScheduler } from './wake-scheduler.ts';
 import { BatchWriter } from './log/batch-writer.ts';
+import { commitsLost } from './codes.ts';
 
 /** Payloads of applied entries in memory, for followers that are a little behind. */
 const cacheBytesMax = 32 * 1024 * 1024;
@@ -383,6 +384,15 @@ export class HostParts {
       hashes: this.#hashes,
       quarantine: (group) => this.quarantine.reinstall(group),
       purging: this.purging,
+      outgoing: this.outgoing,
+      mayDepose: this.#o.mayDepose,
+      regressed: this.#o.regressed,
+      diverged: (shard, leader) => {
+        const { diverged, fatal } = this.#o;
+        const evidence = `${leader} leads shard ${shard} without entries that are committed here`;
+        if (diverged === undefined) fatal(commitsLost(evidence));
+        else diverged(evidence);
+      },
       event: this.#calls.event,
       refused: (from, error) => this.#refused(from, error),
     });

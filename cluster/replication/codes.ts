@@ -23,6 +23,14 @@ export const logDamaged = (batch: number): OperationError =>
     fix: restore,
   });
 
+export const commitsLost = (evidence: string): OperationError =>
+  refused('commitsLost', {
+    problem:
+      `The cluster has lost changes that this node still has (${evidence}). Another node was started from an older copy of ` +
+      'its disk. Acknowledged mail may now exist only here.',
+    fix: 'keep this data directory, and get the mail back with "ringpost backup salvage" (docs/operate/disaster-recovery.md).',
+  });
+
 /** The command was not started. SMTP clients see this text, so it names no node. */
 export const secondRegionMissing = (): OperationError =>
   tryLater('secondRegionMissing', {

@@ -71,6 +71,12 @@ export interface HostOptions {
    * another; else nobody has a better one.
    */
   readonly rotten?: (shard: ShardId, row: string, isRepaired: boolean) => void;
+  /** The cluster has lost entries that are committed here. The callee must halt the host at once. Default: `fatal`. */
+  readonly diverged?: (evidence: string) => void;
+  /** A follower lacks entries that it has acknowledged to this leader, which sends them again. */
+  readonly regressed?: (peer: NodeId) => void;
+  /** While it is false, a leader of an earlier term gets no answer, because that would depose it. Default: true. */
+  readonly mayDepose?: () => boolean;
   readonly fatal: (error: unknown) => void;
 }
 

@@ -80,7 +80,7 @@ function restartProcess(io: NodeRun['io']): void {
 
 /** A broken invariant or a failed fsync stops the node. Acknowledged writes are on disk, and the next start continues from them. */
 export function exitOnFatalError(log: Logger, error: unknown): void {
-  log.fatal({ err: error }, 'stopping immediately to avoid running with bad state; no acknowledged message is lost');
+  log.fatal({ err: error }, 'stopping immediately to avoid running with bad state');
   log.flush();
   process.exit(1);
 }

@@ -1,6 +1,6 @@
 /** `ringpost backup create`: runs the backup job in this process, so that it takes no memory or threads from the node. */
-import { type BackupEvent, createBackup, retryTimeoutMs } from '../../../runtime/backup/create.ts';
-import type { BackupSummary } from '../../../runtime/backup/repository/protocol.ts';
+import { type BackupEvent, createBackup, retryTimeoutMs, type BackupJob } from '../../../runtime/backup/create.ts';
+import type { BackupSummary, Repository } from '../../../runtime/backup/repository/protocol.ts';
 import { problemOf } from '../../../runtime/base/errors.ts';
 import { sizeQuantity } from '../../../runtime/base/quantities.ts';
 import { formatSize } from '../../../runtime/base/sizes.ts';
@@ -27,29 +27,40 @@ export async function runCreate(cli: Cli, input: Input): Promise<void> {
   const rate = rateOption(cli, input);
   const { repository, location, settings, isSecond } = await openTarget(cli, input, 'to');
   const { isEncrypted } = repository;
-  if (!isEncrypted) cli.note(notEncrypted);
+  const summary = await writeBackup(cli, input, {
+    source: nodeSource(cli.node),
+    repository,
+    bytesPerSecond: rate ?? Number(settings['backup.rate']),
+    waits: input.flag('wait'),
+  });
+  const { id, startedMs, finishedMs } = summary;
+  const isComplete = summary.omitted.length === 0;
+  // An incomplete backup must not clear the alert about an overdue one.
+  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs, isEncrypted }, isSecond);
+  await cli.print({ ...summary, target: location, isEncrypted }, describeBackup);
+  if (!isComplete) throw incomplete(id);
+}
+
+/** Runs the job with a progress display, until it ends or is interrupted. */
+export function writeBackup(
+  cli: Cli,
+  input: Input,
+  job: Pick<BackupJob, 'source' | 'bytesPerSecond' | 'waits'> & { readonly repository: Repository },
+): Promise<BackupSummary> {
+  if (!job.repository.isEncrypted) cli.note(notEncrypted);
   const progress = startProgress(cli.io, cli.clock, 'MiB read', input.flag('progress'));
-  const summary = await interruptible(cli, 'backup', (signal) =>
+  return interruptible(cli, 'backup', (signal) =>
     createBackup({
-      source: nodeSource(cli.node),
-      repository,
+      ...job,
       inventory: new InventoryBuilder(),
       clock: cli.clock,
       programVersion: cli.version,
-      bytesPerSecond: rate ?? Number(settings['backup.rate']),
-      waits: input.flag('wait'),
       signal,
       onProgress: ({ readBytes, shardsDone, shardCount }) =>
         progress.report(Math.round(readBytes / 2 ** 20), shardsDone / shardCount),
       onEvent: eventReporter(cli),
     }),
   ).finally(() => progress.end());
-  const { id, startedMs, finishedMs } = summary;
-  const isComplete = summary.omitted.length === 0;
-  // An incomplete backup must not clear the alert about an overdue one.
-  if (isComplete) await recordBackup(cli, { target: location, id, startedMs, finishedMs, isEncrypted }, isSecond);
-  await cli.print({ ...summary, target: location, isEncrypted }, describe);
-  if (!isComplete) throw incomplete(id);
 }
 
 function rateOption(cli: Cli, input: Input): number | null {
@@ -77,7 +88,9 @@ function eventReporter(cli: Cli): (event: BackupEvent) => void {
   };
 }
 
-function describe(backup: BackupSummary & { readonly target: string; readonly isEncrypted: boolean }): string {
+export function describeBackup(
+  backup: BackupSummary & { readonly target: string; readonly isEncrypted: boolean },
+): string {
   const count = (topic: string): number => backup.inventory[topic]?.count ?? 0;
   const contents = [
     formatPlural(count('accounts'), 'account'),

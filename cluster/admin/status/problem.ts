@@ -11,6 +11,7 @@ export type ProblemCode =
   | 'nodeNotStarted'
   | 'nodeDown'
   | 'nodeRejected'
+  | 'commitsLost'
   | 'nodeUnanswered'
   | 'linkDown'
   | 'nodeCatchingUp'

@@ -21,6 +21,7 @@ const refusalsShownMax = 5;
 
 export function problemsOf(facts: ClusterFacts): Problem[] {
   return [
+    ...lostCommitProblems(facts),
     ...ownProblems(facts),
     ...facts.members.flatMap((member) => peerProblems(member, facts)),
     ...facts.members.flatMap((member) => catchUpProblems(member, facts)),
@@ -33,6 +34,23 @@ export function problemsOf(facts: ClusterFacts): Problem[] {
     ...clockProblems(facts),
     ...rejectionProblems(facts),
   ];
+}
+
+function divergedNodes({ report }: ClusterFacts): NodeId[] {
+  const diverged = report.map?.nodes.filter(({ state, started, divergedIn }) => {
+    return state !== 'removed' && divergedIn !== undefined && divergedIn >= (started?.incarnation ?? 0);
+  });
+  return diverged?.map(({ id }) => id) ?? [];
+}
+
+const salvageAdvice = (id: NodeId): string =>
+  `keep the data directory of ${id}, get its mail back with "ringpost backup salvage", and then replace the node (docs/operate/disaster-recovery.md)`;
+
+function lostCommitProblems(facts: ClusterFacts): Problem[] {
+  return divergedNodes(facts).map((id) => {
+    const text = `acknowledged mail may be missing: ${id} has changes that the cluster lost when another node started from an older copy of its disk [diskOlder]`;
+    return nodeProblem('commitsLost', id, text, salvageAdvice(id));
+  });
 }
 
 function ownProblems({ report, members, sum }: ClusterFacts): Problem[] {
@@ -82,6 +100,8 @@ function peerProblems(member: MemberFact, facts: ClusterFacts): Problem[] {
     const text = `${id} does not lead shards: it is drained, or has a slow disk, a stalled event loop or a wrong clock`;
     return [nodeProblem('nodeUnfit', id, text, `run "ringpost cluster status" on ${id} to see the reason`)];
   }
+  if (divergedNodes(facts).includes(id))
+    return [nodeProblem('nodeDown', id, downText(member, facts), salvageAdvice(id))];
   if (lastRefusal !== null) {
     const { code, text: reason, fix } = lastRefusal;
     const text = `${downText(member, facts)} · connection rejected: ${clauseOf(reason, fix)} [${code}]`;

@@ -85,6 +85,7 @@ export const clusterActor: ActorKind<ClusterProtocol> = {
       case 'replace':
       case 'absent':
       case 'room':
+      case 'diverged':
       case 'move':
       case 'standby':
       case 'rebalance':

@@ -44,6 +44,8 @@ export function changedMembers(map: ClusterMap, command: MemberCommand, nowMs: n
       return absent(map, recordOf(map, command.node), command.isAbsent ? nowMs : null);
     case 'room':
       return withRoom(map, recordOf(map, command.node), command.isLow, command.isFull === true);
+    case 'diverged':
+      return withRecord(map, { ...recordOf(map, command.node), divergedIn: command.incarnation });
     case 'move':
       return moved(map, command);
     case 'standby':

@@ -52,6 +52,8 @@ export interface NodeRecord {
     /** Versions of the wire that it speaks; absent: the first. */
     readonly protocol?: readonly [min: number, max: number];
   } | null;
+  /** The incarnation in which the node stopped, because it has committed entries that the cluster has lost. */
+  readonly divergedIn?: number;
   /** It has been dead for so long that its copies are made elsewhere. Left out: it is waited for. */
   readonly absentSinceMs?: number;
   /** Its disk has too little room for mail: others lead, where any can. Left out: it has enough. */
@@ -142,6 +144,8 @@ export type MemberCommand =
   | { readonly kind: 'replace'; readonly node: NodeId; readonly by: NodeId }
   /** Whether copies of a member that is dead are made elsewhere. A start of it ends that. @throws `nodeUnknown` */
   | { readonly kind: 'absent'; readonly node: NodeId; readonly isAbsent: boolean }
+  /** Sets `divergedIn`. An older leader refuses it as unknown. @throws `nodeUnknown` */
+  | { readonly kind: 'diverged'; readonly node: NodeId; readonly incarnation: number }
   /** What a node says of its own disk. @throws `nodeUnknown` */
   | { readonly kind: 'room'; readonly node: NodeId; readonly isLow: boolean; readonly isFull?: boolean }
   /** @throws `nodeUnknown`, `notStarted`, `keepsNoMail`, `noSuchShard`, `tooManyMoves` */

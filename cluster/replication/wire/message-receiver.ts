@@ -14,8 +14,10 @@ import type { HostedGroup } from '../hosted-group.ts';
 import type { ReplicaPurger } from '../recovery/replica-purger.ts';
 import type { StateHashes } from '../log/state-hashes.ts';
 import type { RaftDriver } from '../raft-driver.ts';
-import { type HostMessage, type Incoming as Message } from './wire.ts';
+import { type HostMessage, type Incoming as Message, encodeHost } from './wire.ts';
 import { decodeFrame } from './wire-decoding.ts';
+import { acknowledgesUnknown, contradictsCommitted } from '../../raft/divergence.ts';
+import type { MessageSender } from './message-sender.ts';
 
 export interface MessageReceiverOptions {
   readonly groups: readonly HostedGroup[];
@@ -32,6 +34,11 @@ export interface MessageReceiverOptions {
   readonly hashes: StateHashes;
   readonly quarantine: (group: HostedGroup) => void;
   readonly purging: ReplicaPurger;
+  readonly outgoing: MessageSender;
+  /** The peer leads the shard without entries that are committed here. */
+  readonly diverged: (shard: ShardId, leader: NodeId) => void;
+  readonly mayDepose: (() => boolean) | undefined;
+  readonly regressed: ((peer: NodeId) => void) | undefined;
   /** Runs `act` as one event of the host. */
   readonly event: (act: () => void) => void;
   readonly refused: (from: NodeId, error: unknown) => void;
@@ -55,6 +62,9 @@ export class MessageReceiver implements TransportEvents {
       return;
     }
     event(() => {
+      // Checked first, because the other messages may overwrite entries whose commit this node has not recorded.
+      const proof = messages.find((of) => provesDivergence(groups[of.shard]!, of));
+      if (proof !== undefined) return this.#o.diverged(groups[proof.shard]!.shard, from);
       for (const message of messages) this.#take(from, message);
     });
   }
@@ -79,6 +89,8 @@ export class MessageReceiver implements TransportEvents {
     const group = groups[of.shard]!;
     if (of.kind === 'host') return this.#takeHost(group, from, of.message);
     const { message } = of;
+    const isOfLeader = message.kind === 'append' || message.kind === 'install' || message.kind === 'readProbe';
+    if (isOfLeader && message.term < group.raft.term && this.#o.mayDepose?.() === false) return;
     if (message.kind === 'append' || message.kind === 'install') {
       const accepted = this.#o.accepts?.(group.shard) ?? 'everything';
       if (accepted === 'nothing' || (message.kind === 'install' && accepted !== 'everything')) return;
@@ -86,11 +98,22 @@ export class MessageReceiver implements TransportEvents {
         return intake.take(group, from, message, of.entries, accepted !== 'entriesWithoutBodies');
       }
     }
+    if (message.kind === 'appendAnswer' && acknowledgesUnknown(group.raft, message)) {
+      return this.#o.outgoing.send(
+        from,
+        'log',
+        encodeHost(group.shard, { kind: 'diverged', index: message.at.index }),
+        0,
+      );
+    }
     // A replica that lost the end of its log cannot compare logs, so it must not vote.
     const isPoll = message.kind === 'vote' || message.kind === 'preVote';
     if (isPoll && group.mark.installing?.isMute === true) return;
     const isHeard = isOfCampaign(message) && hearsLeader(group.shard);
+    const follower = message.kind === 'appendAnswer' && !message.isTaken ? group.raft.followers.get(from) : undefined;
+    const acknowledged = follower?.match ?? 0;
     stepping.step(group, { kind: 'message', from, message, hearsLeader: isHeard });
+    if (follower?.isInstalling === false && follower.match < acknowledged) this.#o.regressed?.(from);
   }
 
   #takeHost(group: HostedGroup, from: NodeId, message: HostMessage): void {
@@ -117,10 +140,17 @@ export class MessageReceiver implements TransportEvents {
         // Only the current leader has compared the hashes of all replicas.
         if (from === group.raft.leader) quarantine(group);
         return;
+      case 'diverged':
+        return;
       case 'memberAsked':
         return purging.asked(group, from);
       case 'removed':
         return purging.told(group, message.at, message.configuration);
     }
   }
+}
+
+function provesDivergence({ raft }: HostedGroup, of: Message): boolean {
+  if (of.kind === 'raft') return contradictsCommitted(raft, of.message, of.entries);
+  return of.message.kind === 'diverged' && of.message.index <= raft.committedIndex;
 }

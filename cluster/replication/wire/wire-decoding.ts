@@ -116,6 +116,7 @@ function decodeHost(kind: HostMessage['kind'], fields: MessageFields): HostMessa
     case 'hash':
       return { kind, index: fields.count('index'), hash: fields.count('hash') };
     case 'quarantine':
+    case 'diverged':
       return { kind, index: fields.count('index') };
     case 'memberAsked':
       return { kind };

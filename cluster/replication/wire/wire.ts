@@ -36,6 +36,8 @@ export type HostMessage =
   | { readonly kind: 'hash'; readonly index: number; readonly hash: number }
   /** The receiver's state differs from the majority's at this index and must be reinstalled. */
   | { readonly kind: 'quarantine'; readonly index: number }
+  /** The receiver has reported this entry as committed, and its leader lacks it. */
+  | { readonly kind: 'diverged'; readonly index: number }
   /** Asks whether the sender is still a member. Answered only if it is not. */
   | { readonly kind: 'memberAsked' }
   /** The receiver is not a member in the configuration committed at this position. */
@@ -95,6 +97,7 @@ export const hostKinds = [
   'quarantine',
   'memberAsked',
   'removed',
+  'diverged',
 ] as const satisfies readonly HostMessage['kind'][];
 export const firstHostKind = 32;
 
@@ -148,6 +151,7 @@ export function encodeHost(shard: number, message: HostMessage): WireMessage {
     case 'hash':
       return [at, shard, message.index, message.hash];
     case 'quarantine':
+    case 'diverged':
       return [at, shard, message.index];
     case 'memberAsked':
       return [at, shard];

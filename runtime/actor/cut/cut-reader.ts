@@ -40,7 +40,7 @@ type Found = Uint8Array | null | 'corrupt';
 
 export interface CutReaderOptions {
   readonly store: ReadableStore;
-  readonly shard: ShardState;
+  readonly shard: Pick<ShardState, 'shard' | 'damaged'>;
   readonly rows: CutRows;
   readonly attempt: number;
 }

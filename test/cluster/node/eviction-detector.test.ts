@@ -13,6 +13,7 @@ function stops(map: readonly (string | NodeWords)[] | null, ...refusals: readonl
     self: nodeId('n1'),
     map: () => (map === null ? null : mapOf({ nodes: map })),
     remembered: () => ['n1', 'n2', 'n3'].map((id) => ({ id: nodeId(id), address: '' })),
+    isAccepted: () => refusals.includes('accepted'),
     turnedAway: () => false,
     fatal: ({ code }) => (why = code),
   });
@@ -42,4 +43,12 @@ void test('a newer generation ends this node, unless it is that of a node that w
   assert.equal(stops(['n1', 'n2', gone('n3')], 'n3 generationOver'), null);
   assert.equal(stops(null, 'n2 otherGeneration us'), 'generationOver');
   assert.equal(stops(null, 'n4 otherGeneration us'), null, 'before the map is read only who was there counts');
+});
+
+void test('a node whose older disk a quorum has accepted stops only if most of the others reject it', () => {
+  const three = ['n1', 'n2', 'n3'];
+  assert.equal(stops(three, 'n2 diskOlder'), 'diskOlder');
+  assert.equal(stops(three, 'accepted', 'n2 diskOlder'), null);
+  assert.equal(stops(three, 'accepted', 'n2 diskOlder', 'n3 diskOlder'), 'diskOlder');
+  assert.equal(stops(['n1'], 'accepted', 'n2 diskOlder'), 'diskOlder');
 });

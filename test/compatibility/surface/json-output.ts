@@ -289,6 +289,7 @@ export async function recordBackups(cli: JsonRecorder, scratch: string): Promise
   for (const verb of ['list', 'prune']) await cli.run(`backup ${verb}`, ['--from', target, '--key-file', key]);
   await cli.run('backup verify', ['--from', target, '--key-file', key, '--scratch', scratch]);
   await cli.spawn('restore', ['--from', target, '--key-file', key, '--data', join(scratch, 'restored')]);
+  await cli.spawn('backup salvage', ['--to', join(scratch, 'salvaged'), '--data', join(scratch, 'restored')]);
 }
 
 /** Adds a second node that never starts, so that there is a problem to report and a node to remove. */

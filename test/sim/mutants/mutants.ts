@@ -405,6 +405,28 @@ export const mutants: readonly (Mutant | TestedMutant)[] = [
     seenAs: /idle cluster, standbys .* got no answer/,
     edits: [{ file: 'cluster/replication/host.ts', find: 'if (reads.hasSettled) this.#wake();', put: '' }],
   },
+  {
+    name: 'reverted disk: logs not compared',
+    testFile: 'test/sim/reverted-disk.test.ts',
+    seenAs: /n1 commitsLost/,
+    edits: [
+      { file: 'cluster/replication/wire/message-receiver.ts', find: 'if (proof !== undefined)', put: 'if (false)' },
+    ],
+  },
+  {
+    name: 'reverted disk: snapshots and elections before the map is compared',
+    testFile: 'test/sim/reverted-disk.test.ts',
+    seenAs: /n1 commitsLost/,
+    edits: [
+      { file: 'cluster/membership/membership.ts', find: 'const checkMsMax = 5_000;', put: 'const checkMsMax = 0;' },
+    ],
+  },
+  {
+    name: 'quorum recovery: lost MODSEQ trusted',
+    testFile: 'test/actors/user-data/mailbox/sync-restore.test.ts',
+    seenAs: /forces a full resync/,
+    edits: [{ file: 'actors/user-data/mailbox/messages.ts', find: 'forgottenModSeq: modSeq, ', put: '' }],
+  },
   ...membershipMutants,
   ...promotionMutants,
   ...outboundMutants,

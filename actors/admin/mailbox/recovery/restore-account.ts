@@ -11,6 +11,7 @@ import {
   readAccount,
   readAddress,
   wasRelayed,
+  readMailbox,
 } from './backed-up-mailbox.ts';
 import { mailboxOwner, mailboxRestoreAccount } from './restore-admin.ts';
 
@@ -37,6 +38,12 @@ export async function findAccount(
   const renamed = await renamedSince(reader, now.account, account);
   if (renamed !== null) return { account: renamed, state: 'existing' };
   if (account === null) {
+    // A backup of one node (`backup salvage`) can have the shard of the mailbox without those of its address and account.
+    if (now.account !== null && (await readMailbox(reader, now.account.mailboxId)).folders.size > 0) {
+      // Only a removed account is created from these.
+      const unused = { displayName: '', enabled: true, savesSent: false, passwordHash: null, tokens: 0 };
+      return { account: { ...now.account, ...unused }, state: 'existing' };
+    }
     throw refused('notInBackup', {
       problem: `Backup ${reader.summary.id} of ${formatTime(reader.summary.startedMs)} has no mailbox for ${now.address}.`,
       fix: 'check the spelling, or choose an earlier backup with --backup; "ringpost backup list" shows them.',

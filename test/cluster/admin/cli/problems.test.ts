@@ -11,6 +11,7 @@ import { explained } from '../../../../runtime/base/errors.ts';
 import { problemsOf } from '../../../../cluster/admin/status/problems.ts';
 import type { ClusterReport } from '../../../../cluster/admin/status/report.ts';
 import { id, ms, nowMs, sample } from './sample-report.ts';
+import type { NodeRecord } from '../../../../cluster/membership/metadata/protocol.ts';
 
 const texts = (report: ClusterReport): string[] => problemsOf(factsOf(report)).map(({ text }) => text);
 /** Each problem as its code and the affected nodes. */
@@ -352,4 +353,18 @@ void test('the replicas of a full node do not count while the others have a majo
   assert.deepEqual([three.sum.copies, three.shards[0]?.state, three.metadata.copies], [{ 2: 6 }, 'degraded', 3]);
   assert.match(toleranceLines(three)[0] ?? '', /full disks/);
   assert.deepEqual(withFullNode('n1 n2').sum.copies, { 2: 6 });
+});
+
+void test('a node that stopped with lost commits is reported first, until it is removed or starts again', () => {
+  const report = sample({ nodes: 'n1 n2 n3', dead: 'n2' });
+  const withRecord = (change: Partial<NodeRecord>): ClusterReport => {
+    const nodes = report.map!.nodes.map((node) =>
+      node.id === 'n2' ? { ...node, divergedIn: node.started!.incarnation, ...change } : node,
+    );
+    return { ...report, map: { ...report.map!, nodes } };
+  };
+  assert.deepEqual(codes(withRecord({})), ['commitsLost n2', 'nodeDown n2']);
+  assert.doesNotMatch(fixes(withRecord({})), /ringpost start/);
+  assert.deepEqual(codes(withRecord({ divergedIn: 0 })), ['nodeDown n2']);
+  assert.ok(!codes(withRecord({ state: 'removed' })).includes('commitsLost n2'));
 });

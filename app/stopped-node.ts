@@ -1,0 +1,58 @@
+/** Opens the data directory of a stopped node as the source of a backup. It neither listens nor connects, and changes no log. */
+import type { StoppedNodeReader } from '../actors/admin/backup/backup-salvage.ts';
+import { readMembership } from '../cluster/identity/identity-files.ts';
+import { replicasOfNewCluster } from '../cluster/node/member-state.ts';
+import { readOfflineState } from '../cluster/replication/recovery/offline-state.ts';
+import { repairedChannels } from '../runtime/actor/channel-repair.ts';
+import { groupCount } from '../runtime/actor/shard.ts';
+import { storeSource } from '../runtime/backup/store-source.ts';
+import { refused } from '../runtime/base/errors.ts';
+import { openDataDirectory } from '../runtime/store/data-directory.ts';
+import { openNodeStore } from '../runtime/store/node-store.ts';
+import { unlockDirectory } from '../runtime/store/sealing/key-source.ts';
+import { configSchema } from './config.ts';
+
+export const readStoppedNode: StoppedNodeReader = async (sources, { clock, random }, use) => {
+  const { config } = configSchema.load(sources);
+  const members = await readMembership(config.data);
+  if (members === null || members.isWitness === true) {
+    throw refused('nothingToSalvage', {
+      problem: `${config.data} is not the data directory of a node that stores mail.`,
+      fix: 'name the directory of the stopped node with --data DIR.',
+    });
+  }
+  const storeKey = await unlockDirectory(config, { clock, random, environment: sources.env ?? {} });
+  const directory = openDataDirectory({ path: config.data, clock });
+  try {
+    const { mapBytesMax, compression: compresses } = config.store;
+    // Only opening writes to the store, and it throws its own errors.
+    const { tree } = await openNodeStore(directory, {
+      storeKey,
+      mapBytesMax,
+      compresses,
+      clock,
+      random,
+      fatal: () => undefined,
+    });
+    try {
+      const { clusterId, shardCount } = directory.header;
+      const { store, shards } = readOfflineState(tree, groupCount(shardCount));
+      // The replicas end at different moments, as in a quorum recovery.
+      for (const rows of repairedChannels(store, shardCount).values()) store.apply(rows);
+      const { generation, features = [] } = members;
+      const facts = {
+        clusterId,
+        generation,
+        shardCount,
+        replicas: replicasOfNewCluster,
+        features,
+        isStoreEncrypted: storeKey !== undefined,
+      };
+      await use(storeSource(store, facts, shards), [...shards].filter((shard) => shard < shardCount).length);
+    } finally {
+      await tree.close();
+    }
+  } finally {
+    directory.close();
+  }
+};

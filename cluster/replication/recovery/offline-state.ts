@@ -1,0 +1,42 @@
+/** Reads the newest state of a stopped node into memory layers over its store, without Raft and without writing. */
+import type { ShardId } from '../../../runtime/base/ids.ts';
+import { BodyTracker } from '../../../runtime/store/bodies.ts';
+import { LayeredStore } from '../../../runtime/store/layered-store.ts';
+import type { Store } from '../../../runtime/store/store.ts';
+import { replayPayload } from '../log/entry-applier.ts';
+import { EntryCache } from '../log/entry-cache.ts';
+import { recover } from './recovery.ts';
+
+export interface OfflineState {
+  readonly store: LayeredStore;
+  /** The shards of which the node has a complete replica. */
+  readonly shards: ReadonlySet<ShardId>;
+}
+
+/** Applies every readable entry, because the last ones may have been committed without this node recording it. */
+export function readOfflineState(tree: Store, groupCount: number): OfflineState {
+  const store = new LayeredStore(tree);
+  const cache = new EntryCache(tree, 0);
+  const { replicas } = recover({
+    tree,
+    store,
+    cache,
+    bodies: new BodyTracker(store),
+    shardCount: groupCount,
+    configurationOf: () => ({ voters: [], learners: [], witness: null }),
+    isWitness: () => false,
+    changed: () => undefined,
+  });
+  const complete = replicas.filter(
+    ({ mark, applied, log }) => mark.installing === null && applied.index + log.entries.length > 0,
+  );
+  for (const replica of complete) {
+    for (const entry of replica.log.entries) {
+      if (entry.index <= replica.applied.index || entry.kind !== 'data') continue;
+      const payload = entry.payload ?? cache.readBack(replica, entry);
+      if (payload === null) break;
+      replayPayload(payload, store);
+    }
+  }
+  return { store, shards: new Set(complete.map(({ shard }) => shard)) };
+}
