@@ -47,10 +47,19 @@ async function runPage(page: SourceFile, examples: readonly Example[]): Promise<
   }
 }
 
+// The reference shows each command on its own, not a sequence. `pages.test.ts` parses those.
+const pages = manualPages(readRepository()).filter(({ path }) => !path.startsWith('docs/reference/'));
+const formsCluster = (page: SourceFile): boolean =>
+  startingStateOf(page) === 'three nodes' || /^(?:n\d\$ )?ringpost join /m.test(page.text);
+
+// Only one cluster runs at a time, with one single node beside it.
 void describe('command examples', { concurrency: 2 }, () => {
-  // The reference shows each command on its own, not a sequence. `pages.test.ts` parses those.
-  for (const page of manualPages(readRepository()).filter(({ path }) => !path.startsWith('docs/reference/'))) {
-    const examples = examplesOf(page).filter(({ notRun }) => notRun === null);
-    if (examples.length > 0) void test(page.path, requiresTool('curl', 'swaks'), () => runPage(page, examples));
+  for (const [name, group] of Map.groupBy(pages, (page) => (formsCluster(page) ? 'clusters' : 'single nodes'))) {
+    void describe(name, { concurrency: 1 }, () => {
+      for (const page of group) {
+        const examples = examplesOf(page).filter(({ notRun }) => notRun === null);
+        if (examples.length > 0) void test(page.path, requiresTool('curl', 'swaks'), () => runPage(page, examples));
+      }
+    });
   }
 });
